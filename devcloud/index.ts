@@ -2,7 +2,7 @@ import execa from "execa";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
 import { cacheFolder, lock, locked } from "../tools/cache";
-import { cassandraRepository } from "../tools/cassandra";
+import { cassandraRepository, type Major as CassandraMajor } from "../tools/cassandra";
 import { type Major, mongoDbRepository } from "../tools/mongodb";
 import type { Progress } from "../tools/progress";
 import type { Repository } from "../tools/repository";
@@ -136,8 +136,8 @@ export const startService = async (name: string): Promise<void> => startDaemon(w
  * Lets guests install Cassandra from an apt repository like Apache's own, which they do not reach. The first call on a
  * machine makes it, in a minute or so.
  */
-export const serveCassandra = (progress: Progress): Promise<PackageSource> =>
-  serveRepository("cassandra", cassandraRepository, progress);
+export const serveCassandra = (major: CassandraMajor, progress: Progress): Promise<PackageSource> =>
+  serveRepository(`cassandra-${major}`, () => cassandraRepository(major, progress), progress);
 
 /** The same with a major version of MongoDB, from a repository like MongoDB's own. To make it takes some minutes. */
 export const serveMongoDb = (major: Major, progress: Progress): Promise<PackageSource> =>

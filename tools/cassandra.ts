@@ -1,45 +1,62 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Run } from "./cache";
+import { condaPackages } from "./conda";
 import type { Progress } from "./progress";
 import { type Repository, repositoryOf } from "./repository";
 
-/** The releases in the repository, the older first, so that an upgrade can be tried. */
+/** The releases of 5.0, the older first, so that an upgrade can be tried. */
 export const releases = ["5.0.8", "5.0.9"] as const;
+
+/** Apache has a suite for each major version. */
+const majors = {
+  "4.1": { suite: "41x", releases: ["4.1.10"], java: "11" },
+  "5.0": { suite: "50x", releases, java: "17" },
+};
+export type Major = keyof typeof majors;
+
+/** Debian 12 has no Java 11: the repository of 4.1 brings this one. */
+const java11 = "11.0.30";
 
 const scripts = join(__dirname, "cassandra");
 
 /**
- * An apt repository as Apache's own is, with Cassandra in two releases: the same names, places, users, settings and
+ * An apt repository as Apache's own is, with a major version of Cassandra: the same names, places, users, settings and
  * scripts, made of the published jars. Of what Apache's package has, this one has not:
  * - settings beyond those that a start needs; `Config` in the jar has the defaults;
  * - garbage collection logs, heap dumps, memory touched in advance, jemalloc, and the kernel's and users' limits;
  * - the tools for SSTables, the stress tool, documentation, and shell completions;
  * - in `cqlsh`: DESCRIBE, COPY, SOURCE, CAPTURE, TRACING, EXPAND, colors. It takes Debian's driver, not one of its own.
  */
-export const cassandraRepository = (progress: Progress): Promise<Repository> =>
+export const cassandraRepository = (major: Major, progress: Progress): Promise<Repository> =>
   repositoryOf(
     {
-      name: "cassandra",
+      name: `cassandra-${major}`,
       what: "Cassandra",
-      // Apache's has a suite for each major version.
-      suite: "50x",
-      releases,
+      ...majors[major],
       scripts,
-      from: pom(""),
+      from: [pom(""), java11],
       programs: { mvn: "maven" },
       build: async (pool, folder, run) => {
-        for (const version of releases) {
+        const { java } = majors[major];
+        if (java === "11") await packageJava(pool, folder, run);
+        for (const version of majors[major].releases) {
           const jars = join(folder, "jars");
           await fetchJars(version, jars, run);
           const name = join(pool, "main/c/cassandra", `cassandra_${version}_all.deb`);
-          await run(join(scripts, "package.sh"), [version, jars, join(folder, "tree"), name]);
+          await run(join(scripts, "package.sh"), [version, java, jars, join(folder, "tree"), name]);
           await run("rm", ["--recursive", jars]);
         }
       },
     },
     progress,
   );
+
+async function packageJava(pool: string, folder: string, run: Run): Promise<void> {
+  const unpacked = join(folder, "java");
+  await condaPackages([`openjdk=${java11}`], unpacked, run);
+  await run(join(scripts, "java.sh"), [java11, unpacked, join(folder, "tree"), join(pool, "openjdk-11.deb")]);
+}
 
 /** Maven gets Cassandra and all that it needs when it runs. */
 async function fetchJars(version: string, jars: string, run: Run): Promise<void> {

@@ -51,7 +51,10 @@ describe("packages for guests", function () {
   });
 
   it("has Cassandra's repository for a guest's apt, and the same for all who ask", async () => {
-    const [{ source, key }, again] = await Promise.all([serveCassandra(console.log), serveCassandra(console.log)]);
+    const [{ source, key }, again] = await Promise.all([
+      serveCassandra("5.0", console.log),
+      serveCassandra("5.0", console.log),
+    ]);
     deepEqual(again, { source, key });
     const file = "/etc/apt/keyrings/cassandra.asc";
     await servers.ssh(
@@ -60,7 +63,7 @@ describe("packages for guests", function () {
 echo 'deb [signed-by=${file}] ${source}' | sudo tee /etc/apt/sources.list.d/cassandra.list >/dev/null`,
     );
     const updated = await servers.ssh("one", "sudo apt-get update 2>&1");
-    match(updated, /packages\.devcloud\.internal\/cassandra 50x InRelease/);
+    match(updated, /packages\.devcloud\.internal\/cassandra-5\.0 50x InRelease/);
     equal(/^[EW]:/m.exec(updated), null);
     const versions = await servers.ssh("one", "apt-cache madison cassandra | cut -d '|' -f 2 | tr -d ' '");
     deepEqual(versions.split("\n").sort(), [...releases]);

@@ -17,7 +17,7 @@ describe("the package `cassandra` in a Debian 12", function () {
 
   before(async function () {
     if (process.getuid?.() !== 0) this.skip();
-    const { folder, key, suite } = await cassandraRepository(console.log);
+    const { folder, key, suite } = await cassandraRepository("5.0", console.log);
     debian = await Debian.open(await guestImage("debian-12", console.log), folder);
     await debian.run("install -d /etc/apt/keyrings; cat >/etc/apt/keyrings/cassandra.asc", key);
     await debian.run("cat >/etc/apt/apt.conf.d/90fetching", (await mirror()).fetching.join("\n"));

@@ -15,7 +15,7 @@ describe("the apt repository with Cassandra", function () {
 
   before(async function () {
     mavenOnly(this);
-    repository = await cassandraRepository(console.log);
+    repository = await cassandraRepository("5.0", console.log);
   });
   beforeEach(() => {
     scratch = mkdtempSync(join(tmpdir(), "repository-"));
@@ -88,7 +88,7 @@ describe("the apt repository with Cassandra", function () {
   it("says what a machine lacks that cannot make it", async () => {
     await withPrograms(["sh", "rm", "flock"], scratch, () =>
       rejects(
-        cassandraRepository(() => undefined),
+        cassandraRepository("5.0", () => undefined),
         /^Error: .* lacks mvn, gpg, dpkg-deb: run "sudo apt-get install maven gnupg dpkg"\.$/,
       ),
     );

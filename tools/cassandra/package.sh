@@ -1,7 +1,8 @@
 #!/bin/bash
-# Makes the package `cassandra`. Arguments: its version, the folder with the jars, the folder to work in, the package.
+# Makes the package `cassandra`. Arguments: its version, that of its Java, the folder with the jars, the folder to work
+# in, the package.
 set -euo pipefail
-version=$1 jars=$2 tree=$3 package=$4
+version=$1 java=$2 jars=$3 tree=$4 package=$5
 here=$(dirname "$0")
 share=$tree/usr/share/cassandra
 
@@ -10,6 +11,7 @@ cp --recursive "$here/files/." "$tree"
 cp "$here"/debian/* "$tree/DEBIAN"
 # Apache's settings change from release to release, so that dpkg asks at an upgrade whose are to stay: here too.
 sed -i "s/@VERSION@/$version/" "$tree/DEBIAN/control" "$tree/etc/cassandra/cassandra.yaml"
+sed -i "s/@JAVA@/$java/g" "$tree/DEBIAN/control" "$tree/usr/sbin/cassandra" "$share/cassandra.in.sh"
 (cd "$tree" && find etc -type f -printf '/%p\n' | sort >DEBIAN/conffiles)
 
 cp --recursive "$jars" "$share/lib"

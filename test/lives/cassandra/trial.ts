@@ -2,6 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { exec, serveCassandra } from "../../../devcloud";
+import type { Major } from "../../../tools/cassandra";
 import { Trial, until, type Lost } from "../trial";
 import type { Database } from "../writer";
 import { Client, driverOf, type Access } from "./client";
@@ -17,12 +18,15 @@ export class CassandraTrial extends Trial {
     super(suite, { program: join(__dirname, "program"), cluster: "events", model: join(__dirname, "compared") });
     // A member joins in minutes, and a change may have each member restart.
     suite.timeout("60m");
-    suite.beforeAll(async () => {
-      const { source, key } = await serveCassandra(() => undefined);
-      const keyFile = join(this.stack.program, "packages.asc");
-      writeFileSync(keyFile, key);
-      await this.want({ source: `deb ${source}`, keyFile });
-    });
+    suite.beforeAll(() => this.takePackagesOf("5.0"));
+  }
+
+  /** The program names the package source of this major version from now on. */
+  async takePackagesOf(major: Major): Promise<void> {
+    const { source, key } = await serveCassandra(major, () => undefined);
+    const keyFile = join(this.stack.program, "packages.asc");
+    writeFileSync(keyFile, key);
+    await this.want({ source: `deb ${source}`, keyFile });
   }
 
   /** These are the members, and each sees all of them up and normal, and nobody else. */

@@ -11,6 +11,7 @@ const events = new CassandraCluster("events", {
   forget: config.getObject<string[]>("forget"),
   flavor: config.get("flavor") ?? "m1.small",
   image: config.get("image") ?? "debian-12",
+  version: config.get("version"),
   network: "private",
   volume: { size: config.getNumber("volumeSize") ?? 2, keep: false },
   availabilityZones: ["az1", "az2", "az3"],

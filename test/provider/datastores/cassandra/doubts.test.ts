@@ -15,7 +15,7 @@ describe("the names of Cassandra's settings", function () {
 
   it("that a preview knows are those that the server reads from its file, former ones too", async function () {
     mavenOnly(this);
-    const { folder } = await cassandraRepository(console.log);
+    const { folder } = await cassandraRepository("5.0", console.log);
     const scratch = mkdtempSync(join(tmpdir(), "cassandra-"));
     try {
       const version = releases.at(-1)!;

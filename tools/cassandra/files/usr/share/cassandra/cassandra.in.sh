@@ -12,6 +12,6 @@ CLASSPATH="$CLASSPATH${EXTRA_CLASSPATH:+:$EXTRA_CLASSPATH}"
 
 JAVA="${JAVA_HOME:+$JAVA_HOME/bin/}java"
 if ! command -v "$JAVA" >/dev/null; then
-  echo "Cassandra needs Java 17, and there is no $JAVA: install openjdk-17-jre-headless, or set JAVA_HOME." >&2
+  echo "Cassandra needs Java @JAVA@, and there is no $JAVA: install openjdk-@JAVA@-jre-headless, or set JAVA_HOME." >&2
   exit 1
 fi
