@@ -24,25 +24,30 @@ export const secure: Step = async (cluster, member, { what }) => {
   for (const name of await serving(cluster)) await repairAccounts(await cluster.guest(name));
   await execute(guest, member, own, `DROP ROLE IF EXISTS ${known.name};`);
   const admin = { name: people, password: cluster.passwords[0] };
-  if (!(await letsIn(guest, member, admin))) await makeRole(guest, member, own, admin);
+  if (!(await letsIn(guest, member, admin))) await makeRole(cluster, member, own, admin);
 };
 
 /**
- * Makes an account, or gives it its password, in the name of another one. Cassandra changes a password only once in five
- * seconds, so it is not both.
+ * Makes an account, or gives it its password, logged in as `by`. Cassandra changes a password only once in five
+ * seconds, so it is not both. It refuses a statement in which an account names its own rights, even unchanged ones.
  */
-async function makeRole(guest: Guest, member: Member, by: Account, { name, password }: Account): Promise<void> {
+async function makeRole(cluster: Cassandra, member: Member, by: Account, { name, password }: Account): Promise<void> {
+  const guest = await cluster.guest(member.name);
   const found = await query(guest, member, by, `SELECT role FROM system_auth.roles WHERE role = ${text(name)};`);
   const act = found.includes("(0 rows)") ? "CREATE" : "ALTER";
-  const rights = `WITH PASSWORD = ${text(password)} AND SUPERUSER = true AND LOGIN = true`;
-  await execute(guest, member, by, `${act} ROLE ${name} ${rights};`);
+  const rights = by.name === name ? "" : " AND SUPERUSER = true AND LOGIN = true";
+  await execute(guest, member, by, `${act} ROLE ${name} WITH PASSWORD = ${text(password)}${rights};`);
+  // Each member remembers the former password for as long as `credentials_validity` says.
+  for (const each of await serving(cluster))
+    await (await cluster.guest(each)).run(nodetool("invalidatecredentialscache", name));
 }
 
 /** The provider's own account, which is made where it is not there yet. */
-async function ownAccount(guest: Guest, member: Member, { authority }: Cassandra): Promise<Account> {
+async function ownAccount(guest: Guest, member: Member, cluster: Cassandra): Promise<Account> {
+  const { authority } = cluster;
   const present = await letIn(guest, member, authority);
   const wanted = accounts(authority)[0]!;
-  if (present.password !== wanted.password) await makeRole(guest, member, present, wanted);
+  if (present.password !== wanted.password) await makeRole(cluster, member, present, wanted);
   return wanted;
 }
 

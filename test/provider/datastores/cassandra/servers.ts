@@ -8,6 +8,8 @@ export interface Server {
   unit: string;
   /** Its letters in `nodetool status`; none once it has left. */
   letters?: string;
+  /** What it answers otherwise than a server that is well, by words of the command or its input. */
+  answers?: Record<string, string | Error>;
 }
 
 const line = (name: string, letters: string) =>
@@ -20,19 +22,22 @@ const line = (name: string, letters: string) =>
 export function servers(first: Server, effects: Record<string, Partial<Server>> = {}) {
   const second = { ...first };
   const done: string[] = [];
-  const answersOf = ({ mode, unit }: Server): Record<string, string> => ({
+  const answersOf = ({ mode, unit, answers }: Server): Record<string, string | Error> => ({
     "nodetool netstats": `Mode: ${mode}\n`,
     "nodetool status": line("db-1", "UN") + (second.letters ? line("db-2", second.letters) : ""),
     "nodetool describecluster": "\t\td03783d7-b468-3c1a-82f1-8e30b2edde8b: [198.18.0.11]\n",
     "cassandra.service": `ActiveState=${unit}`,
     "ss -Hltn": unit === "active" ? "LISTEN" : "",
+    ...answers,
   });
   const guest = async (name: string) => ({
     name,
     say: () => undefined,
-    look: async (command: string) => {
+    look: async (command: string, input = "") => {
       const answers = answersOf(name === "db-2" ? second : { mode: "NORMAL", unit: "active" });
-      return Object.entries(answers).find(([words]) => command.includes(words))?.[1] ?? "";
+      const answer = Object.entries(answers).find(([words]) => (command + input).includes(words))?.[1] ?? "";
+      if (answer instanceof Error) throw answer;
+      return answer;
     },
     run: async (command: string, input = "") => {
       if (name === "db-2") done.push(`${command}\n${input}`);

@@ -1,0 +1,19 @@
+import { match, ok } from "node:assert/strict";
+import { secure } from "../../../../provider/datastores/cassandra/accounts";
+import { accounts } from "../../../../provider/datastores/cassandra/configuration";
+import { member } from "../../../support/cluster";
+import { servers } from "./servers";
+
+describe("the provider's own account in Cassandra", () => {
+  it("changes only its password when another authority signs, and members forget the former one", async () => {
+    const authority = { certificate: "new", key: "new key", trusted: [{ certificate: "old", key: "old key" }] };
+    const { password } = accounts(authority)[0]!;
+    const { ring, done } = servers(
+      { mode: "NORMAL", unit: "active", letters: "UN", answers: { [password]: new Error("Bad credentials") } },
+      { cqlsh: { answers: {} } },
+    );
+    await secure({ ...ring, authority }, member("db-2"), { do: "secure", on: ["db-2"], what: "2" });
+    ok(done().includes(`ALTER ROLE datastores WITH PASSWORD = '${password}';`));
+    match(done(), /ALTER ROLE.*nodetool invalidatecredentialscache datastores/s);
+  });
+});
