@@ -19,10 +19,29 @@ const systemKeyspaces = [...ownKeyspaces, "system", "system_schema", "system_vie
 /** Has `nodetool` say or do something on a member. It starts a JVM each time, which takes a second. */
 export const nodetool = (...words: string[]): string => sh`nodetool ${words}`;
 
+/** Seconds after which a server that hangs is not waited for. `nodetool` itself has no deadline. */
+const answerSeconds = 60;
+
+const question = (word: string): string => `timeout ${answerSeconds} ${nodetool(word)}`;
+
+const underWay = new WeakMap<Guest, Map<string, Promise<string>>>();
+
+/**
+ * What `nodetool` prints on a member; nothing if its server does not answer. Callers that ask at the same time share one
+ * answer: else a step that acts on 50 members side by side would start 50 JVMs on each of them.
+ */
+export function answerTo(word: string, guest: Guest): Promise<string> {
+  const asked = underWay.get(guest) ?? new Map<string, Promise<string>>();
+  const answer =
+    asked.get(word) ?? guest.look(`${question(word)} 2>/dev/null || true`).finally(() => asked.delete(word));
+  underWay.set(guest, asked.set(word, answer));
+  return answer;
+}
+
 /** What a server says of its ring; or why it says nothing. */
 export async function ask(guest: Guest): Promise<{ told?: Told; why: string }> {
   const answer = await guest.look(
-    `{ ${nodetool("status")} && echo --- && ${nodetool("describecluster")}; } 2>&1 || echo "failed"`,
+    `{ ${question("status")} && echo --- && ${question("describecluster")}; } 2>&1 || echo "failed"`,
   );
   const [status = "", description] = answer.split(/^---\n/m);
   if (description === undefined || /^failed$/m.test(answer)) return { why: reasonIn(answer) };
@@ -31,13 +50,13 @@ export async function ask(guest: Guest): Promise<{ told?: Told; why: string }> {
 
 /** The ring alone, as a server sees it: half the work. Undefined where it says nothing. */
 export async function ringOn(guest: Guest): Promise<Told["ring"] | undefined> {
-  const ring = ringIn(await guest.look(`${nodetool("status")} 2>/dev/null || true`));
+  const ring = ringIn(await answerTo("status", guest));
   return Object.keys(ring).length > 0 ? ring : undefined;
 }
 
 /** How many versions of the schema a server sees, which is the other half. Undefined where it says nothing. */
 export async function schemasOn(guest: Guest): Promise<number | undefined> {
-  const { schemas } = clusterIn(await guest.look(`${nodetool("describecluster")} 2>/dev/null || true`));
+  const { schemas } = clusterIn(await answerTo("describecluster", guest));
   return schemas || undefined;
 }
 

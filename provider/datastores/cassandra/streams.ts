@@ -2,10 +2,10 @@ import type { Progress } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { traffic } from "../../guest/traffic";
 import { stateOf } from "../../guest/unit";
-import { nodetool } from "./nodetool";
+import { answerTo } from "./nodetool";
 import { unit } from "./unit";
 
-const netstats = (guest: Guest): Promise<string> => guest.look(`${nodetool("netstats")} 2>/dev/null || true`);
+const netstats = (guest: Guest): Promise<string> => answerTo("netstats", guest);
 
 /** What a server says that it does, such as `NORMAL`, `JOINING` or `DECOMMISSION_FAILED`. Empty if it does not answer. */
 export const modeOf = async (guest: Guest): Promise<string> => /^Mode: (\S+)/m.exec(await netstats(guest))?.[1] ?? "";

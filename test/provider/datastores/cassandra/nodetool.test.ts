@@ -47,6 +47,13 @@ describe("what nodetool of Cassandra 5.0.9 prints", () => {
     deepEqual(copiesIn(told!), { copies: 5, fewest: 1, own: 2 });
   });
 
+  it("is asked for once by callers at the same time, and again by a later one", async () => {
+    let asked = 0;
+    const guest = { look: async () => (asked++ === 0 ? status : "") } as never;
+    deepEqual(await Promise.all([ringOn(guest), ringOn(guest)]), [ring, ring]);
+    equal(await ringOn(guest), undefined);
+  });
+
   it("says why it says nothing", async () => {
     const refused = "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
     deepEqual(await ask(guestThat(`${refused}\nfailed\n`)), { why: refused });
