@@ -8,11 +8,9 @@ import { madeAnew } from "../../planning/versions";
 import { heartbeatFile, port } from "./configuration";
 import type { Cassandra } from "./cql";
 import { ringOn, schemasOn, type Told } from "./nodetool";
-import { isJoining } from "./streams";
+import { isJoining, waitForStreams } from "./streams";
 import { unit } from "./unit";
 
-/** Seconds in which nothing moves of what may take hours, such as a join. */
-export const stillSeconds = 1800;
 /** Seconds for what moves no rows. */
 export const startSeconds = 300;
 
@@ -59,14 +57,16 @@ async function closedAmong(cluster: Cassandra, names: string[]): Promise<string[
 
 /**
  * Waits until each of `on` listens for clients and says, steadily, that all of these are up and normal, with one schema.
- * `except` may be in the ring in any state: a lost member, or one that cannot be seen.
+ * `except` may be in the ring in any state: a lost member, or one that cannot be seen. With `idle` their streams end
+ * first, such as those of a person's repair: a member that stops, joins or leaves would break them.
  */
 export async function gate(
   cluster: Cassandra,
   on: string[],
   teller: Guest,
-  { except = [] }: { except?: string[] } = {},
+  { except = [], idle = false }: { except?: string[]; idle?: boolean } = {},
 ): Promise<void> {
+  if (idle) await Promise.all(on.map((name) => cluster.guest(name).then(waitForStreams)));
   await eventually(
     `${on.join(", ")} to be one ring`,
     // Each look starts a JVM on each member.

@@ -4,11 +4,11 @@ import { sh } from "../../guest/shell";
 import { hasEnded, stateOf } from "../../guest/unit";
 import { refuseOtherThanOthers } from "../../member/versions";
 import { server } from "./configuration";
-import { gate, refuseFailed, serving, stillSeconds } from "./gates";
+import { gate, refuseFailed, serving } from "./gates";
 import { surplusFile } from "./observe";
 import { writeOptions, type Step } from "./prepare";
 import { markAsMember, startServer, stop } from "./start";
-import { modeOf, progressOn } from "./streams";
+import { modeOf, progressOn, stillSeconds } from "./streams";
 import { unit } from "./unit";
 import { compareRows, dropSurplus } from "./upkeep";
 
@@ -26,7 +26,9 @@ export const join: Step = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const others = (await serving(cluster)).filter((name) => name !== member.name);
   const isLost = step.what === "lost";
-  await gate(cluster, others, await cluster.guest(others[0]!), { except: [member.name] });
+  // The streams of a join that an earlier run began are waited for below.
+  const idle = hasEnded(await stateOf(guest, unit));
+  await gate(cluster, others, await cluster.guest(others[0]!), { except: [member.name], idle });
   await refuseOtherThanOthers(cluster, member, server);
   if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${surplusFile}`);
   if ((await modeOf(guest)) === "JOINING_FAILED") await stop(guest);

@@ -6,10 +6,10 @@ import { everyone } from "../../member/cluster";
 import type { Member } from "../../planning/topology";
 import { letIn } from "./accounts";
 import { execute, type Cassandra } from "./cql";
-import { gate, lettersBy, refuseFailed, serving, stillSeconds } from "./gates";
+import { gate, lettersBy, refuseFailed, serving } from "./gates";
 import type { Step } from "./prepare";
 import { stop } from "./start";
-import { modeOf, progressOn } from "./streams";
+import { modeOf, progressOn, stillSeconds } from "./streams";
 import { guarded, unit } from "./unit";
 import { finish } from "./upkeep";
 
@@ -44,7 +44,7 @@ export const leave: Step = async (cluster, member) => {
 async function handOver(cluster: Cassandra, member: Member, others: string[], hasFailed: boolean): Promise<void> {
   const guest = await cluster.guest(member.name);
   if (hasFailed) await gate(cluster, others, guest, { except: [member.name] });
-  else await gate(cluster, [...others, member.name], guest);
+  else await gate(cluster, [...others, member.name], guest, { idle: true });
   await mark(guest, cluster.want.owner, member, { hasHadData: true, left: false });
   await forgetEarlierTries(cluster, guest, member);
   await finish(guest, "hand over its rows", ["decommission"]);

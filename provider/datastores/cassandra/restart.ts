@@ -12,7 +12,7 @@ export const restart: Step = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const isSilent = step.what === "silent";
   const others = (await serving(cluster)).filter((name) => name !== member.name);
-  if (!isSilent) await gate(cluster, [...others, member.name], guest);
+  if (!isSilent) await gate(cluster, [...others, member.name], guest, { idle: true });
   if (isSilent) await configure(cluster, member, step);
   // What mends a silent server waits for no package source: its upgrade comes with another restart.
   const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, own);
@@ -33,7 +33,7 @@ export const resize: Step = async (cluster, member, step) =>
 export const rebuild: Step = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   if (step.what !== "idle") {
-    await gate(cluster, await serving(cluster), guest);
+    await gate(cluster, await serving(cluster), guest, { idle: true });
     await stop(guest);
   }
   await cluster.rebuild!(member);

@@ -11,8 +11,9 @@ import { refuseOtherThanOthers } from "../../member/versions";
 import type { Member } from "../../planning/topology";
 import { dataPath, optionsFile, optionsText, server } from "./configuration";
 import type { Cassandra } from "./cql";
-import { gate, refuseFailed, serving, startSeconds, stillSeconds } from "./gates";
+import { gate, refuseFailed, serving, startSeconds } from "./gates";
 import { writeOptions, type Step } from "./prepare";
+import { stillSeconds } from "./streams";
 import { onceFile, unit } from "./unit";
 
 /** Has systemd start the server, now and at each boot. `once` are options of its JVM for this start alone. */

@@ -1,9 +1,12 @@
-import type { Progress } from "../../eventually";
+import { eventually, type Progress } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { traffic } from "../../guest/traffic";
 import { stateOf } from "../../guest/unit";
 import { answerTo } from "./nodetool";
 import { unit } from "./unit";
+
+/** Seconds in which nothing moves of what may take hours, such as a join. */
+export const stillSeconds = 1800;
 
 const netstats = (guest: Guest): Promise<string> => answerTo("netstats", guest);
 
@@ -26,3 +29,19 @@ export async function progressOn(guest: Guest): Promise<Progress> {
     ...(await traffic(guest)),
   };
 }
+
+/** Waits until a member neither sends nor receives rows, for as long as they move. */
+export const waitForStreams = (guest: Guest): Promise<void> =>
+  eventually(
+    `the streams of ${guest.name} to end`,
+    { seconds: stillSeconds, every: 5000, say: guest.say, progress: () => progressOn(guest) },
+    async () => {
+      const answer = await netstats(guest);
+      if (answer.includes("Not sending any streams")) return true;
+      if (answer === "")
+        throw new Error(
+          `${guest.name} did not say whether it streams: run \`pulumi up\` again once nodetool answers there`,
+        );
+      return `\`nodetool netstats\` shows ${/^Mode: .*\n(.*)/m.exec(answer)?.[1]}`;
+    },
+  );

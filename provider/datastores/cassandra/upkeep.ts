@@ -3,10 +3,10 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { stateOf } from "../../guest/unit";
 import { everyone } from "../../member/cluster";
-import { gate, serving, stillSeconds } from "./gates";
+import { gate, serving } from "./gates";
 import { surplusFile } from "./observe";
 import type { Step } from "./prepare";
-import { progressOn } from "./streams";
+import { progressOn, stillSeconds } from "./streams";
 
 const job = "datastores-upkeep.service";
 

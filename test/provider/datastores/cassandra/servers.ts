@@ -23,7 +23,7 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
   const second = { ...first };
   const done: string[] = [];
   const answersOf = ({ mode, unit, answers }: Server): Record<string, string | Error> => ({
-    "nodetool netstats": `Mode: ${mode}\n`,
+    "nodetool netstats": `Mode: ${mode}\nNot sending any streams.\n`,
     "nodetool status": line("db-1", "UN") + (second.letters ? line("db-2", second.letters) : ""),
     "nodetool describecluster": "\t\td03783d7-b468-3c1a-82f1-8e30b2edde8b: [198.18.0.11]\n",
     "cassandra.service": `ActiveState=${unit}`,

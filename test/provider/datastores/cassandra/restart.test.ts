@@ -1,0 +1,26 @@
+import { equal, match, rejects } from "node:assert/strict";
+import { rebuild, restart } from "../../../../provider/datastores/cassandra/restart";
+import { fast } from "../../../support/clock";
+import { member } from "../../../support/cluster";
+import { servers } from "./servers";
+
+const well = { mode: "NORMAL", unit: "active", letters: "UN" };
+const step = { do: "restart" as const, on: ["db-2"] };
+
+describe("a restart of a Cassandra member", () => {
+  it("has clients leave, and all rows written, before the server stops", async () => {
+    const { ring, done } = servers(well);
+    await fast(() => restart(ring, member("db-2"), step));
+    match(done(), /disablebinary.*drain.*systemctl stop.*systemctl start/s);
+  });
+
+  it("breaks no stream, nor does a rebuild", async () => {
+    const { ring, done } = servers({ ...well, answers: { "nodetool netstats": "Mode: NORMAL\nRepair 5e1f\n" } });
+    for (const act of [restart, rebuild])
+      await rejects(
+        fast(() => act(ring, member("db-2"), step)),
+        /the streams of db-2 to end.*Repair 5e1f/,
+      );
+    equal(done(), "");
+  });
+});
