@@ -109,6 +109,22 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await trial.whole(three);
   });
 
+  it("says how to open a member that was closed to clients, and restarts one that was drained", async () => {
+    const guest = trial.cluster.guest("events-2");
+    await trial.during("a drained member", async () => {
+      await guest.look("nodetool disablebinary");
+      match((await trial.cli("status")).all!, /sudo nodetool enablebinary/);
+      await guest.look("nodetool enablebinary");
+      equal((await trial.cli("status")).exitCode, 0);
+      await guest.look("nodetool drain");
+      await trial.refresh();
+      match((await trial.previewed()).join("; "), /^restart events-2 \(if it still answers nobody\)/);
+      await trial.up();
+    });
+    await trial.whole(three);
+    await trial.nothingToDo();
+  });
+
   it("has its authority rotated by three changes, and restarts only to drop the former", async () => {
     const before = await trial.starts();
     await trial.want({ authorities: ["1", "2"] });

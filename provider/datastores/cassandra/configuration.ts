@@ -100,6 +100,8 @@ export function optionsText(
     // A write is on the disk before it counts as done; several that come together go there together.
     commitlog_sync: "group",
     commitlog_sync_group_window: "5ms",
+    // As in Apache's own file. Without it a member whose disk fails goes on, and answers with outdated rows.
+    disk_failure_policy: "stop",
     // One that was away for longer than deletes are remembered would bring deleted rows back: it does not start.
     startup_checks: { check_data_resurrection: { enabled: true, heartbeat_file: heartbeatFile } },
     ...options.configuration,

@@ -49,10 +49,17 @@ export async function serving(cluster: Cassandra, among: string[] = everyone(clu
 }
 
 /** Those of these members that do not listen for clients. A server that starts is up in its ring seconds before it does. */
-async function closedAmong(cluster: Cassandra, names: string[]): Promise<string[]> {
+export async function closedAmong(cluster: Cassandra, names: string[]): Promise<string[]> {
   const listener = (guest: Guest) => guest.look(`ss -Hltn 'sport = :${port}'`);
   const answers = await Promise.all(names.map((name) => cluster.guest(name).then(listener, () => "")));
   return names.filter((_, index) => answers[index] === "");
+}
+
+/** The members that serve and listen for clients. A server that was drained still lists itself as normal. */
+export async function listening(cluster: Cassandra): Promise<string[]> {
+  const present = await serving(cluster);
+  const closed = await closedAmong(cluster, present);
+  return present.filter((name) => !closed.includes(name));
 }
 
 /**

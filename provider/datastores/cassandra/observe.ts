@@ -30,8 +30,8 @@ import {
   server,
 } from "./configuration";
 import { letsIn, type Cassandra } from "./cql";
-import { nameOf } from "./gates";
-import { ask, copiesIn, type Told } from "./nodetool";
+import { closedAmong, nameOf } from "./gates";
+import { answerTo, ask, copiesIn, type Told } from "./nodetool";
 import { seedsOf } from "./seeds";
 import type { Prepared, Sight, View } from "./sight";
 import { isJoining } from "./streams";
@@ -67,9 +67,30 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Sight
     ...(surplus === "yes" && { surplus: true as const }),
   };
   if (down) return { is: "down", data: data === "yes", ...prepared };
+  if (await hasWithdrawn(cluster, member, { state, told }))
+    return {
+      is: "silent",
+      why: "Cassandra runs, but was drained or has stopped serving after a disk error",
+      ...prepared,
+    };
   if (told) return { is: "up", ...(await viewOf(cluster, member, told, state === "activating")), current, ...prepared };
   if (state !== "active") return { is: "starting", ...prepared };
   return { is: "silent", why: `Cassandra is ${state} and does not answer nodetool: ${why}`, ...prepared };
+}
+
+/**
+ * Whether a server talks neither to clients nor to its ring any more, though `nodetool` still shows it as normal. Only a
+ * restart brings it back. Throws if it is closed to clients alone: it still takes writes from the others.
+ */
+async function hasWithdrawn(
+  cluster: Cassandra,
+  { name, address }: Member,
+  { state, told }: Omit<Server, "why">,
+): Promise<boolean> {
+  if (state !== "active" || stateIn(told?.ring[address]?.letters) !== "normal") return false;
+  if ((await closedAmong(cluster, [name])).length === 0) return false;
+  if ((await answerTo("statusgossip", await cluster.guest(name))).includes("not running")) return true;
+  throw new Error("Cassandra does not listen for clients: run `sudo nodetool enablebinary` there");
 }
 
 /** What a member says of itself and of the ring, with members by their names. `joins`: it still gets its rows. */

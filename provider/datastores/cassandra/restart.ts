@@ -1,7 +1,7 @@
 import { everyone } from "../../member/cluster";
 import { fetchUpgrade } from "../../member/upgrade";
 import { configure, own, type Step } from "./prepare";
-import { gate, serving } from "./gates";
+import { gate, listening, serving } from "./gates";
 import { start, stop } from "./start";
 
 /**
@@ -11,12 +11,14 @@ import { start, stop } from "./start";
 export const restart: Step = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const isSilent = step.what === "silent";
-  const others = (await serving(cluster)).filter((name) => name !== member.name);
+  const open = await (isSilent ? listening(cluster) : serving(cluster));
+  if (isSilent && open.includes(member.name)) return;
+  const others = open.filter((name) => name !== member.name);
   if (!isSilent) await gate(cluster, [...others, member.name], guest, { idle: true });
-  if (isSilent) await configure(cluster, member, step);
   // What mends a silent server waits for no package source: its upgrade comes with another restart.
   const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, own);
   await stop(guest);
+  if (isSilent) await configure(cluster, member, step);
   const failure = await upgrade?.();
   if (step.do === "resize") await cluster.resize!(member);
   await start(cluster, member, step);

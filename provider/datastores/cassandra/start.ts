@@ -11,7 +11,7 @@ import { refuseOtherThanOthers } from "../../member/versions";
 import type { Member } from "../../planning/topology";
 import { dataPath, optionsFile, optionsText, server } from "./configuration";
 import type { Cassandra } from "./cql";
-import { gate, refuseFailed, serving, startSeconds } from "./gates";
+import { gate, listening, refuseFailed, startSeconds } from "./gates";
 import { writeOptions, type Step } from "./prepare";
 import { stillSeconds } from "./streams";
 import { onceFile, unit } from "./unit";
@@ -77,7 +77,7 @@ export const start: Step = async (cluster, member) => {
   const others = everyone(cluster).filter((name) => name !== member.name);
   await gate(cluster, [member.name], guest, { except: others });
   // The others may take it for down for a while yet.
-  const present = await serving(cluster);
+  const present = await listening(cluster);
   await gate(cluster, present, guest, { except: others.filter((name) => !present.includes(name)) });
 };
 
@@ -95,7 +95,7 @@ const waitForStart = (guest: Guest): Promise<void> =>
 /** Stops a server: clients leave it first, and all that it has is on its disk. */
 export async function stop(guest: Guest): Promise<void> {
   await guest.run(
-    sh`systemctl is-active --quiet ${unit} && { nodetool disablebinary && nodetool drain; } >/dev/null 2>&1 || true
+    sh`systemctl is-active --quiet ${unit} && timeout ${startSeconds} sh -c 'nodetool disablebinary && nodetool drain' >/dev/null 2>&1 || true
 timeout ${startSeconds} systemctl stop ${unit}`,
   );
 }

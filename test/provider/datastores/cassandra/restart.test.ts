@@ -14,6 +14,15 @@ describe("a restart of a Cassandra member", () => {
     match(done(), /disablebinary.*drain.*systemctl stop.*systemctl start/s);
   });
 
+  it("brings back a silent one that was drained, and spares one that answers again", async () => {
+    const drained = servers({ ...well, answers: { "ss -Hltn": "" } }, { "systemctl start": { answers: {} } });
+    const recovered = servers(well);
+    for (const { ring } of [drained, recovered])
+      await fast(() => restart(ring, member("db-2"), { ...step, what: "silent" }));
+    match(drained.done(), /systemctl stop.*systemctl start/s);
+    equal(recovered.done(), "");
+  });
+
   it("breaks no stream, nor does a rebuild", async () => {
     const { ring, done } = servers({ ...well, answers: { "nodetool netstats": "Mode: NORMAL\nRepair 5e1f\n" } });
     for (const act of [restart, rebuild])
