@@ -7,7 +7,7 @@ import { everyone } from "../../member/cluster";
 import { madeAnew } from "../../planning/versions";
 import { heartbeatFile, port } from "./configuration";
 import type { Cassandra } from "./cql";
-import { ringOn, schemasOn, type Told } from "./nodetool";
+import { ringOn, versionsOn, type Told } from "./nodetool";
 import { isJoining, waitForStreams } from "./streams";
 import { unit } from "./unit";
 
@@ -86,8 +86,9 @@ export async function gate(
       const complaints = answers.flatMap(([name, ring]) => disagreement(name, ring, on, except) ?? []);
       if (complaints.length > 0) return complaints.join("; ");
       if (except.length > 0) return true;
-      const schemas = await schemasOn(teller);
-      return schemas === 1 || `they have ${schemas ?? "no"} versions of the schema`;
+      // Each major version has system tables of its own, and so its own schema.
+      const { schemas, majors } = await versionsOn(teller);
+      return (schemas > 0 && schemas <= Math.max(majors, 1)) || `they have ${schemas} versions of the schema`;
     },
   );
 }

@@ -2,7 +2,7 @@ import type { Needs } from "../../guest/machine";
 import type { Severity } from "../../member/demands";
 import { newcomersAmong } from "../../member/newcomers";
 import { memberPort, port, server } from "./configuration";
-import type { Options } from "./options";
+import { mibOf, type Options } from "./options";
 import { serves, type Sight } from "./sight";
 import { unit } from "./unit";
 
@@ -19,7 +19,7 @@ const least = 256;
 
 /** What a member needs of its machine. */
 export function needs({ heap }: Pick<Options, "heap">): Needs {
-  const mib = heap === undefined ? least : parseInt(heap, 10) * (heap.endsWith("G") ? 1024 : 1);
+  const mib = heap === undefined ? least : mibOf(heap);
   return {
     server: "Cassandra",
     release: "12",

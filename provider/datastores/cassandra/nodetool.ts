@@ -54,10 +54,11 @@ export async function ringOn(guest: Guest): Promise<Told["ring"] | undefined> {
   return Object.keys(ring).length > 0 ? ring : undefined;
 }
 
-/** How many versions of the schema a server sees, which is the other half. Undefined where it says nothing. */
-export async function schemasOn(guest: Guest): Promise<number | undefined> {
-  const { schemas } = clusterIn(await answerTo("describecluster", guest));
-  return schemas || undefined;
+/** How many versions of the schema a server sees in its ring, and how many major versions of Cassandra. 0 if it says nothing. */
+export async function versionsOn(guest: Guest): Promise<{ schemas: number; majors: number }> {
+  const description = await answerTo("describecluster", guest);
+  const majors = [...description.matchAll(/^\s+(\d+\.\d+)\.\S+: \[/gm)].map(([, major]) => major);
+  return { schemas: clusterIn(description).schemas, majors: new Set(majors).size };
 }
 
 /** The line that says why `nodetool` failed. */

@@ -30,6 +30,7 @@ import {
   server,
 } from "./configuration";
 import { letsIn, type Cassandra } from "./cql";
+import { filesMark } from "./files";
 import { closedAmong, nameOf } from "./gates";
 import { answerTo, ask, copiesIn, type Told } from "./nodetool";
 import { seedsOf } from "./seeds";
@@ -42,7 +43,8 @@ export const surplusFile = `${mountPoint}/${surplus}`;
 
 /** What lies below the volume's root. */
 const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}/data" 2>/dev/null)" ] || echo data=yes
-[ ! -e "$root/${surplus}" ] || echo surplus=yes`;
+[ ! -e "$root/${surplus}" ] || echo surplus=yes
+echo "files=$(cat "$root/${filesMark}" 2>/dev/null)"`;
 
 /** Seconds for a server that starts to find the others, before anything else is thought of. */
 const settleSeconds = 90;
@@ -58,13 +60,14 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Sight
   });
   if ("is" in volume) return volume;
   const { current, ...software } = await softwareOf(guest, cluster, member, volume.marks.hasHadData);
-  const { data, surplus } = assignments(volume.answer);
+  const { data, surplus, files } = assignments(volume.answer);
   const { held, ...marks } = volume.marks;
   const prepared: Prepared = {
     ...software,
     ...marks,
     ...(held && { held: true as const }),
     ...(surplus === "yes" && { surplus: true as const }),
+    ...(files && { files }),
   };
   if (down) return { is: "down", data: data === "yes", ...prepared };
   if (await hasWithdrawn(cluster, member, { state, told }))

@@ -19,6 +19,9 @@ export const whyOurs = (key: string): string | undefined => ours.find(([pattern]
 
 const heap = must('a size such as "512M" or "8G", as a string');
 
+/** The size of a heap in MiB. */
+export const mibOf = (size: string): number => parseInt(size, 10) * (size.endsWith("G") ? 1024 : 1);
+
 export const options = z.strictObject({
   restartTrigger,
   upgradeTrigger,

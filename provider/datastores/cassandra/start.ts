@@ -11,6 +11,7 @@ import { refuseOtherThanOthers } from "../../member/versions";
 import type { Member } from "../../planning/topology";
 import { dataPath, optionsFile, optionsText, server } from "./configuration";
 import type { Cassandra } from "./cql";
+import { noteFirstFiles } from "./files";
 import { gate, listening, refuseFailed, startSeconds } from "./gates";
 import { writeOptions, type Step } from "./prepare";
 import { stillSeconds } from "./streams";
@@ -33,7 +34,9 @@ export async function startServer(guest: Guest, once = ""): Promise<void> {
 
 /** From now on a member holds rows of its ring: it starts at boots, and never with an empty data folder. */
 export async function markAsMember(cluster: Cassandra, member: Member): Promise<void> {
-  await mark(await cluster.guest(member.name), cluster.want.owner, member, { hasHadData: true, left: false });
+  const guest = await cluster.guest(member.name);
+  await noteFirstFiles(guest);
+  await mark(guest, cluster.want.owner, member, { hasHadData: true, left: false });
   await writeOptions(cluster, member);
 }
 

@@ -3,6 +3,7 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { stateOf } from "../../guest/unit";
 import { everyone } from "../../member/cluster";
+import { noteUpgradedFiles } from "./files";
 import { gate, serving } from "./gates";
 import { surplusFile } from "./observe";
 import type { Step } from "./prepare";
@@ -60,8 +61,11 @@ export const tidy: Step = async (cluster, { name }) => {
 };
 
 /** Writes a member's files anew, in the format of its version. */
-export const upgrade: Step = async (cluster, { name }) =>
-  finish(await cluster.guest(name), "write its files in the format of its version", ["upgradesstables"]);
+export const upgrade: Step = async (cluster, { name }) => {
+  const guest = await cluster.guest(name);
+  await finish(guest, "write its files in the format of its version", ["upgradesstables"]);
+  await noteUpgradedFiles(guest);
+};
 
 /** Gives the place of a member that is gone for good to the others. */
 export const remove: Step = async (cluster, { name }, { what = "" }) => {

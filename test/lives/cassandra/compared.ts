@@ -23,16 +23,13 @@ export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): vo
   }
 }
 
-/**
- * What a simulation cannot know: how Cassandra calls its members, and how much they hold; and what nobody looks at: the
- * format of their files.
- */
+/** What a simulation cannot know: how Cassandra calls its members, and how much they hold. */
 export const alike = (sights: Seen): Record<string, unknown> =>
   Object.fromEntries(
     Object.entries(sights)
       .sort()
       .map(([name, sight]) => {
-        const { was: _, files: __, ...shown } = sight as Sight & { was?: unknown; files?: string };
+        const { was: _, ...shown } = sight as Sight & { was?: unknown };
         if (shown.is === "silent") return [name, { ...shown, why: undefined }];
         return [name, shown.is === "up" ? { ...shown, id: name, space: undefined } : shown];
       }),

@@ -36,3 +36,17 @@ describe("a server of Cassandra that lists itself as up and normal", () => {
     await passed();
   });
 });
+
+describe("a ring of Cassandra with two versions of the schema", () => {
+  const passed = (...releases: string[]) => {
+    const lines = ["a".repeat(36), "b".repeat(36), ...releases].map((each) => `\t${each}: [198.18.0.11]\n`);
+    const answers = { "nodetool describecluster": lines.join("") };
+    const { ring } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers });
+    return fast(async () => gate(ring, ["db-1", "db-2"], await ring.guest("db-2")));
+  };
+
+  it("passes a gate only while it runs two major versions", async () => {
+    await rejects(passed("5.0.8", "5.0.9"), /they have 2 versions of the schema/);
+    await passed("4.1.10", "5.0.9");
+  });
+});
