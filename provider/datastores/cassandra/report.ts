@@ -6,7 +6,7 @@ import type { Member } from "../../planning/topology";
 import type { Reading, Report } from "../datastore";
 import { server } from "./configuration";
 import { accountLines, administrator, cqlsh, execute, type Account, type Cassandra } from "./cql";
-import { nameOf, seen } from "./gates";
+import { closedAmong, nameOf, seen } from "./gates";
 import { ask, type Told } from "./nodetool";
 import { unit } from "./unit";
 
@@ -24,13 +24,20 @@ export async function report(cluster: Cassandra, { name, address }: Member): Pro
     return { role: state === "active" ? "silent" : "starting", state, version, wrong };
   }
   const own = told.ring[address];
-  const what = wrongIn(cluster, name, told);
+  const what = wrongIn(cluster, name, told) ?? (await whyClosed(cluster, name, state));
   return {
     role: own ? `rack ${own.rack}` : "out of the ring",
     state: { N: "normal", J: "joining", L: "leaving", M: "moving" }[own?.letters[1] ?? ""] ?? "gone",
     version,
     ...(what && { wrong: { what, shownBy: "nodetool status" } }),
   };
+}
+
+/** Why clients cannot connect to a member that lists itself as up and normal. */
+async function whyClosed(cluster: Cassandra, name: string, state: string): Promise<string | undefined> {
+  if ((await closedAmong(cluster, [name])).length === 0) return undefined;
+  const why = state === "active" ? "`sudo nodetool enablebinary` there opens it" : "it still starts, or gets its rows";
+  return `the port for clients is closed on ${name}: ${why}`;
 }
 
 /** What a member sees that is not as it should be. */

@@ -1,5 +1,6 @@
 import { equal, match, rejects } from "node:assert/strict";
 import { rebuild, restart } from "../../../../provider/datastores/cassandra/restart";
+import { newAuthority } from "../../../../provider/security/certificates";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -15,7 +16,11 @@ describe("a restart of a Cassandra member", () => {
   });
 
   it("brings back a silent one that was drained, and spares one that answers again", async () => {
-    const drained = servers({ ...well, answers: { "ss -Hltn": "" } }, { "systemctl start": { answers: {} } });
+    const drained = servers(
+      { ...well, answers: { "ss -Hltn": "" } },
+      { "systemctl stop": { unit: "inactive" }, "systemctl start": { unit: "active", answers: {} } },
+    );
+    drained.ring.authority = await newAuthority("db");
     const recovered = servers(well);
     for (const { ring } of [drained, recovered])
       await fast(() => restart(ring, member("db-2"), { ...step, what: "silent" }));

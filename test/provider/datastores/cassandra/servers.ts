@@ -22,9 +22,11 @@ const line = (name: string, letters: string) =>
 export function servers(first: Server, effects: Record<string, Partial<Server>> = {}) {
   const second = { ...first };
   const done: string[] = [];
+  const status = () => line("db-1", "UN") + (second.letters ? line("db-2", second.letters) : "");
   const answersOf = ({ mode, unit, answers }: Server): Record<string, string | Error> => ({
+    "echo ---": `${status()}---\n`,
     "nodetool netstats": `Mode: ${mode}\nNot sending any streams.\n`,
-    "nodetool status": line("db-1", "UN") + (second.letters ? line("db-2", second.letters) : ""),
+    "nodetool status": status(),
     "nodetool describecluster": "\t\td03783d7-b468-3c1a-82f1-8e30b2edde8b: [198.18.0.11]\n",
     "cassandra.service": `ActiveState=${unit}`,
     "ss -Hltn": unit === "active" ? "LISTEN" : "",

@@ -1,0 +1,16 @@
+import { equal, match } from "node:assert/strict";
+import { report } from "../../../../provider/datastores/cassandra/report";
+import { member } from "../../../support/cluster";
+import { servers, type Server } from "./servers";
+
+describe("the status of a Cassandra member that lists itself as up and normal", () => {
+  const wrongOf = async (server: Partial<Server>) =>
+    (await report(servers({ mode: "NORMAL", unit: "active", letters: "UN", ...server }).ring, member("db-2"))).wrong
+      ?.what;
+
+  it("is well only while clients can connect", async () => {
+    equal(await wrongOf({}), undefined);
+    match((await wrongOf({ unit: "activating" }))!, /closed on db-2: it still starts, or gets its rows/);
+    match((await wrongOf({ answers: { "ss -Hltn": "" } }))!, /sudo nodetool enablebinary/);
+  });
+});
