@@ -50,7 +50,7 @@ export async function writeCertificates(
   const authority = afterStep(step, wanted, before);
   if (before !== bundle(authority)) await guest.write(unread(folder), "");
   await guest.write(`${folder}/ca.pem`, bundle(authority), { owner: shared });
-  const present = await guest.look(sh`cat ${folder}/server.pem 2>/dev/null || true`);
+  const present = await guest.look(sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`);
   const anew = !(await isLeaf(present, authority, member.name, member.address));
   if (anew) {
     const leaf = await newLeaf(authority.key === "" ? wanted : authority, member.name, member.address);

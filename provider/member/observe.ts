@@ -59,10 +59,12 @@ export const tellUnheld = (families: string[]): string => `echo "unheld=$(${unhe
 
 /**
  * Commands that print the certificates which a member trusts, and the sum of those that its server has taken: that
- * stands in its options file, in a comment that begins with `title`.
+ * stands in its options file, in a comment that begins with `title`. They print `keyless` where its own key or
+ * certificate is gone: such a member is not configured.
  */
 export const tellCertificates = (folder: string, optionsFile: string, title: string): string =>
   `echo "bundle=$(base64 -w 0 ${folder}/ca.pem 2>/dev/null)"
+[ -s ${folder}/server.key ] && [ -s ${folder}/server.pem ] || echo keyless=yes
 ! ${areRead(folder)} || echo "record=$(sed -n 's/^# ${title} //p' ${optionsFile} 2>/dev/null)"`;
 
 type Answers = Record<string, string | undefined>;

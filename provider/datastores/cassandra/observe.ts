@@ -182,6 +182,7 @@ async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasH
   return {
     ...packagesIn(answers, missing, cluster),
     configured:
+      !answers.keyless &&
       decoded(answers.options) === optionsText(want, member, authority, seedsOf(want.members, member, hasHadData)) &&
       decoded(answers.rack) === rackText(want.options, member.name),
     current: answers.running === header(want.options) && isUpgraded(answers, cluster),

@@ -246,7 +246,7 @@ async function software(
     upgraded: isUpgraded(answers, cluster),
     ...packagesIn(answers, missing, cluster),
     ...(answers.older === "yes" && { olderDefaults: true as const }),
-    configured: present === wanted,
+    configured: present === wanted && !answers.keyless,
     ...(running !== undefined && { running }),
     ...certificatesIn(answers, cluster),
   };

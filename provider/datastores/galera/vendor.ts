@@ -60,7 +60,8 @@ export const mariadb: Vendor = {
   users: "mysql.global_priv",
   sockets: ["mariadb.socket", "mariadb-extra.socket"],
   sessionStart: `SET SESSION sql_mode = NO_AUTO_CREATE_USER, sql_big_selects = ON, max_statement_time = 0, wsrep_sync_wait = 0; ${reading}`,
-  recover: "mariadbd --user=mysql --wsrep-recover --disable-log-error",
+  // Without TLS, so that a member that has lost its key still tells its position.
+  recover: "mariadbd --user=mysql --wsrep-recover --skip-ssl --disable-log-error",
   begin: ["galera_new_cluster"],
   upgradesItself: false,
 };

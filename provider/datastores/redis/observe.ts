@@ -256,7 +256,7 @@ async function softwareOf(
   const { options, client } = answers;
   return {
     ...packagesIn(answers, missing, cluster),
-    configured: options === sha256(withoutClient(optionsText(want, member, passwords, authority))),
+    configured: !answers.keyless && options === sha256(withoutClient(optionsText(want, member, passwords, authority))),
     ...(client !== sha256("") && { secured: isClientLine(client, passwords, want.options) }),
     current: isCurrent(want.options, running) && isUpgraded(answers, cluster),
     running,

@@ -1,5 +1,10 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+import execa from "execa";
+import { tellCertificates } from "../../../provider/member/observe";
 import { bundle, certificatesIn, each, ofThese } from "../../../provider/security/bundle";
 import { newAuthority, newLeaf } from "../../../provider/security/certificates";
 import { showsCertificate, writeCertificates } from "../../../provider/guest/certificates";
@@ -45,6 +50,25 @@ describe("a member's certificates", () => {
     const leaf = await newLeaf(authority, self.name, self.address);
     return { "ca.pem": bundle(authority), "server.pem": leaf.certificate, "server.key": leaf.key };
   };
+
+  it("are seen to be missing, and written again, when its key or its certificate is gone", async () => {
+    const folder = mkdtempSync(join(tmpdir(), "certificates-"));
+    const shell = async (command: string) => (await execa("bash", ["-ec", command])).stdout;
+    const write = async (path: string, text: string) => writeFileSync(path, text);
+    const guest = { look: shell, run: shell, write } as never;
+    const mend = async () =>
+      (await writeCertificates(guest, self, { wanted: one, step: undefined }, { ...place, folder })).anew;
+    const isKeyless = async () => (await shell(tellCertificates(folder, "/dev/null", ""))).includes("keyless=yes");
+    try {
+      await mend();
+      for (const file of ["server.key", "server.pem"]) {
+        rmSync(join(folder, file));
+        deepEqual([await isKeyless(), await mend(), await isKeyless(), await mend()], [true, true, false, false]);
+      }
+    } finally {
+      rmSync(folder, { recursive: true });
+    }
+  });
 
   it("are written whom it trusts first, and never a certificate beside a key that is not its own", async () => {
     const { guest, files, changed } = guestWith(await had(one));
