@@ -144,7 +144,7 @@ const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): string[] => av
 const kind: Kind<CassandraClusterArgs> = {
   ...numbered,
   own: ["version", "dataCenter", "numTokens", "heap", "configuration", "password", "packages"],
-  wrongTogether: (args) => [...wrongCount(args), ...wrongRacks(args)],
+  wrongTogether: (args, cluster) => [...wrongCount(args), ...wrongRacks(args, cluster)],
 };
 
 /** Refuses a number of members that is a risk, unless `allowUnsafe` names that. */
@@ -156,8 +156,8 @@ function wrongCount({ members, allowUnsafe = [] }: CassandraClusterArgs): string
 }
 
 /** Refuses racks that differ in size: each holds a copy of all rows, so members of the smaller ones hold more. */
-function wrongRacks(args: CassandraClusterArgs): string[] {
-  const { members, allowUnsafe = [], memberOverrides = {} } = args;
+function wrongRacks(args: CassandraClusterArgs, cluster: string): string[] {
+  const { allowUnsafe = [], memberOverrides = {} } = args;
   const racks = racksOf(args);
   const moved = Object.entries(memberOverrides).filter(([, { zone }]) => zone !== undefined);
   const wrong = moved.map(
@@ -165,8 +165,7 @@ function wrongRacks(args: CassandraClusterArgs): string[] {
       `memberOverrides.${member}.zone cannot be: a member's zone is its rack, as availabilityZones deal them`,
   );
   const sizes = [...new Set(racks)].map(
-    (rack) =>
-      Array.from({ length: members }, (_, index) => racks[index % racks.length]).filter((each) => each === rack).length,
+    (rack) => placesOf(cluster, args).filter(({ turn }) => racks[turn % racks.length] === rack).length,
   );
   if (new Set(sizes).size > 1 && !allowUnsafe.includes(Unsafe.UnevenRacks))
     wrong.push(

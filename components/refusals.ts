@@ -19,7 +19,7 @@ export interface Kind<KindArgs extends Args> {
   /** The other arguments that only this kind takes. */
   own: string[];
   /** What is wrong between arguments of which each is right by itself. */
-  wrongTogether: (args: KindArgs) => string[];
+  wrongTogether: (args: KindArgs, cluster: string) => string[];
   /** The names of all members. */
   membersOf: (cluster: string, args: KindArgs) => string[];
   namingOf: (cluster: string) => Naming;
@@ -39,7 +39,7 @@ export function refuseArguments<KindArgs extends Args>(
   const wrong = wrongName(cluster);
   // What members are called is judged only where their cluster's name can stand.
   if (wrong.length === 0) wrong.push(...wrongMembers(kind.membersOf(cluster, args), kind.namingOf(cluster), args));
-  refuseAll(cluster, [...kind.wrongTogether(args), ...wrong]);
+  refuseAll(cluster, [...kind.wrongTogether(args, cluster), ...wrong]);
   if (typeof args.access.privateKey === "string") publicHalf(cluster, args.access.privateKey);
   return late;
 }
