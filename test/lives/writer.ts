@@ -10,6 +10,8 @@ export interface Fared {
 
 /** A database, as a client of it sees it. */
 export interface Database {
+  /** Milliseconds between two rows, where the usual pace would take too much of the machine. */
+  readonly pause?: number;
   /** Writes one row, and gives up after `patience` milliseconds. Throws when it is not acknowledged. */
   put(id: number, patience: number): Promise<void>;
   /** The last row failed: the next one may go elsewhere. */
@@ -85,7 +87,7 @@ export class Writer {
         this.phase.rows += 1;
         this.last = now;
         this.acknowledged.push(id);
-        await sleep(pause);
+        await sleep(this.database.pause ?? pause);
       } catch (error) {
         this.lastFailure = String(error);
         this.database.failed();

@@ -12,6 +12,8 @@ const { consistencies } = types;
 
 /** A client over TLS that takes a row for written once most of the members that are to hold it have it. */
 export class Client implements Database {
+  readonly pause = 100;
+
   private constructor(
     private readonly driver: Driver,
     private readonly authorities: string[],
