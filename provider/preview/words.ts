@@ -9,6 +9,7 @@ import { byName } from "../datastores";
  */
 export function argument({ datastore }: Raw, property: string): string {
   if (property === "rootPassword") return byName(datastore as string).password;
+  if (property === "options.racks") return "availabilityZones";
   return property === "resource" ? "name" : property.replace(/^options\./, "");
 }
 

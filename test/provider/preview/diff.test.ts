@@ -336,6 +336,20 @@ describe("diff", () => {
     });
   });
 
+  it("refuses by name to change what decides where the rows of Cassandra lie", async () => {
+    const ring = { datastore: "cassandra", options: { racks: ["az1"], dataCenter: "dc1" } };
+    const changes = {
+      numTokens: { numTokens: 4 },
+      dataCenter: { dataCenter: "dc2" },
+      availabilityZones: { racks: ["az2"] },
+    };
+    for (const [name, change] of Object.entries(changes))
+      await rejects(
+        diff("orders", { ...stored({}), ...ring }, { ...known, ...ring, options: { ...ring.options, ...change } }),
+        new RegExp(`changing ${name} of a cluster that runs cannot be done`),
+      );
+  });
+
   it("refuses by name to change the options of a cluster that runs, and lets those of one that did not come up be mended", async () => {
     const news = { ...known, options: { ...known.options, configuration: { max_connections: 501 } } };
     await rejects(

@@ -109,6 +109,12 @@ describe("what a cluster needs of its cloud", () => {
       "flavor: m1.small has 2048 MiB of memory, but maxMemory = 1500mb and as much again, for what changes while a server writes its data anew, are 3000 MiB: take a larger flavor, or ask for less",
     ],
     [
+      "flavor that is smaller than Cassandra's heap",
+      { document: { ...document, datastore: "cassandra", options: { racks: ["az1"], heap: "4G" } } },
+      facts,
+      "flavor: m1.small has 2048 MiB of memory, but heap = 4G and 512 MiB beside it are 4608 MiB: take a larger flavor, or ask for less",
+    ],
+    [
       "flavor in whose memory it has just that room",
       { document: { ...document, datastore: "redis", options: { vendor: "redis", maxMemory: "1gb" } } },
       facts,

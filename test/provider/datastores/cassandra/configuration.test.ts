@@ -58,7 +58,8 @@ describe("Cassandra's settings of a member", () => {
   it("are refused where they are the package's own, or cannot be", () => {
     const wrong = (value: object) => failures(options, { ...given, ...value }).map(({ property }) => property);
     deepEqual(wrong({ configuration: { seed_provider: [] } }), ["configuration.seed_provider"]);
-    deepEqual(wrong({ configuration: { commitlog_directory: "/tmp" } }), ["configuration.commitlog_directory"]);
+    for (const key of ["commitlog_directory", "partitioner", "cluster_name"])
+      deepEqual(wrong({ configuration: { [key]: "other" } }), [`configuration.${key}`]);
     deepEqual(wrong({ configuration: { commitlog_sync: "periodic" } }), []);
     deepEqual(wrong({ heap: "lots", numTokens: 0 }), ["numTokens", "heap"]);
     deepEqual(wrong({ packages: { source: "http://example.org", key: "x" } }), ["packages.source", "packages.key"]);
