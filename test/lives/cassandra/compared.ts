@@ -1,17 +1,29 @@
 import { only } from "../../../provider/security/authorities";
 import type { Step } from "../../../provider/planning/step";
-import type { Sight } from "../../../provider/datastores/cassandra/sight";
-import { after as simulated } from "../../provider/datastores/cassandra/model";
+import { ups, type Sight } from "../../../provider/datastores/cassandra/sight";
+import { after as simulated, upOf } from "../../provider/datastores/cassandra/model";
 import { cameWithBoot } from "../booted";
 import { certifiedAfter } from "../certified";
 
 type Seen = Record<string, Sight>;
 
+/** Adds what the simulation knows and no look shows: the ring that lies on the volume of a member which is not up. */
+function withVolumes(seen: Seen): Seen {
+  const isMember = (sight: Sight) => "hasHadData" in sight && sight.hasHadData && !sight.left;
+  const members = Object.entries(seen).filter(([, sight]) => isMember(sight));
+  const ring = Object.fromEntries(members.map(([name]) => [name, "UN"]));
+  const away = members.filter(([, { is }]) => is !== "up");
+  return {
+    ...seen,
+    ...Object.fromEntries(away.map(([name, sight]) => [name, { ...sight, was: { ...upOf(name), ring } }])),
+  };
+}
+
 /** What the simulated guests show once the step is done. */
 export const after = (seen: Seen, step: Step, wanted: string[], authorities = only): Seen =>
-  certifiedAfter(seen, step, simulated(seen, step as never, wanted), authorities, false);
+  certifiedAfter(seen, step, simulated(withVolumes(seen), step as never, wanted), authorities, false);
 
-/** What nothing tells before: which version an image has, and what a server turns out to be that was starting. */
+/** What nothing tells before: which version an image has, what a ring holds that was down, and what a server turns out to be that was starting. */
 export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): void {
   if (cameWithBoot(before, step, seen)) Object.assign(expected, seen);
   for (const [name, sight] of Object.entries(seen)) {
@@ -21,6 +33,9 @@ export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): vo
     const was = before[name]?.is;
     if ((was === "starting" || was === "silent") && sight.is === "up") expected[name] = sight;
   }
+  if (step.do === "start" && ups(Object.entries(before)).length === 0)
+    for (const [name, { copies, fewest, own, secured }] of ups(Object.entries(seen)))
+      Object.assign(expected[name]!, { copies, own, secured }, fewest !== undefined && { fewest });
 }
 
 /** What a simulation cannot know: how Cassandra calls its members, and how much they hold. */
