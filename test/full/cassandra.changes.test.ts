@@ -125,18 +125,32 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await trial.nothingToDo();
   });
 
-  it("has its authority rotated by three changes, and restarts only to drop the former", async () => {
+  it("has its authority rotated by three changes, without a restart, and then refuses the former", async () => {
+    const guest = trial.cluster.guest("events-1");
+    await guest.look("cp /etc/datastores/cassandra/identity.pem /root/former.pem");
     const before = await trial.starts();
     await trial.want({ authorities: ["1", "2"] });
     await trial.during("trust another authority", () => trial.up());
     await trial.trust();
     await trial.want({ authorities: ["2", "1"] });
     await trial.during("another authority signs", () => trial.up());
-    deepEqual(await trial.starts(), before);
     await trial.want({ authorities: ["2"] });
-    deepEqual(await trial.previewed(), [`configure ${three.join(" ")} (drops authority 1)`, ...restarts, verified]);
+    deepEqual(await trial.previewed(), [`configure ${three.join(" ")} (drops authority 1)`, verified]);
     await trial.during("drop the former authority", () => trial.up());
     await trial.whole(three);
+    deepEqual(await trial.starts(), before);
+    const { caCertificate } = await trial.outputs<{ caCertificate: string }>();
+    for (const name of three) {
+      const answerTo = (identity: string) =>
+        trial.handshake(
+          "events-1",
+          `-tls1_2 -connect ${trial.cluster.address(name)}:7000`,
+          caCertificate,
+          `-cert ${identity}`,
+        );
+      match(await answerTo("/root/former.pem"), /alert/);
+      equal(await answerTo("/etc/datastores/cassandra/identity.pem"), "Verification: OK\n");
+    }
     await trial.nothingToDo();
   });
 

@@ -4,7 +4,7 @@ import { situationOf } from "../../member/situation";
 import { abreast, announced, oneByOne, restartsOfSilent, together, told, type Step } from "../../planning/step";
 import { rest } from "../../planning/stopping";
 import type { Wanted } from "../../planning/topology";
-import { drops, only } from "../../security/authorities";
+import { only } from "../../security/authorities";
 import { hops } from "./hops";
 import { underNew } from "./memory";
 import { noStreamBetweenMajors, unsafe } from "./rules";
@@ -20,6 +20,7 @@ import {
   type Sight,
   type Sights,
   type Standing,
+  type Up,
 } from "./sight";
 
 export type Do =
@@ -250,12 +251,20 @@ function mendRing({ lost, dead, serving, seen }: Outlook): Step<"repair" | "remo
   ];
 }
 
-/** One member secures all, for roles are the ring's. The accounts stay on as many members as they are. */
-const secureAccounts = ({ counted, accounts }: Outlook): Step<"secure">[] =>
-  together(
-    "secure",
-    namesWhere(counted, (sight) => serves(sight) && sight.is === "up" && !sight.secured).slice(0, 1),
-  ).map((step) => ({ ...step, what: String(accounts.copies), ...told("passwords", counted) }));
+/**
+ * One member secures all, for roles are the ring's. The accounts stay on as many members as they are. The provider's own
+ * password changes with the authority that signs.
+ */
+function secureAccounts({ wanted, counted, accounts }: Outlook): Step<"secure">[] {
+  const [signer] = wanted.authorities ?? only;
+  const isDue = (sight: Up) => serves(sight) && (!sight.secured || (sight.authorities?.[0] ?? signer) !== signer);
+  const on = namesWhere(ups(counted), isDue).slice(0, 1);
+  return together("secure", on).map((step) => ({
+    ...step,
+    what: String(accounts.copies),
+    ...told("passwords", counted),
+  }));
+}
 
 /**
  * New members join one after another: two that join side by side would take ranges from each other. The accounts follow
@@ -287,13 +296,9 @@ function tidyMembers({ staying, serving, joining }: Outlook): Step<"tidy">[] {
 
 /** Restarts members of the ring that wait for it, or gives their servers what is due: rack by rack. */
 function restartMembers(outlook: Outlook): Step<Do>[] {
-  const { wanted, staying, due } = outlook;
-  const { authorities = only } = wanted;
+  const { staying, due } = outlook;
   const waiting = ups(staying)
-    .filter(
-      ([name, sight]) =>
-        serves(sight) && (!sight.current || drops(authorities, sight) || name in due.resize || name in due.rebuild),
-    )
+    .filter(([name, sight]) => serves(sight) && (!sight.current || name in due.resize || name in due.rebuild))
     .sort(([, a], [, b]) => a.rack.localeCompare(b.rack))
     .map(([name]) => name);
   const comesBack = (name: string): Step<Do>[] => [{ do: "start", on: [name] }];

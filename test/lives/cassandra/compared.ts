@@ -21,7 +21,7 @@ function withVolumes(seen: Seen): Seen {
 
 /** What the simulated guests show once the step is done. */
 export const after = (seen: Seen, step: Step, wanted: string[], authorities = only): Seen =>
-  certifiedAfter(seen, step, simulated(withVolumes(seen), step as never, wanted), authorities, false);
+  certifiedAfter(seen, step, simulated(withVolumes(seen), step as never, wanted), authorities, true);
 
 /** What nothing tells before: which version an image has, what a ring holds that was down, and what a server turns out to be that was starting. */
 export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): void {
