@@ -73,7 +73,8 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Sight
   if (await hasWithdrawn(cluster, member, { state, told }))
     return {
       is: "silent",
-      why: "Cassandra runs, but was drained or has stopped serving after a disk error",
+      why: "Cassandra runs, but was drained or has stopped serving after a disk error: `sudo systemctl restart cassandra` brings it back",
+      withdrawn: true,
       ...prepared,
     };
   if (told) return { is: "up", ...(await viewOf(cluster, member, told, state === "activating")), current, ...prepared };

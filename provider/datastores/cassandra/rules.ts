@@ -33,7 +33,7 @@ type Rule = RuleOf<Situation>;
 /** The first rule that forbids any plan: they are in order of what a person has to mend first. */
 export function unsafe(situation: Situation): Refused | undefined {
   const rules: Rule[] = [
-    () => allAreSeen(situation, evidence),
+    () => allAreSeen(situation, evidence, (sight) => isRestarted(sight, situation)),
     () => noVolumeIsForeign(situation.counted, evidence),
     () => noDataVanished(situation, evidence, namesAre(situation.counted, "serves", "returns")),
     theyAreOneRing,
@@ -51,6 +51,10 @@ export function unsafe(situation: Situation): Refused | undefined {
   ];
   return firstRefusal(rules, situation);
 }
+
+/** Whether the plan itself brings a silent member back. */
+const isRestarted = (sight: Sight, { staying }: Situation): boolean =>
+  "withdrawn" in sight && staying.some(([, each]) => each === sight);
 
 /** The members that are one of these to the ring. */
 function namesAre(sights: SightsOf<Sight>, ...those: Standing[]): string[] {

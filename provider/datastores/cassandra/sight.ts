@@ -9,6 +9,8 @@ export interface Prepared extends PreparedMember {
   held?: true;
   /** It still has rows that later members hold in its place: they joined since it was last tidied. */
   surplus?: true;
+  /** Of a silent one: its server was drained, or has stopped serving. A restart takes nothing from the ring. */
+  withdrawn?: true;
   /** The oldest major version in whose format it has files. Left out where nobody looked. */
   files?: string;
 }

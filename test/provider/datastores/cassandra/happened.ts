@@ -46,6 +46,7 @@ const happens: Record<string, Happens> = {
   surplus: set({ surplus: true }),
   new: set({ hasHadData: false }),
   is: (seen, name, [version]) => void Object.assign(seen[name]!, { version, writtenBy: version, files: version }),
+  withdrawn: (seen, name) => void Object.assign(seen[name]!, { withdrawn: true }),
   files: (seen, name, [files]) => void Object.assign(seen[name]!, { files }),
   by: (seen, name, [authorities = ""]) => void Object.assign(seen[name]!, { authorities: authorities.split("+") }),
   // GiB that it holds, and that are free.
