@@ -168,7 +168,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     const { password: former } = await trial.outputs<{ password: string }>();
     const password = "another-pass-w0rd";
     await trial.want({ password });
-    deepEqual(await trial.previewed(), ["secure events-1 (new password)", verified]);
+    deepEqual(await trial.previewed(), ["secure events-1 (new password, 1 former ends)", verified]);
     await trial.up();
     for (const name of three) {
       equal(await trial.letsIn(name, "admin", password), true, name);
