@@ -75,7 +75,8 @@ async function server(
       if (command.includes("SELECT 1")) return `${JSON.stringify(way("not-a-secret"))}\n---\n1\n`;
       if (command.includes("dpkg-query"))
         return `version=1:10.11.19-0+deb12u1\nguarded=yes\noptions=${Buffer.from(files.get(optionsFile)!).toString("base64")}\n${files.has(runningFile) ? `---\n${files.get(runningFile)!}` : ""}`;
-      if (command.startsWith("cat ")) return files.get(command.split(" ")[1]!) ?? "";
+      const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+)/.exec(command) ?? [];
+      if (path) return files.get(path) ?? "";
       if (command.includes("/^Variables (--/"))
         return Object.entries(next)
           .map(([key, value]) => `${key.replaceAll("_", "-")}   ${value}\n`)

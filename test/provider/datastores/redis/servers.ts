@@ -629,7 +629,7 @@ export function guests(
         return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === withoutClient(file) ? sha256(withoutClient(optionsText(redis.want, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${header(redis.want.options)}`;
       }
       if (command === "cat /etc/datastores/redis/server.conf") return self.file;
-      const [, path] = /^cat (\S+) 2>\/dev\/null \|\| true$/.exec(command) ?? [];
+      const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+) 2>\/dev\/null \|\| true$/.exec(command) ?? [];
       if (path !== undefined) return self.files.get(path) ?? "";
       const [, sum] = /^grep -c ([0-9a-f]{64}) \/etc\/datastores\/redis\/server\.conf /.exec(command) ?? [];
       if (sum !== undefined) return `${self.file.split(sum).length - 1}\n`;
