@@ -1,5 +1,4 @@
 import type { Authority } from "../../document/inputs";
-import { Refused } from "../../errors";
 import { noteRead, showsCertificate, writeCertificates } from "../../guest/certificates";
 import type { Guest } from "../../guest/guest";
 import { offeredVersion, preferVersion, sparePackages, spareUnit } from "../../guest/packages";
@@ -26,8 +25,9 @@ import {
 import type { Cassandra } from "./cql";
 import { liveChanges } from "./live";
 import { nodetool } from "./nodetool";
-import { mibOf, type Options } from "./options";
+import type { Options } from "./options";
 import type { Do } from "./plan";
+import { refuseUnfitOptions } from "./refusals";
 import { seedsOf } from "./seeds";
 import { guarded, unit } from "./unit";
 
@@ -65,7 +65,7 @@ export const install: Step = async (cluster, member) => {
  */
 export const configure: Step = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  await refuseLargeHeap(cluster, guest);
+  await refuseUnfitOptions(cluster, guest);
   const owner = "cassandra:cassandra";
   await guest.run(sh`mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
   await guarded(cluster, guest, member.address);
@@ -84,22 +84,6 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
   }
   await noteRead(guest, folder);
 };
-
-/**
- * Refuses a heap that a member's memory cannot hold, before it is written: the server would not come back from its next
- * boot. A flavor that is still to come was judged by the preview.
- */
-async function refuseLargeHeap(cluster: Cassandra, guest: Guest): Promise<void> {
-  const { heap } = cluster.want.options;
-  if (heap === undefined) return;
-  const mib = Math.floor(Number(await guest.look("awk '/^MemTotal:/ { print $2 }' /proc/meminfo")) / 1024);
-  if (mibOf(heap) < mib || (await cluster.due?.())?.resize[guest.name] !== undefined) return;
-  throw new Refused(
-    "`heap` must fit into a member's memory",
-    `heap is ${heap}, and ${guest.name} has ${mib} MiB`,
-    "set a smaller `heap`, such as half of the memory, or a larger `flavor`",
-  );
-}
 
 /** Writes a member's settings, and has a server that runs read its seeds. */
 export async function writeOptions(

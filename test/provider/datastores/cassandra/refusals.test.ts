@@ -1,0 +1,46 @@
+import { equal, match, rejects } from "node:assert/strict";
+import { configure } from "../../../../provider/datastores/cassandra/prepare";
+import { newAuthority } from "../../../../provider/security/certificates";
+import { member } from "../../../support/cluster";
+import { servers } from "./servers";
+
+describe("a heap that is larger than the memory of a Cassandra member", () => {
+  it("is refused before anything is written, unless a larger flavor comes with it", async () => {
+    const { ring, done } = servers({ mode: "", unit: "inactive", answers: { MemTotal: "2097152\n" } });
+    ring.want.options.heap = "4G";
+    ring.authority = await newAuthority("db");
+    const step = { do: "configure" as const, on: ["db-2"] };
+    await rejects(configure(ring, member("db-2"), step), /heap is 4G, and db-2 has 2048 MiB/);
+    equal(done(), "");
+    const due = async () => ({ resize: { "db-2": "m1.large" }, rebuild: {} });
+    await configure({ ...ring, due }, member("db-2"), step);
+    match(done(), /MAX_HEAP_SIZE=4G HEAP_NEWSIZE=1024M/);
+  });
+});
+
+describe("what decides where the rows of a Cassandra member lie", () => {
+  const step = { do: "configure" as const, on: ["db-2"] };
+  const answers = { "rack.properties": "dc=dc1\nrack=az1\n", "/run/datastores/options": "num_tokens: 16\n" };
+  const changes = [
+    [{ numTokens: 4 }, /`numTokens`.*db-2 runs with 16, and would get 4/],
+    [{ dataCenter: "dc2" }, /`dataCenter`.*db-2 runs with dc1, and would get dc2/],
+    [{ racks: ["az1", "az2"] }, /`availabilityZones`.*db-2 runs with az1, and would get az2/],
+  ] as const;
+
+  it("is not changed while its server runs", async () => {
+    for (const [change, refusal] of changes) {
+      const { ring, done } = servers({ mode: "NORMAL", unit: "active", answers });
+      Object.assign(ring.want.options, change);
+      await rejects(configure(ring, member("db-2"), step), refusal);
+      equal(done(), "");
+    }
+  });
+
+  it("can be set back where the server did not start with it", async () => {
+    const { ring, done } = servers({ mode: "", unit: "failed", answers });
+    ring.want.options.numTokens = 4;
+    ring.authority = await newAuthority("db");
+    await configure(ring, member("db-2"), step);
+    match(done(), /num_tokens: 4/);
+  });
+});
