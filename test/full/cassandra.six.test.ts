@@ -5,6 +5,8 @@ import { CassandraTrial } from "../lives/cassandra/trial";
 const [old, next] = releases;
 const three = ["events-1", "events-2", "events-3"];
 const six = [...three, "events-4", "events-5", "events-6"];
+/** Rows of 100 KiB: 1 GiB on each of three members. */
+const ballast = 10_486;
 
 describe("a Cassandra cluster that gets another release, and three more members, on real guests", function () {
   const trial = new CassandraTrial(this);
@@ -19,6 +21,7 @@ describe("a Cassandra cluster that gets another release, and three more members,
       );
 
   it(`is created with ${old}, and written to`, async () => {
+    await trial.want({ volumeSize: 6, configuration: { write_request_timeout: "10s" } });
     await trial.up();
     await trial.whole(three);
     for (const name of three) {
@@ -42,11 +45,28 @@ describe("a Cassandra cluster that gets another release, and three more members,
     await trial.nothingToDo();
   });
 
+  it("takes a gibibyte of rows", () => trial.fill("ballast", { rows: ballast }));
+
   it("grows by one member for each rack", async () => {
     await trial.want({ members: 6 });
     await trial.during("grow 3 to 6", () => trial.up());
     await trial.whole(six);
     await trial.nothingToDo();
+  });
+
+  it("lets nobody leave while a member lacks room for the rows that it would get", async () => {
+    const [guest, hog] = [trial.cluster.guest("events-1"), "/var/lib/datastore/hog"];
+    await guest.look(`fallocate -l $(($(df -m --output=avail /var/lib/datastore | tail -n 1) - 700))M ${hog}`);
+    await trial.want({ members: 3 });
+    match(
+      await trial.refused(["up", "--yes", "--skip-preview"]),
+      /events-1 would get about 0\.\d GiB, and has 0\.\d GiB free/,
+    );
+    await guest.look(`rm ${hog}`);
+    deepEqual(await trial.servers(), six);
+    await trial.want({ members: 6 });
+    await trial.up();
+    await trial.whole(six);
   });
 
   it("goes on without a member that is gone for good, and shrinks to three", async () => {
@@ -58,7 +78,9 @@ describe("a Cassandra cluster that gets another release, and three more members,
     });
     deepEqual(await trial.servers(), three);
     await trial.whole(three);
+    equal(await trial.count("ballast"), ballast);
     await trial.want({ forget: [] });
+    await trial.up();
     await trial.nothingToDo();
   });
 

@@ -1,7 +1,4 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { randomBytes } from "node:crypto";
-import type { Client } from "cassandra-driver";
-import { driverOf, type Access } from "../lives/cassandra/client";
 import { CassandraTrial } from "../lives/cassandra/trial";
 import { until } from "../lives/trial";
 
@@ -17,21 +14,11 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
   const trial = new CassandraTrial(this);
   let singles = 0;
 
-  async function asClient<T>(act: (driver: Client) => Promise<T>): Promise<T> {
-    const access = await trial.outputs<Access>();
-    const driver = driverOf(access, "admin", access.password);
-    return act(driver).finally(() => driver.shutdown());
+  async function writeSingles(): Promise<void> {
+    await trial.fill("single", { copies: 1, first: singles, rows: 200, bytes: 10 });
+    singles += 200;
   }
-  const insert = (driver: Client, keyspace: string, id: number, bytes: number) =>
-    driver.execute(`INSERT INTO ${keyspace}.rows_ (id, filler) VALUES (?, ?)`, [id, randomBytes(bytes)], {
-      prepare: true,
-    });
-  const writeSingles = () =>
-    asClient(async (driver) => {
-      for (const end = singles + 200; singles < end; singles++) await insert(driver, "single", singles, 10);
-    });
-  const countSingles = () =>
-    asClient(async (driver) => (await driver.execute("SELECT id FROM single.rows_")).rowLength);
+  const countSingles = () => trial.count("single");
 
   /** Runs `pulumi up`, and kills the server of `victim` once `mover` has streamed 5 MB. What the run says then. */
   async function breakStream(mover: string, victim: string): Promise<string> {
@@ -53,14 +40,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     await trial.want({ configuration: { ...slow, write_request_timeout: "10s" } });
     await trial.up();
     await trial.whole(three);
-    await asClient(async (driver) => {
-      for (const [keyspace, copies] of Object.entries({ ballast: 3, single: 1 })) {
-        const replication = `{'class': 'NetworkTopologyStrategy', 'dc1': ${copies}}`;
-        await driver.execute(`CREATE KEYSPACE ${keyspace} WITH replication = ${replication}`);
-        await driver.execute(`CREATE TABLE ${keyspace}.rows_ (id int PRIMARY KEY, filler blob)`);
-      }
-      for (let id = 0; id < ballast; id++) await insert(driver, "ballast", id, 100 * 1024);
-    });
+    await trial.fill("ballast", { rows: ballast });
     await writeSingles();
     await trial.write();
   });
@@ -101,7 +81,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
   });
 
   it("replaces a lost member with the next run, after a member that gave the rows crashed", async () => {
-    await asClient((driver) => driver.execute("DROP KEYSPACE single"));
+    await trial.asClient((driver) => driver.execute("DROP KEYSPACE single"));
     await trial.during(
       "a lost member, a giver killed",
       async () => {

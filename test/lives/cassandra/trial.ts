@@ -1,6 +1,8 @@
 import { deepEqual } from "node:assert/strict";
+import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
+import type { Client as Driver } from "cassandra-driver";
 import { exec, serveCassandra } from "../../../devcloud";
 import type { Major } from "../../../tools/cassandra";
 import { Trial, until, type Lost } from "../trial";
@@ -60,6 +62,34 @@ export class CassandraTrial extends Trial {
     for (const volume of volumes.filter((each) => each.startsWith(name)))
       await exec(["openstack", "--os-cloud", "devcloud", "volume", "delete", volume]);
     await this.refresh();
+  }
+
+  /** Acts as the administrator, on a connection of its own. */
+  async asClient<T>(act: (driver: Driver) => Promise<T>): Promise<T> {
+    const access = await this.outputs<Access>();
+    const driver = driverOf(access, "admin", access.password);
+    return act(driver).finally(() => driver.shutdown());
+  }
+
+  /** Writes rows of random bytes, which do not compress, into the table `rows_` of a keyspace. Creates both if need be. */
+  fill(keyspace: string, { copies = 3, first = 0, rows = 1, bytes = 100 * 1024 }): Promise<void> {
+    return this.asClient(async (driver) => {
+      const replication = `{'class': 'NetworkTopologyStrategy', 'dc1': ${copies}}`;
+      await driver.execute(`CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`);
+      await driver.execute(`CREATE TABLE IF NOT EXISTS ${keyspace}.rows_ (id int PRIMARY KEY, filler blob)`);
+      const insert = `INSERT INTO ${keyspace}.rows_ (id, filler) VALUES (?, ?)`;
+      for (let id = first; id < first + rows; id++)
+        await driver.execute(insert, [id, randomBytes(bytes)], { prepare: true });
+    });
+  }
+
+  /** How many of the rows that `fill` wrote are there. */
+  count(keyspace: string): Promise<number> {
+    return this.asClient(async (driver) => {
+      let rows = 0;
+      for await (const _ of await driver.execute(`SELECT id FROM ${keyspace}.rows_`, [], { fetchSize: 100 })) rows++;
+      return rows;
+    });
   }
 
   /** The client trusts the authorities that the cluster now tells. */
