@@ -221,7 +221,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await trial.refresh();
     match(
       await trial.refused(["preview"]),
-      /a cluster that runs on older data takes nobody in who holds newer.*the cluster was started without orders-1, orders-2: both have gone on since, so decide which data is right\. To keep the newer: on those that run stop MariaDB, `mv/s,
+      /a cluster that runs on older data takes nobody in who holds newer.*the cluster was started without orders-1, orders-2: both have gone on since, so decide which data is right\. To keep the newer: on those that run stop the database, `mv/s,
     );
     await on(
       "orders-3",

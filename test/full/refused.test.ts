@@ -194,13 +194,13 @@ describe("what is refused", function () {
     {
       change: { configuration: { "[client]": "" } },
       says: [
-        "configuration.[client]: is not the name of a MariaDB server option: give one as it stands in an option file, such as max_connections",
+        "configuration.[client]: is not the name of a server option: give one as it stands in an option file, such as max_connections",
       ],
     },
     {
       change: { configuration: { init_connect: "SET @a = 1,\n@b = 2" } },
       says: [
-        "configuration.init_connect: has a NUL or a line break, which MariaDB's tools do not take for a part of the value: write it in one line",
+        "configuration.init_connect: has a NUL or a line break, which the database's tools do not take for a part of the value: write it in one line",
       ],
     },
     {

@@ -17,7 +17,7 @@ const positionOf = (sight: Sight): number => (sight.is === "down" && sight.data.
 function asArgument(sights: Sights): string {
   const alive = namesWhere(sights, ({ is }) => is !== "down");
   if (alive.length > 0)
-    return `. With MariaDB stopped on ${alive.join(", ")} too, it says how to go on without that data`;
+    return `. With the database stopped on ${alive.join(", ")} too, it says how to go on without that data`;
   const [first, ...others] = sights
     .filter(([, sight]) => mayBeChosen(sight))
     .sort(([, a], [, b]) => positionOf(b) - positionOf(a))
@@ -56,7 +56,7 @@ export function chosen({ from, evidence: decided }: Recovery, sights: Sights): C
     throw new Refused(
       "a decision counts on what is seen now",
       evidence(sights),
-      "run `pulumi refresh`: it lets MariaDB tell what each member holds",
+      "run `pulumi refresh`: it lets the database tell what each member holds",
     );
   if (decided !== now)
     throw new Refused(

@@ -19,7 +19,7 @@ const ours: [string, string][] = [
   ]),
   ...["port", "socket", "bind_address", "networking", "extra_port"].map((name): [string, string] => [
     name,
-    "clients, members and the package itself reach MariaDB there",
+    "clients, members and the package itself reach the database there",
   ]),
   ["binlog_format", "Galera replicates rows"],
   ["default_storage_engine", "Galera replicates InnoDB's tables"],
@@ -28,7 +28,7 @@ const ours: [string, string][] = [
     name,
     "the cluster has an authority and certificates of its own",
   ]),
-  ...["pid_file", "user"].map((name): [string, string] => [name, "Debian's unit starts and ends MariaDB by it"]),
+  ...["pid_file", "user"].map((name): [string, string] => [name, "systemd starts and ends the database by it"]),
   ["bootstrap", "it ends the server once it has started"],
   ["plugin_dir", "Debian's packages put the plugins there"],
   ["plugin_load", "it leaves out the plugins that Debian's own files load; give them as plugin_load_add"],
@@ -142,7 +142,7 @@ export const options = z
           .string()
           .regex(/^[A-Za-z][\w-]{0,79}$/, {
             error:
-              "is not the name of a MariaDB server option: give one as it stands in an option file, such as max_connections",
+              "is not the name of a server option: give one as it stands in an option file, such as max_connections",
           })
           .refine((key) => !isOurs(key), {
             error: ({ input }) => `is set by the package itself: leave it out; ${whyOurs(String(input))}`,
@@ -153,10 +153,10 @@ export const options = z
               .string()
               .refine((value) => !ending.test(value), {
                 error:
-                  "has a NUL or a line break, which MariaDB's tools do not take for a part of the value: write it in one line",
+                  "has a NUL or a line break, which the database's tools do not take for a part of the value: write it in one line",
               })
               .refine((value) => Buffer.byteLength(JSON.stringify(value)) <= valueBytes, {
-                error: `is longer than a line of MariaDB's option files can be: ${valueBytes} bytes at most, quoted; shorten it`,
+                error: `is longer than a line of an option file can be: ${valueBytes} bytes at most, quoted; shorten it`,
               }),
             z.number(),
             z.boolean(),

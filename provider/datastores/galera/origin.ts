@@ -102,13 +102,13 @@ function positionsAreKnown(unknown: Holder[], sights: Sights): Refused | undefin
     return new Refused(
       rule,
       evidence(sights),
-      "run `pulumi refresh`: it lets MariaDB tell, and the preview after it names the member to recover from",
+      "run `pulumi refresh`: it lets the database tell, and the preview after it names the member to recover from",
     );
   const names = unknown.map(({ name }) => name).join(", ");
   return orDecide(
     rule,
     sights,
-    `read in \`journalctl -u datastores-position\` on ${names} why MariaDB cannot tell its position, and mend it; to go without that data, ${setAside} there`,
+    `read in \`journalctl -u datastores-position\` on ${names} why the database cannot tell its position, and mend it; to go without that data, ${setAside} there`,
   );
 }
 

@@ -20,7 +20,7 @@ import {
 
 export const markerFile = "/var/lib/datastore/.datastore.json";
 /** What a person does to let a member start anew without the data that it holds. */
-export const setAside = `stop MariaDB, \`mv /var/lib/datastore/mysql /var/lib/datastore/mysql.aside\`, and write false for hasHadData into ${markerFile}`;
+export const setAside = `stop the database, \`mv /var/lib/datastore/mysql /var/lib/datastore/mysql.aside\`, and write false for hasHadData into ${markerFile}`;
 
 interface Situation extends SituationOf<Sight> {
   /** Members whose server is about to be made again. */
@@ -152,7 +152,7 @@ const theyAreOneCluster: Rule = ({ counted, staying, running, forgotten }) => {
     return new Refused(
       "a cluster has no members but those that are known",
       evidence(counted),
-      "a run that was killed may have let others in: set the arguments to what that run wanted, run `pulumi up` to its end, and change them then; else stop MariaDB on those that do not belong to it",
+      "a run that was killed may have let others in: set the arguments to what that run wanted, run `pulumi up` to its end, and change them then; else stop the database on those that do not belong to it",
     );
   if (sizes.size === 1 && size >= running.length && size <= most) return undefined;
   return new Refused(
@@ -160,7 +160,7 @@ const theyAreOneCluster: Rule = ({ counted, staying, running, forgotten }) => {
     evidence(counted),
     forgotten.length > 0
       ? `the cluster still counts a member that cannot be seen: power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
-      : "if members are just finding each other, run `pulumi up` again; else stop MariaDB on those that do not belong together",
+      : "if members are just finding each other, run `pulumi up` again; else stop the database on those that do not belong together",
   );
 };
 

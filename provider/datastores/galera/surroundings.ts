@@ -61,11 +61,11 @@ async function makeFolders(guest: Guest, options: string): Promise<Map<string, s
     const answer = await guest.run(sh`folder=${folder} file=${file}
 ${isOwn ? "true" : "false"} && [ ! -e "$folder" ] && install -d -o mysql -g mysql -m 2750 "$folder" || true
 if [ ! -d "$folder" ]; then echo "has no folder $folder"
-elif [ -f "$file" ]; then runuser -u mysql -- test -w "$file" || echo "does not let MariaDB write to $file"
-elif ! runuser -u mysql -- test -w "$folder"; then echo "does not let MariaDB write to $folder"
+elif [ -f "$file" ]; then runuser -u mysql -- test -w "$file" || echo "does not let the database write to $file"
+elif ! runuser -u mysql -- test -w "$folder"; then echo "does not let the database write to $folder"
 fi`);
     if (answer !== "") wrong.set(setting, `${guest.name} ${answer.trim()}`);
-    else if (isBelow(closed, `${folder}/`)) wrong.set(setting, `Debian's unit does not let MariaDB write to ${folder}`);
+    else if (isBelow(closed, `${folder}/`)) wrong.set(setting, `its unit does not let the database write to ${folder}`);
   }
   return wrong;
 }

@@ -22,11 +22,10 @@ describe("galera options", () => {
   const size = 'must be a size such as "512M" or "2G", as a string: Galera\'s own words';
   const version =
     'must be a major version such as "10.11", as a string; left out, it is what the image\'s package sources offer';
-  const noName =
-    "is not the name of a MariaDB server option: give one as it stands in an option file, such as max_connections";
+  const noName = "is not the name of a server option: give one as it stands in an option file, such as max_connections";
   const swallowed =
-    "has a NUL or a line break, which MariaDB's tools do not take for a part of the value: write it in one line";
-  const long = "is longer than a line of MariaDB's option files can be: 4000 bytes at most, quoted; shorten it";
+    "has a NUL or a line break, which the database's tools do not take for a part of the value: write it in one line";
+  const long = "is longer than a line of an option file can be: 4000 bytes at most, quoted; shorten it";
   for (const [wrong, property, reason] of [
     [{ gcacheSize: "lots" }, "gcacheSize", size],
     [
