@@ -3,7 +3,7 @@ import { sh } from "./shell";
 
 /** A source of packages, and the key that signs it. */
 export interface Source {
-  /** A line as apt takes it: `deb https://… 50x main`. */
+  /** A line as apt takes it: `deb https://… 50x main`. Or several lines, of sources with one key. */
   source: string;
   /** In ASCII armour, or where it is to be had. */
   key: string;
@@ -20,8 +20,9 @@ export async function addSource(guest: Guest, { source, key }: Source): Promise<
       sh`curl -fsSL --retry 3 --max-time 60 -o ${keyFile}.new ${key.trim()} && mv ${keyFile}.new ${keyFile}`,
     );
   else await guest.write(keyFile, `${key.trim()}\n`);
-  const signed = /^deb\s+\[/.test(source)
-    ? source.replace(/^deb\s+\[/, `deb [signed-by=${keyFile} `)
-    : source.replace(/^deb\s+/, `deb [signed-by=${keyFile}] `);
+  const signed = source.replace(
+    /^[ \t]*deb\s+(\[)?/gm,
+    (_, bracket) => `deb [signed-by=${keyFile}${bracket ? "" : "]"} `,
+  );
   await guest.write(sourceFile, `${signed.trim()}\n`);
 }
