@@ -1,6 +1,7 @@
 import { z } from "zod";
 import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
 import { isDropped } from "./dropped";
+import { versionsOfPercona, wrongInPercona } from "./optionsOfPercona";
 import { container, wrongParts } from "./replication";
 import { optionOf, unquoted } from "./spelling";
 
@@ -39,6 +40,8 @@ const ours: [string, string][] = [
 
 /** Galera's settings that harm nobody, whatever their value. */
 const harmless = [
+  "applier_threads",
+  "applier_uk_checks",
   "auto_increment_control",
   "causal_reads",
   "debug",
@@ -46,8 +49,10 @@ const harmless = [
   "log_conflicts",
   "max_ws_rows",
   "max_ws_size",
+  "min_log_verbosity",
   "mode",
   "provider_options",
+  "restart_replica",
   "restart_slave",
   "retry_autocommit",
   "slave_threads",
@@ -61,9 +66,10 @@ const harmless = [
 const galeras: [RegExp, string][] = [
   [/^wsrep_(sst|start_position|data_home|recover)/, "the package decides how a member gets its data"],
   [
-    /^wsrep_(desync|reject|dirty_reads|ignore_apply|slave_fk|certif|osu|forced|convert|gtid)/,
+    /^wsrep_(desync|reject|dirty_reads|ignore_apply|slave_fk|applier_fk|certif|osu|forced|convert|gtid)/,
     "members would come to differ, or answer with data that do not count",
   ],
+  [/^wsrep_replicate_myisam$/, "Galera replicates only InnoDB's tables safely"],
   [/^wsrep_on$/, "without it a member keeps its writes to itself"],
   [/^(wsrep_|w(s(r(ep?)?)?)?$)/, "members find each other by it"],
 ];
@@ -185,5 +191,18 @@ export const options = z
         path: ["configuration", key],
         message: `is no option of MariaDB ${wanted} any more, which would not start: leave it out`,
       });
+  })
+  .superRefine(({ vendor, version, configuration }, context) => {
+    if (vendor !== "percona") return;
+    if (version !== undefined && !versionsOfPercona.includes(version))
+      context.addIssue({
+        code: "custom",
+        path: ["version"],
+        message: `must be "${versionsOfPercona.join('" or "')}" with Percona; it is "${version}"`,
+      });
+    for (const key of Object.keys(configuration)) {
+      const message = wrongInPercona(key, configuration, version);
+      if (message !== undefined) context.addIssue({ code: "custom", path: ["configuration", key], message });
+    }
   });
 export type Options = z.infer<typeof options>;

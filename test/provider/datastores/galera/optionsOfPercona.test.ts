@@ -1,0 +1,39 @@
+import { equal, match } from "node:assert/strict";
+import { options } from "../../../../provider/datastores/galera/options";
+
+const refusalOf = (given: object): string =>
+  (options.safeParse({ vendor: "percona", ...given }).error?.issues ?? [])
+    .map((issue) => `${issue.path.join(".")} ${(issue.code === "invalid_key" ? issue.issues[0]! : issue).message}`)
+    .join("\n");
+
+describe("the options of Percona XtraDB Cluster", () => {
+  for (const [key, value, why] of [
+    ["binlog_format", "MIXED", "Galera replicates rows"],
+    ["default_storage_engine", "MyISAM", "InnoDB's tables"],
+    ["wsrep_replicate_myisam", "ON", "only InnoDB's tables"],
+    ["skip-pxc-encrypt-cluster-traffic", "", "cannot reach each other"],
+    ["pxc_maint_mode", "MAINTENANCE", "the state of one member"],
+    ["replica_skip_errors", "all", "would skip writes"],
+    ["log-output", "'table'", "give FILE"],
+    ["expire_logs_days", "7", "8.4 any more"],
+  ] as const)
+    it(`refuse ${key} = ${value}, by name and with the reason`, () =>
+      match(
+        refusalOf({ version: "8.4", configuration: { [key]: value } }),
+        new RegExp(`^configuration.${key} .*${why}`),
+      ));
+
+  it("refuse a version of MariaDB", () =>
+    equal(refusalOf({ version: "10.11" }), 'version must be "8.0" or "8.4" with Percona; it is "10.11"'));
+
+  it("allow what the server starts with", () => {
+    for (const given of [
+      { configuration: { wsrep_applier_threads: 4, log_output: "FILE,TABLE" } },
+      { configuration: { log_output: "TABLE", pxc_strict_mode: "PERMISSIVE" } },
+      { version: "8.0", configuration: { expire_logs_days: 7 } },
+      { version: "8.4", configuration: { loose_expire_logs_days: 7 } },
+      { vendor: "mariadb", configuration: { log_output: "TABLE" } },
+    ])
+      equal(refusalOf(given), "");
+  });
+});
