@@ -75,13 +75,14 @@ const questionIn = (text: string): Question =>
 
 /** What a planner is asked for, by the words that all datastores have for it. */
 const wantedBy = (question: Question, members: string[]): Wanted => {
-  const { forget, replace, resize, rebuild, authorities, recovery, state, abreast, version } = question;
+  const { forget, replace, resize, rebuild, authorities, recovery, state, abreast, vendor, version } = question;
   return {
     members,
     forget,
     replace,
     due: { resize: pairs(resize), rebuild: pairs(rebuild) },
     authorities,
+    vendor: vendor?.[0],
     version: version?.[0],
     ...(recovery && { recovery: { from: recovery[0]!, evidence: recovery[1]! } }),
     ...(state && { state: state[0] as State }),

@@ -1,5 +1,6 @@
 import type { Hop, Hops } from "../../planning/versions";
 import type { Step } from "../../planning/step";
+import type { Wanted } from "../../planning/topology";
 import type { Options } from "./options";
 import { runs, type Sight } from "./sight";
 
@@ -21,9 +22,14 @@ export const hops: Record<Options["vendor"], Hops> = {
 /**
  * Gives all members the defaults of their own version at the end of the run in which the last one gets it. Until then
  * each has those of the older version, by which the same statement makes the same tables everywhere. None does while a
- * canary keeps others back, whose version is not told.
+ * canary keeps others back, whose version is not told. Percona's members keep their own defaults all along.
  */
-export function adopts(members: string[], seen: Record<string, Sight>, hop: Record<string, Hop>): Step<"configure">[] {
+export function adopts(
+  { members, vendor }: Wanted,
+  seen: Record<string, Sight>,
+  hop: Record<string, Hop>,
+): Step<"configure">[] {
+  if (vendor === "percona") return [];
   const sights = members.flatMap((name) => {
     const sight = seen[name];
     return sight && "installed" in sight && sight.installed ? [{ name, ...sight }] : [];

@@ -9,7 +9,7 @@ import { evidence, historiesOf, isLockedOut, isPrepared, mayRun, runs, type Sigh
  * which the others outlive. One that is down, as a cut in that restart leaves it, is started instead. What else there
  * is to do is seen after that.
  */
-export function letIn(sights: Sights, locked: string[]): Step<"secure" | "restart">[] {
+export function letIn(sights: Sights, locked: string[], unit: string): Step<"secure" | "restart">[] {
   const [inside] = namesWhere(sights, runs);
   if (inside !== undefined)
     return [secure(inside), ...locked.map((name) => restart(name, "if it still lets nobody in"))];
@@ -23,7 +23,7 @@ export function letIn(sights: Sights, locked: string[]): Step<"secure" | "restar
   throw new Refused(
     "a member that lets nobody in is restarted only while all others run",
     evidence(sights),
-    `run \`sudo systemctl restart mariadb\` on ${others.join(", ")}, then \`pulumi refresh\` and \`pulumi up\``,
+    `run \`sudo systemctl restart ${unit}\` on ${others.join(", ")}, then \`pulumi refresh\` and \`pulumi up\``,
   );
 }
 

@@ -74,9 +74,9 @@ export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
   const refusal = unsafe({ ...situation, replaced: wanted.replace ?? [], recovery: wanted.recovery });
   if (refusal) throw refusal;
   const locked = namesWhere(counted, isLockedOut);
-  if (locked.length > 0) return letIn(counted, locked);
-
   const { vendor = "mariadb" } = wanted;
+  if (locked.length > 0) return letIn(counted, locked, vendor === "percona" ? "mysql" : "mariadb");
+
   const common = outlookOf(wanted, seen, situation, hops[vendor as keyof typeof hops]);
   const lost = lostOf(situation);
   // They had their time to find each other and did not. What each holds is seen once it is down; who starts, then too.
@@ -101,7 +101,7 @@ export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
     ...upgradeRunning(outlook),
     ...restartMembers(outlook),
     ...letLeave(outlook),
-    ...adopts(wanted.members, seen, outlook.hop),
+    ...adopts(wanted, seen, outlook.hop),
   ];
   return steps.length > 0 || isUntidy(outlook) ? [...steps, { do: "verify", on: wanted.members }] : [];
 }

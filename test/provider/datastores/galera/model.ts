@@ -1,3 +1,4 @@
+import { versionsOfPercona } from "../../../../provider/datastores/galera/optionsOfPercona";
 import { runs, type Data, type Prepared, type Sight } from "../../../../provider/datastores/galera/sight";
 import { isOlder } from "../../../../provider/planning/versions";
 import type { Step } from "../../../../provider/planning/step";
@@ -266,6 +267,7 @@ function haveAlike(seen: Seen, name: string): void {
   const { version } = self;
   if (
     version !== undefined &&
+    !versionsOfPercona.includes(version) &&
     others.some(
       (other) =>
         isOlder(other.version!, version) ||

@@ -21,8 +21,19 @@ const sights = (words: string[]): Seen =>
 
 const answer = (want: Wanted, seen: Seen): string[] => answerOf(galera, want, seen);
 
+/** Plans, and expects the same steps for Percona wherever no version matters. The others stand in `*-with-percona.plan`. */
+function planForBoth(want: Wanted, seen: Seen) {
+  const steps = plan(want, seen);
+  if (!Object.values(seen).some((each) => "version" in each || "writtenBy" in each))
+    deepEqual(plan({ ...want, vendor: "percona" }, seen), steps);
+  return steps;
+}
+
 describe("galera plan", () => {
-  goldens(`${__dirname}/plans`, galera, ({ want = [], seen = [] }) => ({ members: want, seen: sights(seen) }));
+  goldens(`${__dirname}/plans`, { ...galera, plan: planForBoth }, ({ want = [], seen = [] }) => ({
+    members: want,
+    seen: sights(seen),
+  }));
 
   it("what a preview takes for a new server is what the planner knows as such", () => {
     deepEqual(lines(plan({ members: ["db-1"] }, { "db-1": galera.blank })).slice(0, 4), [
