@@ -10,7 +10,10 @@ import { vendorOf } from "./vendor";
 export async function judgeOptions(guest: Guest, text: string): Promise<string | undefined> {
   const judgementOf = async (options: string) =>
     readJudgement(
-      await guest.look(`${serverWith(guest)} --help --verbose 2>&1 >/dev/null || echo "exit status $?"`, options),
+      await guest.look(
+        `${serverWith(guest)} ${vendorOf(guest).validate} 2>&1 >/dev/null || echo "exit status $?"`,
+        options,
+      ),
     );
   const alone = await judgementOf(text);
   const { errors, warnings } = alone.errors.some((line) => line.startsWith("unknown "))
@@ -21,6 +24,10 @@ export async function judgeOptions(guest: Guest, text: string): Promise<string |
     ? `${vendorOf(guest).title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Mend it in \`configuration\``
     : undefined;
 }
+
+const misread = /was not recognized\. Set to OFF\.$/;
+/** Warnings of the limits of the shell that asks, of tables that are not looked at, and of what packages set. */
+const notTheUsers = /max_open_files|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
 
 /**
  * Reads what a server says of its options, in lines such as `2026-11-24 0:59:13 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'foo_bar=1'`; the reason of some
@@ -43,11 +50,16 @@ export function readJudgement(answer: string): { errors: string[]; warnings: str
   ];
   const labelled = (label: string) =>
     lines.filter((line) => line.startsWith(label)).map((line) => line.slice(label.length).trim());
-  const errors = labelled("[ERROR]").filter((line) => line !== "Aborting");
+  const errors = [
+    ...labelled("[ERROR]").filter((line) => line !== "Aborting"),
+    // MySQL would start, and take `yes` for off.
+    ...labelled("[Warning]")
+      .filter((line) => misread.test(line))
+      .map((line) => line.replace(misread, "is neither ON nor OFF")),
+  ];
   const failed = lines.at(-1)?.startsWith("exit status");
   return {
     errors: errors.length > 0 || !failed ? errors : lines.filter((line) => !line.startsWith("[")),
-    // The limits are those of the shell that asks, and the tables are not looked at: neither is the service's.
-    warnings: labelled("[Warning]").filter((line) => !/max_open_files|mysql\.plugin table/.test(line)),
+    warnings: labelled("[Warning]").filter((line) => !misread.test(line) && !notTheUsers.test(line)),
   };
 }

@@ -13,8 +13,6 @@ export const newcomers = (members: string[], seen: Record<string, Sight>): Recor
 
 const holdsData = (sight: Sight): boolean => sight.is !== "down" || sight.data.is !== "none" || sight.hasHadData;
 
-/** MiB beside the buffer pool: connections, dictionaries, and writes that are under way (MariaDB Memory Allocation). */
-const beside = 256;
 /**
  * MiB of Debian's packages, the archives and indexes that they come by, and the data directory that Debian makes and
  * nobody uses.
@@ -46,8 +44,8 @@ export function needs({ vendor: name, version, configuration }: Options): Needs 
     rivals: rivals.filter((each) => !each.startsWith(vendor.server)),
     ports: { clients: [3306], members: [4444, 4567, 4568] },
     memory: {
-      mib: Math.ceil((bytesOf(pool) ?? 0) / 2 ** 20) + beside,
-      by: `innodb_buffer_pool_size = ${pool} and ${beside} MiB beside it`,
+      mib: Math.ceil((bytesOf(pool) ?? 0) / 2 ** 20) + vendor.memory,
+      by: `innodb_buffer_pool_size = ${pool} and ${vendor.memory} MiB beside it`,
     },
     // As MariaDB reckons itself (Server System Variables: open_files_limit).
     files: {

@@ -1,7 +1,7 @@
 import { posix } from "node:path";
 import { drops, only } from "../../security/authorities";
 import { bundle, certificatesIn, certified, sumOf } from "../../security/bundle";
-import { reason } from "../../errors";
+import { reason, Refused } from "../../errors";
 import { noteRead, presentBundle, showsCertificate, writeCertificates } from "../../guest/certificates";
 import type { Authority } from "../../document/inputs";
 import { eventually } from "../../eventually";
@@ -13,6 +13,7 @@ import { addSource } from "../../guest/sources";
 import { isDown } from "../../guest/unit";
 import { everyone } from "../../member/cluster";
 import { installVersion } from "../../member/prepare";
+import { versionToInstall } from "../../member/versions";
 import type { Step as Planned } from "../../planning/step";
 import type { Member } from "../../planning/topology";
 import { makeAlike } from "./alike";
@@ -41,7 +42,7 @@ import { provideFor } from "./surroundings";
 import { tablesGuard } from "./tables";
 import { mostFiles } from "./transfer";
 import { unitOf } from "./unitOfPercona";
-import { vendorOf } from "./vendor";
+import { vendorOf, vendors } from "./vendor";
 
 /** What is done on one member. */
 export type Step = (cluster: Galera, member: Member, step?: Planned<Do>) => Promise<void>;
@@ -54,14 +55,15 @@ export type Step = (cluster: Galera, member: Member, step?: Planned<Do>) => Prom
  */
 export const install: Step = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
+  await refuseOtherVendor(guest);
   const before = (await unitState(guest)) === "active" ? await running(cluster, everyone(cluster)) : [];
   const vendor = vendorOf(guest);
   const own = ownPackages(guest);
-  if (vendor.sockets.length > 0) await guest.run(sh`systemctl mask --quiet ${vendor.sockets}`);
+  await guest.run(sh`systemctl mask --quiet ${vendor.masked}`);
   await sparePackages(guest, own.families);
   await spareUnit(guest, own.unit);
   await guarded(guest);
-  await offerVendor(cluster, guest);
+  await offerVendor(cluster, member);
   await installVersion(cluster, member, {
     ...own,
     packages: (version) => ofVersion(vendor, version),
@@ -71,12 +73,27 @@ export const install: Step = async (cluster, member) => {
   if (before.length > 0) await gate(cluster, before, guest, { seconds: startSeconds });
 };
 
+/**
+ * Refuses a member that was configured for another vendor: apt would take its server away. The preview refuses that too,
+ * but after a failed run its state does not tell which vendor the members got.
+ */
+async function refuseOtherVendor(guest: Guest): Promise<void> {
+  const other = Object.values(vendors).find(({ name }) => name !== vendorOf(guest).name)!;
+  if (!(await textOf(guest, other.optionsFile)).includes("[mysqld]")) return;
+  throw new Refused(
+    "the `vendor` of a cluster cannot change",
+    `${guest.name} has ${other.title}`,
+    `set \`vendor\` back to "${other.name}", or create a new cluster and load a dump there`,
+  );
+}
+
 /** Has apt know the vendor's own package source, where neither the user nor the image has one. */
-async function offerVendor({ want: { options } }: Galera, guest: Guest): Promise<void> {
+async function offerVendor(cluster: Galera, member: Member): Promise<void> {
+  const guest = await cluster.guest(member.name);
   const { repository, server } = vendorOf(guest);
-  if (!repository || options.packages || (await guest.look(offeredVersion(server))).trim() !== "") return;
+  if (!repository || cluster.want.options.packages || (await guest.look(offeredVersion(server))).trim() !== "") return;
   const suite = (await guest.look("sed -n 's/^VERSION_CODENAME=//p' /etc/os-release")).trim();
-  await addSource(guest, repository(options.version ?? "8.0", suite));
+  await addSource(guest, repository(await versionToInstall(cluster, member, { name: server }), suite));
 }
 
 /** Has the member's unit start only what may be started. The programs that the unit asks are written before it. */

@@ -147,6 +147,6 @@ export const rebuild: Step = async (cluster, member, step = { do: "rebuild", on:
     await refuseToHaveMissed(cluster, member, sight, await running(cluster, everyone(cluster)));
     await guarded(guest);
   }
-  if (getsVersion) await guest.run(`${signed}\n${noteTables}`);
+  if (getsVersion) await guest.run(vendorOf(guest).upgradesItself ? signed : `${signed}\n${noteTables}`);
   await cluster.rebuild!(member);
 };

@@ -229,7 +229,7 @@ export async function startValues(
   const pattern = `^(${names})[[:space:]]`;
   const ofNames = sh`grep -iE ${pattern}`;
   const table = await guest.look(
-    `${server} --help --verbose 2>/dev/null | sed -n '/^Variables (--/,$p' | ${ofNames} || true`,
+    `${server} ${vendorOf(guest).listValues} 2>/dev/null | sed -n '/^Variables (--/,$p' | ${ofNames} || true`,
     input,
   );
   return new Map(

@@ -54,7 +54,7 @@ const allowBootstrap = `[ ! -s ${data}/grastate.dat ] || sed -i 's/^safe_to_boot
 const startAlone = (
   guest: Guest,
 ): string => sh`systemctl reset-failed ${vendorOf(guest).unit} datastores-bootstrap 2>/dev/null || true
-timeout ${startSeconds} systemd-run --quiet --collect --wait --unit=datastores-bootstrap ${vendorOf(guest).begin} || true`;
+timeout ${startSeconds} systemd-run --quiet --collect --wait --unit=datastores-bootstrap galera_new_cluster || true`;
 
 /** Shell commands: start a member as its boot does. It finds the cluster that the others form, and never begins one. */
 export function startAsAtBoot(guest: Guest): string {

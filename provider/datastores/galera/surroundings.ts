@@ -7,6 +7,7 @@ import { dataPath } from "./configuration";
 import { lastingChange } from "./lasting";
 import { differing, settingsIn, valueIn } from "./settings";
 import { clientOn, query, unitState } from "./sql";
+import { vendorOf } from "./vendor";
 
 /** Settings that name a file, or files by their beginning; and those that name a folder. */
 const files = new Set(
@@ -28,8 +29,6 @@ const isBelow = (places: string[], path: string): boolean => places.some((place)
 
 /** Where the system has its time zones, a file each. */
 const zones = "/usr/share/zoneinfo";
-/** The names of time zones in a member's data. */
-const table = `${dataPath}/mysql/time_zone_name.MAD`;
 
 /**
  * Settings whose folder a server needs to start. Where that of another setting is missing, the server only writes no such
@@ -82,11 +81,12 @@ async function knowZone(guest: Guest, zone: string, getsData: boolean): Promise<
   if (isDown(await unitState(guest))) {
     const inData = await zoneInData(guest, zone);
     if (inData === "known" || (inData === "none" && getsData)) return undefined;
-    if (inData === "none") return missing;
+    if (inData === "none") return missing ?? zonesByHand(guest);
     return `${guest.name} is down, and its data do not have the time zone ${zone} yet: bring it in first, without this setting`;
   }
   if (await knowsZone(guest, zone)) return undefined;
-  if (missing !== undefined) return missing;
+  const wrong = missing ?? zonesByHand(guest);
+  if (wrong !== undefined) return wrong;
   guest.say("its tables of time zones are filled");
   await guest.run(
     `mariadb-tzinfo-to-sql --skip-write-binlog ${zones} 2>/dev/null | ${clientOn(guest)} --connect-timeout=5 mysql`,
@@ -94,10 +94,16 @@ async function knowZone(guest: Guest, zone: string, getsData: boolean): Promise<
   return (await knowsZone(guest, zone)) ? undefined : `MariaDB on ${guest.name} knows no time zone ${zone}`;
 }
 
+/** Percona's tables of time zones are replicated like a client's: members that filled them side by side would conflict. */
+const zonesByHand = (guest: Guest): string | undefined =>
+  vendorOf(guest).name === "percona"
+    ? `${guest.name} does not know this name of a time zone. Once the cluster runs without this setting, run \`mysql_tzinfo_to_sql ${zones} | sudo mysql mysql\` on one member`
+    : undefined;
+
 /** Looks for a time zone in the data of a member that is down: `known` there, or `none` where it has no data. */
 async function zoneInData(guest: Guest, zone: string): Promise<string> {
-  // In the rows of the table a name stands between zeros.
-  const row = `\\x00\\Q${zone}\\E\\x00`;
+  const table = `${dataPath}/${vendorOf(guest).zones.file}`;
+  const row = vendorOf(guest).zones.row(zone);
   const answer = await guest.look(
     sh`if [ ! -e ${table} ]; then echo none; elif LC_ALL=C grep -qaiP ${row} ${table}; then echo known; fi`,
   );

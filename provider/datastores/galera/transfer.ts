@@ -25,8 +25,8 @@ export const openMoreFiles = (guest: Guest): Promise<string> =>
  */
 export async function whyNotGiven(guest: Guest, minutes: number): Promise<string> {
   const said =
-    await guest.look(sh`{ find ${data}/mariabackup.backup.log -mmin -${minutes} -exec grep -hE ${"ERROR|FATAL"} {} + 2>/dev/null || true; } | sed -E ${"s/^(\\[[0-9]+\\] )?//; s/^(FATAL ERROR: )?[0-9-]+ +[0-9:]+ +([0-9]+ \\[ERROR\\] )?/\\1/"} | awk ${"!seen[$0]++"} | sed -n 1,3p
-journalctl -q -o cat -u ${vendorOf(guest).unit} --since=-${minutes}min 2>/dev/null | grep -E ${"WSREP_SST: \\[ERROR\\]"} | head -n 1 || true`);
+    await guest.look(sh`{ find ${data}/${vendorOf(guest).donorLog} -mmin -${minutes} -exec grep -hE ${"ERROR|FATAL"} {} + 2>/dev/null || true; } | sed -E ${"s/^(\\[[0-9]+\\] )?//; s/^(FATAL ERROR: )?[0-9-]+ +[0-9:]+ +([0-9]+ \\[ERROR\\] )?/\\1/"} | awk ${"!seen[$0]++"} | sed -n 1,3p
+journalctl -q -o cat -u ${vendorOf(guest).unit} --since=-${minutes}min 2>/dev/null | grep -E ${"WSREP_SST: \\[ERROR\\]|\\[ERROR\\].*\\[WSREP-SST\\] [^*]"} | head -n 1 || true`);
   const lines = said.split("\n").filter(Boolean);
   if (lines.length === 0) return "";
   const more = said.includes("Too many open files")

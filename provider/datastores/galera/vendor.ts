@@ -25,8 +25,8 @@ export interface Vendor {
   optionsFile: string;
   /** The table of accounts. */
   users: string;
-  /** Units that would hold the server's port. */
-  sockets: string[];
+  /** The package's other units that would hold the server's port, or run a server that no look sees. */
+  masked: string[];
   /**
    * Begins each session of the package. What is set for clients does not bind it: another `sql_mode` reads its
    * statements otherwise, and nobody could take a limit back that holds for all. And it reads at once where a member is
@@ -35,10 +35,18 @@ export interface Vendor {
   sessionStart: string;
   /** Has the server tell the position of its data, and end. */
   recover: string;
-  /** Starts the server as the first of a new cluster. */
-  begin: string[];
-  /** The vendor's own package source, for what Debian has not. */
-  repository?(version: string, suite: string): Source;
+  /** Options with which the server judges its other options, and ends. */
+  validate: string;
+  /** Options with which it prints the values that it would start with, and ends. */
+  listValues: string;
+  /** The file in the data directory that has the names of time zones, and the pattern of a name in it. */
+  zones: { file: string; row(name: string): string };
+  /** The file in the data directory in which a donor says why it could not give its data. */
+  donorLog: string;
+  /** MiB beside the buffer pool: connections, dictionaries, and writes that are under way. */
+  memory: number;
+  /** The vendor's own package source, for what Debian has not. Without a version it is that of the newest. */
+  repository?(version: string | undefined, suite: string): Source;
   /** Whether the server upgrades its tables by itself, and makes the same ones whatever its version. */
   upgradesItself: boolean;
 }
@@ -58,19 +66,19 @@ export const mariadb: Vendor = {
   verify: "--ssl-verify-server-cert",
   optionsFile: "/etc/mysql/mariadb.conf.d/99-datastore.cnf",
   users: "mysql.global_priv",
-  sockets: ["mariadb.socket", "mariadb-extra.socket"],
+  masked: ["mariadb.socket", "mariadb-extra.socket"],
   sessionStart: `SET SESSION sql_mode = NO_AUTO_CREATE_USER, sql_big_selects = ON, max_statement_time = 0, wsrep_sync_wait = 0; ${reading}`,
   // Without TLS, so that a member that has lost its key still tells its position.
   recover: "mariadbd --user=mysql --wsrep-recover --skip-ssl --disable-log-error",
-  begin: ["galera_new_cluster"],
+  validate: "--help --verbose",
+  listValues: "--help --verbose",
+  zones: { file: "mysql/time_zone_name.MAD", row: (name) => `\\x00\\Q${name}\\E\\x00` },
+  donorLog: "mariabackup.backup.log",
+  memory: 256,
   upgradesItself: false,
 };
 
-/** Begins a cluster as MariaDB's `galera_new_cluster` does, by a word to systemd that the unit passes on. */
-const beginCluster =
-  "systemctl set-environment _WSREP_NEW_CLUSTER=--wsrep-new-cluster; systemctl start mysql; ended=$?; systemctl unset-environment _WSREP_NEW_CLUSTER; exit $ended";
-
-/** Names of packages, places and the unit: `build-ps/debian` in github.com/percona/percona-xtradb-cluster. */
+/** `docs/percona.md` names the source of each difference. */
 export const percona: Vendor = {
   name: "percona",
   title: "Percona XtraDB Cluster",
@@ -85,14 +93,22 @@ export const percona: Vendor = {
   // After `mysqld.cnf`, by its name.
   optionsFile: "/etc/mysql/mysql.conf.d/zz-datastore.cnf",
   users: "mysql.user",
-  sockets: [],
+  masked: ["mysql@.service"],
   sessionStart: `SET SESSION sql_mode = '', sql_big_selects = ON, max_execution_time = 0, wsrep_sync_wait = 0; ${reading}`,
   recover: "mysqld --user=mysql --wsrep-recover --log-error-verbosity=3 --skip-log-error",
+  // With `--help` MySQL says nothing of an unknown option. A server that is only asked does not load Galera.
+  validate: "--validate-config --log-error-verbosity=2 --wsrep-provider=none",
+  listValues: "--help --verbose --wsrep-provider=none",
+  zones: { file: "mysql.ibd", row: (name) => `\\Q${name.padEnd(64)}\\E` },
+  donorLog: "innobackup.backup.log",
+  memory: 512,
   repository: (version, suite) => ({
-    source: `deb https://repo.percona.com/pxc-${version === "8.0" ? "80" : "84-lts"}/apt ${suite} main`,
+    // The server's package depends on the telemetry agent, which has a repository of its own.
+    source: [version === "8.0" ? "pxc-80" : "pxc-84-lts", "telemetry"]
+      .map((name) => `deb https://repo.percona.com/${name}/apt ${suite} main`)
+      .join("\n"),
     key: "https://repo.percona.com/yum/PERCONA-PACKAGING-KEY",
   }),
-  begin: ["/bin/sh", "-c", beginCluster],
   upgradesItself: true,
 };
 

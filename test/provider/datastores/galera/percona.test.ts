@@ -1,11 +1,11 @@
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { accountsOf, secureAccounts } from "../../../../provider/datastores/galera/accountsInPercona";
 import { optionsText } from "../../../../provider/datastores/galera/configuration";
 import { doubts } from "../../../../provider/datastores/galera/doubts";
 import type { Options } from "../../../../provider/datastores/galera/options";
-import { guarded } from "../../../../provider/datastores/galera/prepare";
+import { guarded, install } from "../../../../provider/datastores/galera/prepare";
 import { optionOf } from "../../../../provider/datastores/galera/spelling";
 import { withVendor } from "../../../../provider/datastores/galera/vendor";
 import type { Guest } from "../../../../provider/guest/guest";
@@ -53,10 +53,25 @@ describe("a Galera member with Percona's server", () => {
     const { guest, files } = guestOf();
     await guarded(guest);
     const unit = files.get("/etc/systemd/system/mysql.service.d/datastore.conf")!;
-    match(unit, /\[Service\]\nExecStartPre=\nExecCondition=\+\/usr\/local\/lib\/datastores\/may-start\n/);
+    match(unit, /\[Service\]\nExecStartPre=\nExecStop=\nExecCondition=\+\/usr\/local\/lib\/datastores\/may-start\n/);
     match(unit, /^ExecStart=\nExecStart=\/usr\/sbin\/mysqld \$MYSQLD_OPTS \$_WSREP_NEW_CLUSTER /m);
     ok(!unit.includes("tables-are-upgraded"));
     match(files.get("/usr/local/lib/datastores/note-exclusion")!, /^timeout 10 mysql /m);
+  });
+
+  it("is not installed over MariaDB, which is left as it is", async () => {
+    const { guest, told, files } = guestOf((command) => (command.includes("mariadb.conf.d") ? "[mysqld]" : ""));
+    const ofPercona = cluster(["db-1"], { vendor: "percona" as const, configuration: {} }, async () => guest);
+    await rejects(install(ofPercona, member("db-1")), /db-1 has MariaDB.*set `vendor` back to "mariadb"/);
+    deepEqual([told, files.size], [[], 0]);
+  });
+
+  it("comes from Percona's repository of the version that the others have, beside that of its telemetry agent", async () => {
+    const { guest, files } = guestOf((command) => (command.includes("VERSION_CODENAME") ? "bookworm\n" : ""));
+    const other = guestOf(() => "1:8.0.40-31-1.bookworm\n").guest;
+    const reach = async (name: string) => (name === "db-1" ? guest : other);
+    await install(cluster(["db-1", "db-2"], { vendor: "percona" as const, configuration: {} }, reach), member("db-1"));
+    match(files.get("/etc/apt/sources.list.d/datastores.list")!, /\/pxc-80\/apt bookworm main\n.*\/telemetry\/apt /);
   });
 
   it("takes a new password beside the former one, and ends that when it is no longer wanted", async () => {

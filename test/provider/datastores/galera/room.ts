@@ -4,6 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
+import { mariadb, type Vendor } from "../../../../provider/datastores/galera/vendor";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 import { unpacked, type Suite } from "../../../../tools/unpacked";
@@ -21,10 +22,15 @@ export class Room {
     private readonly holder: ChildProcess,
     /** Of the first process in it: what it has started ends with it. */
     private readonly pid: number,
+    private readonly vendor: Vendor,
   ) {}
 
   static async open(suite: Suite = "bookworm"): Promise<Room> {
-    const packages = await unpacked(suite, "mariadb-server", console.log);
+    return Room.with(await unpacked(suite, "mariadb-server", console.log), mariadb);
+  }
+
+  /** A room with the files of a folder installed, which has a server under the names of this vendor. */
+  static async with(packages: string, vendor: Vendor): Promise<Room> {
     const folder = mkdtempSync(join(tmpdir(), "room-"));
     writeFileSync(join(folder, "begin"), begin);
     const apart = ["--mount", "--pid", "--net", "--fork", "--kill-child", "--propagation", "private"];
@@ -37,7 +43,7 @@ export class Room {
       throw new Error(`the room does not open: ${said}`);
     }
     const [first] = readFileSync(`/proc/${holder.pid}/task/${holder.pid}/children`, "utf8").split(" ");
-    return new Room(folder, holder, Number(first));
+    return new Room(folder, holder, Number(first), vendor);
   }
 
   /** A shell command in the room. */
@@ -65,10 +71,10 @@ export class Room {
   /** Starts MariaDB as Debian's unit does, and waits until it answers or has ended; answers what it printed. */
   async start(...options: string[]): Promise<string> {
     await this.shell(`install -d -o mysql /run/mysqld
-setsid runuser -u mysql -- mariadbd ${options.join(" ")} >/run/log 2>&1 &
+setsid runuser -u mysql -- ${this.vendor.daemon} ${options.join(" ")} >/run/log 2>&1 &
 echo $! >/run/server
 for i in $(seq 300); do
-  mariadb -e 'SELECT 1' >/dev/null 2>&1 && exit
+  ${this.vendor.client} -e 'SELECT 1' >/dev/null 2>&1 && exit
   kill -0 $(cat /run/server) 2>/dev/null || exit 0
   sleep 0.1
 done`);
@@ -82,7 +88,7 @@ exit 1`);
   }
 
   ask = async (statements: string): Promise<string> =>
-    (await this.shell("mariadb --batch --skip-column-names", statements)).trim();
+    (await this.shell(`${this.vendor.client} --batch --skip-column-names`, statements)).trim();
 
   async end(): Promise<void> {
     const ended = new Promise((resolve) => this.holder.once("exit", resolve));
@@ -109,7 +115,7 @@ ip link set lo up
 mkdir -p /var/lib/datastore /etc/mysql/conf.d /run/datastores
 grep -q ^mysql: /etc/passwd || echo 'mysql:x:199:199::/nonexistent:/bin/false' >>/etc/passwd
 grep -q ^mysql: /etc/group || echo 'mysql:x:199:' >>/etc/group
-ln -sf mariadb.cnf /etc/mysql/my.cnf
+[ -e "$packages/etc/mysql/my.cnf" ] || ln -sf mariadb.cnf /etc/mysql/my.cnf
 cat >/usr/bin/systemctl <<'unit'
 #!/bin/sh
 # Says of MariaDB what systemd would.

@@ -1,0 +1,180 @@
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { accountsOf, secureAccounts } from "../../provider/datastores/galera/accountsInPercona";
+import { busyWrite } from "../../provider/datastores/galera/busy";
+import { certificates, dataPath, optionsText } from "../../provider/datastores/galera/configuration";
+import { ownRows } from "../../provider/datastores/galera/engines";
+import { judgeOptions } from "../../provider/datastores/galera/judge";
+import { makeData } from "../../provider/datastores/galera/lasting";
+import type { Options } from "../../provider/datastores/galera/options";
+import { droppedIn84 } from "../../provider/datastores/galera/optionsOfPercona";
+import { withWayIn } from "../../provider/datastores/galera/rescue";
+import { fixedOf, setLive } from "../../provider/datastores/galera/settings";
+import { provideFor } from "../../provider/datastores/galera/surroundings";
+import { percona, type Server } from "../../provider/datastores/galera/vendor";
+import { writeCertificates } from "../../provider/guest/certificates";
+import { newAuthority } from "../../provider/security/certificates";
+import { mysql, releases } from "../../tools/mysql";
+import { rootOnly } from "../devcloud/cloud";
+import { Room } from "../provider/datastores/galera/room";
+import { cluster, member } from "../support/cluster";
+
+/** MySQL has all of Percona XtraDB Cluster that the provider uses, except replication. */
+const vendor = {
+  ...percona,
+  sessionStart: percona.sessionStart.replace(", wsrep_sync_wait = 0", ""),
+  validate: percona.validate.replace(" --wsrep-provider=none", ""),
+};
+
+function optionsWith(configuration: Options["configuration"] = {}): string {
+  const { want } = cluster(["db-1"], { vendor: "percona" as const, configuration }, () =>
+    Promise.reject(new Error("nobody")),
+  );
+  return optionsText(want, member("db-1"), { certificate: "" }).replace(/^(wsrep|pxc)_.*\n/gm, "");
+}
+
+for (const release of Object.values(releases))
+  describe(`what the provider tells Percona's server, told to MySQL ${release}`, function () {
+    this.timeout("10m");
+    let room: Room;
+    let guest: Server;
+
+    async function restartWith(options: string): Promise<void> {
+      await room.stop();
+      await guest.write(vendor.optionsFile, options);
+      match(await room.start(), /ready for connections/);
+    }
+
+    before(async function () {
+      rootOnly(this);
+      room = await Room.with(await mysql(release, console.log), vendor);
+      // As over SSH, the input is a pipe: Node's socket cannot be opened as /dev/stdin.
+      guest = { ...room.guest, vendor, look: (command, input) => room.guest.look(`exec < <(cat)\n${command}`, input) };
+      await guest.run(`mkdir -p ${certificates}; chown mysql /var/log/mysql`);
+      const place = { folder: certificates, owner: "mysql:mysql" };
+      await writeCertificates(guest, member("db-1"), { wanted: await newAuthority("db") }, place);
+    });
+    after(() => room?.end());
+
+    it("has options judged before there are data, and leaves no data folder by that", async () => {
+      equal(await judgeOptions(guest, optionsWith()), undefined);
+      match((await judgeOptions(guest, optionsWith({ no_such: "1" }))) ?? "", /unknown variable 'no_such=1'/);
+      equal(await guest.look("ls /var/lib/datastore"), "");
+      deepEqual(room.said.splice(0), []);
+    });
+
+    it("makes data in which only root on the guest logs in", async () => {
+      await guest.write(vendor.optionsFile, optionsWith());
+      await guest.run(makeData(guest, dataPath));
+      match(await room.start(), /ready for connections/);
+      equal(await room.ask("SELECT User, plugin FROM mysql.user WHERE account_locked = 'N'"), "root\tauth_socket");
+      await rejects(guest.look("runuser -u mysql -- mysql -uroot -e 'SELECT 1'"), /Access denied/);
+    });
+
+    it("keeps two passwords, and ends the former", async () => {
+      const [old, next] = ["old-pass-w0rd", `it's a "new" \\ one # ü`];
+      const steps: [string, ...string[]][] = [[old], [next, old], [next]];
+      for (const passwords of steps) {
+        equal((await accountsOf(guest, passwords)).secured, false);
+        await secureAccounts(guest, passwords);
+        equal((await accountsOf(guest, passwords)).secured, true);
+      }
+      equal((await accountsOf(guest, [old])).secured, false);
+    });
+
+    for (const [key, value] of Object.entries({
+      no_such: "1",
+      aria_block_size: "8K",
+      max_connections: "lots",
+      sql_mode: "NO_AUTO_CREATE_USER",
+      innodb_flush_method: "nonsense",
+      innodb_no_such: "1",
+      binlog_encryption: "yes",
+      character_set_server: "nonsense",
+    }))
+      it(`refuses ${key} = ${value} beside a server that runs`, async () => {
+        const refusal = (await judgeOptions(guest, optionsWith({ [key]: value }))) ?? "";
+        match(refusal, new RegExp(`would not start.*${value}`));
+        equal(await room.ask("SELECT 1"), "1");
+      });
+
+    it("knows the options that are refused for 8.4 only if it is older", async () => {
+      for (const name of droppedIn84) {
+        const refusal = (await judgeOptions(guest, optionsWith({ [name]: "1" }))) ?? "";
+        equal(refusal.includes("unknown variable"), release.startsWith("8.4"), name);
+      }
+    });
+
+    it("refuses a wrong option also where errors are logged to a file", async () => {
+      const options = optionsWith({ log_error: "/var/log/mysql/own.log", no_such: "1" });
+      match((await judgeOptions(guest, options)) ?? "", /unknown variable 'no_such=1'/);
+    });
+
+    it("sets live what a restart would set, and takes it back", async () => {
+      const settings = {
+        max_connections: 333,
+        max_allowed_packet: "128M",
+        long_query_time: "0.5",
+        slow_query_log: true,
+        sql_mode: "",
+        transaction_isolation: "READ-COMMITTED",
+        init_connect: "SET @a = 'b'",
+        event_scheduler: false,
+        innodb_lock_wait_timeout: 20,
+        innodb_print_all_deadlocks: "yes",
+        optimizer_switch: "mrr=off",
+        session_track_gtids: "OWN_GTID",
+        binlog_transaction_compression: true,
+        binlog_expire_logs_seconds: 3600,
+        collation_server: "utf8mb4_bin",
+      };
+      const names = Object.keys(settings);
+      const values = () => room.ask(`SHOW GLOBAL VARIABLES WHERE Variable_name IN ('${names.join("', '")}')`);
+      const before = await values();
+      deepEqual(await fixedOf(guest, [...names, "back_log"]), ["back_log"]);
+      room.said.splice(0);
+      equal(await judgeOptions(guest, optionsWith(settings)), undefined);
+      await setLive(guest, optionsWith(), optionsWith(settings));
+      const live = await values();
+      match(live, /^binlog_transaction_compression\tON$/m);
+      await restartWith(optionsWith(settings));
+      equal(await values(), live);
+      await setLive(guest, optionsWith(settings), optionsWith());
+      equal(await values(), before);
+      deepEqual(room.said, []);
+    });
+
+    it("starts with its configuration, whatever somebody has persisted", async () => {
+      await room.ask("SET PERSIST max_connections = 7");
+      await restartWith(optionsWith({ max_connections: 200 }));
+      equal(await room.ask("SELECT @@max_connections"), "200");
+    });
+
+    it("refuses the name of a time zone until the command that it gives has loaded the names", async () => {
+      const options = optionsWith({ default_time_zone: "Europe/Helsinki" });
+      const provide = () => provideFor(guest, optionsWith(), options);
+      await room.stop();
+      await rejects(provide(), /its data do not have the time zone/);
+      await room.start();
+      const [, command = "false"] = /`(mysql_tzinfo_to_sql .*?)`/.exec(String(await provide().catch(String))) ?? [];
+      await guest.run(command.replace("sudo ", ""));
+      await provide();
+      await room.stop();
+      await provide();
+      await guest.write(vendor.optionsFile, options);
+      await room.start();
+      equal(await room.ask("SELECT @@time_zone"), "Europe/Helsinki");
+    });
+
+    it("tells of rows that would not be replicated, and of no long write", async () => {
+      await room.ask("CREATE DATABASE shop; CREATE TABLE shop.own (i int) ENGINE=MyISAM; INSERT shop.own VALUES (1)");
+      deepEqual(await ownRows(guest), ["shop.own (MyISAM)"]);
+      equal(await busyWrite(guest), undefined);
+    });
+
+    it("lets root in again after a restored dump has given it a password", async () => {
+      await room.ask("ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'unknown'");
+      await rejects(room.ask("SELECT 1"), /Access denied/);
+      await withWayIn(guest, () => restartWith(optionsWith()));
+      equal(await room.ask("SELECT CURRENT_USER()"), "root@localhost");
+    });
+  });

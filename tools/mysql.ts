@@ -1,0 +1,38 @@
+import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { cached } from "./cache";
+import { condaPackages } from "./conda";
+import type { Progress } from "./progress";
+
+/** By major version, the release of MySQL that tests run. */
+export const releases: Record<string, string> = { "8.0": "8.0.33", "8.4": "8.4.2" };
+
+const programs = ["sbin/mysqld", "bin/mysql", "bin/my_print_defaults", "bin/mysql_tzinfo_to_sql"];
+
+/** The places that Percona's packages name, and the character set that all builds but conda-forge's have. */
+const options = `[client]
+socket = /run/mysqld/mysqld.sock
+[mysqld]
+socket = /run/mysqld/mysqld.sock
+character_set_server = utf8mb4
+log_error = /var/log/mysql/error.log
+!includedir /etc/mysql/mysql.conf.d/
+`;
+
+/** A folder with MySQL, on which Percona XtraDB Cluster is built: conda-forge's programs, where Debian would have them. */
+export const mysql = (release: string, progress: Progress): Promise<string> =>
+  cached(
+    {
+      name: "mysql",
+      title: `unpacking MySQL ${release}`,
+      from: { release, programs, options },
+      build: async (folder, run) => {
+        for (const each of ["usr/lib", "usr/bin", "usr/sbin", "etc/mysql/mysql.conf.d", "var/log/mysql"])
+          mkdirSync(join(folder, each), { recursive: true });
+        await condaPackages([`mysql-server=${release}`, `mysql-client=${release}`], join(folder, "usr/lib/conda"), run);
+        for (const each of programs) symlinkSync(`/usr/lib/conda/bin/${basename(each)}`, join(folder, "usr", each));
+        writeFileSync(join(folder, "etc/mysql/my.cnf"), options);
+      },
+    },
+    progress,
+  );
