@@ -1,68 +1,114 @@
-import { deepEqual, equal } from "node:assert/strict";
-import { servePackages } from "../../devcloud";
-import { percona } from "../../provider/datastores/galera/vendor";
-import { GaleraTrial } from "../lives/galera/trial";
-import { perconaRepositories, placeOf, suite } from "../percona/repository";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { exec, powerCut, powerOn } from "../../devcloud";
+import { PerconaTrial } from "../lives/galera/percona";
+import { until } from "../lives/trial";
 
 const three = ["orders-1", "orders-2", "orders-3"];
-const four = [...three, "orders-4"];
 
-describe("a cluster of Percona XtraDB Cluster's stand-in on real guests", function () {
-  const trial = new GaleraTrial(this, percona);
+describe("a cluster of Percona XtraDB Cluster's stand-in that grows, shrinks and fails, on real guests", function () {
+  const trial = new PerconaTrial(this, "8.4");
+  const on = (name: string, command: string) => trial.cluster.guest(name).look(command);
 
-  before(async () => {
-    const { address, key } = await servePackages("percona", await perconaRepositories(console.log), console.log);
-    const source = `deb ${address.replace(/^deb /, "")}/${placeOf("pxc-80")} ${suite} main`;
-    await trial.want({ vendor: "percona", version: "8.0", configuration: {}, packages: { source, key } });
-  });
-
-  it("is created, and lets in its administrator alone, over TLS", async () => {
-    await trial.up();
+  it("is created though the run is killed, and lets in its administrator alone", async () => {
+    await trial.cutAndUp("bootstrap", "kill -9 of the CLI", 2000);
     await trial.whole(three);
     const { rootPassword } = await trial.outputs<{ rootPassword: string }>();
     for (const name of three) {
       equal(await trial.letsIn(name, rootPassword), true, name);
       equal(await trial.letsIn(name, "another"), false, name);
     }
+    equal((await trial.cli("status")).exitCode, 0);
+    await trial.nothingToDo();
+    await trial.write();
+  });
+
+  it("is strict on each member, also on the one that began it, and starts no server in another unit", async () => {
+    await trial.cluster.sql("orders-1", "CREATE DATABASE own; CREATE TABLE own.old (id INT PRIMARY KEY) ENGINE=MyISAM");
+    for (const name of three)
+      await rejects(trial.cluster.sql(name, "INSERT INTO own.old VALUES (1)"), /non-transactional storage engine/);
+    await rejects(on("orders-2", "systemctl start mysql@bootstrap"), /masked/);
+  });
+
+  it("grows, though a joining member loses power", async () => {
+    await trial.want({ members: 5 });
+    await trial.during("grow 3 to 5, cut", () => trial.cutAndUp("join", "a power cut of the guest", 8000));
+    await trial.whole([...three, "orders-4", "orders-5"]);
     await trial.nothingToDo();
   });
 
-  it("takes rows from a client over TLS, from now on all the time", () => trial.write());
-
-  it("grows, and shrinks again", async () => {
-    await trial.want({ members: 5 });
-    await trial.during("grow 3 to 5", () => trial.up());
-    await trial.whole([...four, "orders-5"]);
-    await trial.nothingToDo();
+  it("shrinks", async () => {
     await trial.want({ members: 3 });
     await trial.during("shrink 5 to 3", () => trial.up());
     deepEqual(await trial.servers(), three);
     await trial.whole(three);
   });
 
-  it("changes a setting live, and one that needs a restart", async () => {
-    const before = await trial.starts();
-    await trial.want({ configuration: { max_connections: "333" } });
-    await trial.during("a live setting", () => trial.up());
-    deepEqual(await trial.starts(), before);
-    for (const name of three) equal(await trial.settings(name, "max_connections"), "333");
-    await trial.want({ configuration: { max_connections: "333", back_log: "99" } });
-    await trial.during("a setting with restarts", () => trial.up());
-    for (const name of three) equal(await trial.settings(name, "max_connections", "back_log"), "333\t99");
-    await trial.nothingToDo();
+  it("replaces a lost server, which gets only the writes that it missed", async () => {
+    const before = await trial.tablespaces();
+    await trial.during("replace a lost server", async () => {
+      await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", "orders-2"]);
+      await trial.refresh();
+      await trial.up();
+    });
+    await trial.whole(three);
+    deepEqual(await trial.gotAllAnew(before), []);
   });
 
-  it("gets another password, beside which the former works until it is taken out", async () => {
-    const { rootPassword: former } = await trial.outputs<{ rootPassword: string }>();
-    await trial.want({ rootPassword: "another-pass-w0rd", formerPasswords: [former] });
-    await trial.during("another password", () => trial.up());
-    for (const password of [former, "another-pass-w0rd"]) equal(await trial.letsIn("orders-2", password), true);
-    trial.changeOver("another-pass-w0rd");
-    await trial.want({ formerPasswords: [] });
-    await trial.during("the former ends", () => trial.up());
-    equal(await trial.letsIn("orders-3", former), false);
+  it("keeps the rows of a member that the others excluded, also when somebody restarts it", async () => {
+    await trial.during("an excluded member", async () => {
+      await trial.cluster.sql(
+        "orders-2",
+        `CREATE TABLE own.rows_of_2 (id INT PRIMARY KEY);
+SET SESSION wsrep_on = OFF; INSERT INTO own.rows_of_2 VALUES (1); SET SESSION wsrep_on = ON; UPDATE own.rows_of_2 SET id = 2`,
+      );
+      const state = async () => (await trial.wsrep("orders-2")).wsrep_local_state_comment;
+      await until("orders-2 to be excluded", async () => (await state()) === "Inconsistent");
+      equal(await on("orders-2", "systemctl restart mysql; systemctl is-active mysql || true"), "inactive\n");
+      await trial.refresh();
+      await trial.up();
+      match(await on("orders-2", "ls /var/lib/datastore/mysql.differs-*/own"), /^rows_of_2\.ibd$/m);
+    });
+    await trial.whole(three);
+  });
+
+  it("is recovered from the newest data after all were killed and their views lost", async () => {
+    const crash = "systemctl kill -s KILL mysql; systemctl stop mysql; rm -f /var/lib/datastore/mysql/gvwstate.dat";
+    const recover = async () => {
+      await Promise.all(three.map((name) => on(name, crash)));
+      await trial.refresh();
+      match((await trial.previewed()).join("; "), /^recover orders-\d; join orders-\d; join orders-\d; verify/);
+      await trial.up();
+    };
+    await trial.during("recover after a full outage", recover, { within: 300, patience: 3 });
+    await trial.whole(three);
+  });
+
+  it("has all that was acknowledged after all lost power at once", async () => {
+    const outage = async () => {
+      await powerCut(three);
+      await powerOn(three);
+      await trial.refresh();
+      await trial.up();
+      await trial.untilItWrites();
+    };
+    await trial.during("power lost on all", outage, { within: 400, patience: 3 });
+    await trial.whole(three);
+  });
+
+  it("stops, and starts again", async () => {
+    const pause = async () => {
+      await trial.want({ state: "stopped" });
+      await trial.up();
+      for (const name of three) equal(await on(name, "systemctl is-active mysql || true"), "inactive\n");
+      await trial.want({ state: "running" });
+      await trial.up();
+    };
+    await trial.during("stop and start", pause, { within: 300, patience: 3 });
+    await trial.whole(three);
     await trial.nothingToDo();
   });
 
   it("lost no acknowledged row in all that", () => trial.nothingLost());
+
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroy(), []));
 });

@@ -1,0 +1,22 @@
+import { servePackages } from "../../../devcloud";
+import { percona } from "../../../provider/datastores/galera/vendor";
+import { perconaRepositories, placeOf, suite as debian } from "../../percona/repository";
+import { GaleraTrial } from "./trial";
+
+const repositories = { "8.0": "pxc-80", "8.4": "pxc-84-lts" } as const;
+type Major = keyof typeof repositories;
+
+/** The cluster `orders`, with the packages that stand in for those of Percona XtraDB Cluster. */
+export class PerconaTrial extends GaleraTrial {
+  constructor(suite: Mocha.Suite, version: Major) {
+    super(suite, percona);
+    suite.beforeAll(() => this.wantVersion(version));
+  }
+
+  /** The program names this major version and its package source from now on. */
+  async wantVersion(version: Major): Promise<void> {
+    const { address, key } = await servePackages("percona", await perconaRepositories(console.log), console.log);
+    const source = `deb ${address.replace(/^deb /, "")}/${placeOf(repositories[version])} ${debian} main`;
+    await this.want({ vendor: "percona", version, packages: { source, key } });
+  }
+}
