@@ -86,9 +86,10 @@ export class CassandraTrial extends Trial {
   /** How many of the rows that `fill` wrote are there. */
   count(keyspace: string): Promise<number> {
     return this.asClient(async (driver) => {
-      let rows = 0;
-      for await (const _ of await driver.execute(`SELECT id FROM ${keyspace}.rows_`, [], { fetchSize: 100 })) rows++;
-      return rows;
+      const ids = new Set<unknown>();
+      for await (const row of await driver.execute(`SELECT id FROM ${keyspace}.rows_`, [], { fetchSize: 100 }))
+        ids.add(row.id);
+      return ids.size;
     });
   }
 
