@@ -70,7 +70,7 @@ const reasonIn = (answer: string): string =>
 
 const ringIn = (status: string): Told["ring"] =>
   Object.fromEntries(
-    [...status.matchAll(/^([UD?][NLJM]) +(\S+) .* ([0-9a-f-]{36}) +(\S+) *$/gm)].map(
+    [...status.matchAll(/^([UD?][NLJM]) +(\S+) .* ([0-9a-f-]{36}) +(\S.*?) *$/gm)].map(
       ([, letters = "", address = "", id = "", rack = ""]) => [address, { letters, id, rack }],
     ),
   );

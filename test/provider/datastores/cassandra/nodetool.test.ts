@@ -47,6 +47,11 @@ describe("what nodetool of Cassandra 5.0.9 prints", () => {
     deepEqual(copiesIn(told!), { copies: 5, fewest: 1, own: 2 });
   });
 
+  it("names a rack whose zone has a blank in its name", async () => {
+    const rack = (await ringOn(guestThat(status.replace("az2", "Hall B"))))?.["198.18.2.205"]?.rack;
+    equal(rack, "Hall B");
+  });
+
   it("is asked for once by callers at the same time, and again by a later one", async () => {
     let asked = 0;
     const guest = { look: async () => (asked++ === 0 ? status : "") } as never;
