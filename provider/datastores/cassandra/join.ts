@@ -5,6 +5,7 @@ import { hasEnded, stateOf } from "../../guest/unit";
 import { refuseOtherThanOthers } from "../../member/versions";
 import { server } from "./configuration";
 import { gate, refuseFailed, serving } from "./gates";
+import { ringOn } from "./nodetool";
 import { surplusFile } from "./observe";
 import { writeOptions, type Step } from "./prepare";
 import { markAsMember, startServer, stop } from "./start";
@@ -19,6 +20,19 @@ import { compareRows, dropSurplus } from "./upkeep";
 const fetchAll = "-Dcassandra.reset_bootstrap_progress=true";
 
 /**
+ * Has a server choose its tokens as if each row had two copies, if the ring has two racks. With the three copies of its
+ * options file it does not start there: Cassandra wants one rack, or at least as many racks as copies.
+ */
+async function tokenOptions(witness: Guest): Promise<string[]> {
+  const racks = new Set(Object.values((await ringOn(witness)) ?? {}).map(({ rack }) => rack));
+  if (racks.size !== 2) return [];
+  return [
+    "-Dcassandra.config.allow_system_properties=true",
+    "-Dcassandra.settings.allocate_tokens_for_local_replication_factor=2",
+  ];
+}
+
+/**
  * Has a member join the ring and get its rows. All others are up, for it gets them from those that hold them until then.
  * One whose data are gone takes its own former place.
  */
@@ -28,14 +42,15 @@ export const join: Step = async (cluster, member, step) => {
   const isLost = step.what === "lost";
   // The streams of a join that an earlier run began are waited for below.
   const idle = hasEnded(await stateOf(guest, unit));
-  await gate(cluster, others, await cluster.guest(others[0]!), { except: [member.name], idle });
+  const witness = await cluster.guest(others[0]!);
+  await gate(cluster, others, witness, { except: [member.name], idle });
   await refuseOtherThanOthers(cluster, member, server);
   if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${surplusFile}`);
   if ((await modeOf(guest)) === "JOINING_FAILED") await stop(guest);
   if (hasEnded(await stateOf(guest, unit))) {
     await writeOptions(cluster, member);
-    const inOwnPlace = `-Dcassandra.replace_address_first_boot=${member.address}`;
-    await startServer(guest, isLost ? `${fetchAll} ${inOwnPlace}` : fetchAll);
+    const place = isLost ? [`-Dcassandra.replace_address_first_boot=${member.address}`] : await tokenOptions(witness);
+    await startServer(guest, [fetchAll, ...place].join(" "));
   }
   await waitForRows(guest);
   await gate(cluster, [...others, member.name], guest);

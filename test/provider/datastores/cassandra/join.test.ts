@@ -28,6 +28,16 @@ describe("a member of Cassandra that joins", () => {
     );
   });
 
+  it("chooses its tokens for two copies in a ring of two racks, and only there", async () => {
+    const toldIn = async (rack: string) => {
+      const { ring, done } = servers({ ...failed, rack }, { "systemctl stop": down, "systemctl start": normal });
+      await fast(() => join(ring, member("db-2"), step));
+      return done();
+    };
+    match(await toldIn("az2"), /allow_system_properties=true .*_replication_factor=2.*systemctl start/s);
+    doesNotMatch(await toldIn("az1"), /_replication_factor=2/);
+  });
+
   it("is repaired before it is marked, if it takes the place of a lost one", async () => {
     const { ring, done } = servers({ ...down, letters: "DN" }, { "systemctl start": normal });
     await fast(() => join(ring, member("db-2"), { ...step, what: "lost" }));

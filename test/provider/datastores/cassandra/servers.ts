@@ -8,12 +8,14 @@ export interface Server {
   unit: string;
   /** Its letters in `nodetool status`; none once it has left. */
   letters?: string;
+  /** Default: that of db-1. */
+  rack?: string;
   /** What it answers otherwise than a server that is well, by words of the command or its input. */
   answers?: Record<string, string | Error>;
 }
 
-const line = (name: string, letters: string) =>
-  `${letters}  ${member(name).address}  1 KiB  16  50%  00000000-0000-0000-0000-00000000000${name.at(-1)}  az1\n`;
+const line = (name: string, letters: string, rack = "az1") =>
+  `${letters}  ${member(name).address}  1 KiB  16  50%  00000000-0000-0000-0000-00000000000${name.at(-1)}  ${rack}\n`;
 
 /**
  * A ring of db-1, which is well, and db-2, for steps to be tried on. `effects` says what db-2 is like after a command that
@@ -22,7 +24,7 @@ const line = (name: string, letters: string) =>
 export function servers(first: Server, effects: Record<string, Partial<Server>> = {}) {
   const second = { ...first };
   const done: string[] = [];
-  const status = () => line("db-1", "UN") + (second.letters ? line("db-2", second.letters) : "");
+  const status = () => line("db-1", "UN") + (second.letters ? line("db-2", second.letters, second.rack) : "");
   const answersOf = ({ mode, unit, answers }: Server): Record<string, string | Error> => ({
     "echo ---": `${status()}---\n`,
     "nodetool netstats": `Mode: ${mode}\nNot sending any streams.\n`,
