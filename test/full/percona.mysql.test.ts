@@ -51,7 +51,7 @@ for (const release of Object.values(releases))
       guest = { ...room.guest, vendor, look: (command, input) => room.guest.look(`exec < <(cat)\n${command}`, input) };
       await guest.run(`mkdir -p ${certificates}; chown mysql /var/log/mysql`);
       const place = { folder: certificates, owner: "mysql:mysql" };
-      await writeCertificates(guest, member("db-1"), { wanted: await newAuthority("db") }, place);
+      await writeCertificates(guest, member("db-1"), { wanted: await newAuthority("db"), step: undefined }, place);
     });
     after(() => room?.end());
 
