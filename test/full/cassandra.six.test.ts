@@ -1,51 +1,22 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { releases } from "../../tools/cassandra";
 import { CassandraTrial } from "../lives/cassandra/trial";
 
-const [old, next] = releases;
 const three = ["events-1", "events-2", "events-3"];
 const six = [...three, "events-4", "events-5", "events-6"];
 /** Rows of 100 KiB: 1 GiB on each of three members. */
 const ballast = 10_486;
 
-describe("a Cassandra cluster that gets another release, and three more members, on real guests", function () {
+describe("a Cassandra cluster that grows to six members and shrinks again, on real guests", function () {
   const trial = new CassandraTrial(this);
-  const installed = async (name: string) =>
-    (await trial.cluster.guest(name).look("dpkg-query -W -f '${Version}' cassandra")).trim();
-  /** As if the member were from a time when there was no later release. */
-  const goBack = (name: string) =>
-    trial.cluster
-      .guest(name)
-      .look(
-        `apt-get -qq -y --allow-downgrades --allow-change-held-packages -o Dpkg::Options::=--force-confold install cassandra=${old} 2>&1; systemctl restart cassandra`,
-      );
 
-  it(`is created with ${old}, and written to`, async () => {
-    await trial.want({ volumeSize: 6, configuration: { write_request_timeout: "10s" } });
+  it("is created, and takes a gibibyte of rows", async () => {
+    const configuration = { write_request_timeout: "10s", read_request_timeout: "30s", range_request_timeout: "30s" };
+    await trial.want({ volumeSize: 6, configuration });
     await trial.up();
     await trial.whole(three);
-    for (const name of three) {
-      await goBack(name);
-      await trial.whole(three);
-    }
+    await trial.fill("ballast", { rows: ballast });
     await trial.write();
   });
-
-  it(`gets ${next}, one member after another, though the run is killed`, async () => {
-    await trial.want({ upgradeTrigger: "once" });
-    deepEqual(await trial.previewed(), [
-      `configure ${three.join(" ")} (upgradeTrigger at a restart)`,
-      ...three.map((name) => `restart ${name}`),
-      `verify ${three.join(" ")}`,
-    ]);
-    await trial.during("another release, killed", () => trial.cutAndUp("restart", "kill -9 of the CLI", 15_000));
-    await trial.whole(three);
-    for (const name of three) equal(await installed(name), next);
-    for (const name of three) match(await trial.cluster.guest(name).look("apt-mark showhold"), /^cassandra$/m);
-    await trial.nothingToDo();
-  });
-
-  it("takes a gibibyte of rows", () => trial.fill("ballast", { rows: ballast }));
 
   it("grows by one member for each rack", async () => {
     await trial.want({ members: 6 });

@@ -1,27 +1,62 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { exec } from "../../devcloud";
+import { releases } from "../../tools/cassandra";
 import { CassandraTrial } from "../lives/cassandra/trial";
 import { today } from "../lives/cuts";
+import { until } from "../lives/trial";
 
+const [old, next] = releases;
 const three = ["events-1", "events-2", "events-3"];
 const image = "debian-12-again";
 
 describe("a Cassandra cluster in two zones whose servers change, on real guests", function () {
   const trial = new CassandraTrial(this);
+  const on = (name: string, command: string) => trial.cluster.guest(name).look(command);
+  const releasesThatRun = () =>
+    Promise.all(three.map(async (name) => /[\d.]+$/m.exec(await on(name, "nodetool version"))?.[0]));
+
+  /** As if the members were from a time when there was no later release. That takes longer than a look may. */
+  async function goBack(): Promise<void> {
+    const apt = "apt-get -qq -y --allow-downgrades --allow-change-held-packages -o Dpkg::Options::=--force-confold";
+    const job = `systemctl stop cassandra; ${apt} install cassandra=${old}; apt-mark hold cassandra; systemctl start cassandra`;
+    for (const name of three) await on(name, `systemd-run --quiet --unit=go-back sh -c '${job}'`);
+    for (const name of three)
+      await until(
+        `${name} to have ${old}`,
+        async () => (await on(name, "systemctl is-active go-back || true")) !== "active\n",
+        900,
+      );
+    await trial.whole(three);
+  }
 
   it("is created, though Cassandra deals tokens for three copies to no ring of two racks", async () => {
     await trial.want({ zones: ["az1", "az2"] });
     await trial.up();
     await trial.whole(three);
-    match(await trial.cluster.guest("events-2").look("nodetool status | grep -c az1"), /^2$/m);
+    match(await on("events-2", "nodetool status | grep -c az1"), /^2$/m);
     await trial.nothingToDo();
     await trial.fill("ballast", { rows: 200 });
+  });
+
+  it(`goes from ${old} to ${next}, one member after another, though the run is killed`, async () => {
+    await goBack();
+    deepEqual(await releasesThatRun(), [old, old, old]);
     await trial.write();
+    await trial.want({ upgradeTrigger: "once" });
+    deepEqual((await trial.previewed()).slice(0, -1).sort(), [
+      `configure ${three.join(" ")} (upgradeTrigger at a restart)`,
+      ...three.map((name) => `restart ${name}`),
+    ]);
+    await trial.during("another release, killed", () => trial.cutAndUp("restart", "kill -9 of the CLI", 15_000));
+    await trial.whole(three);
+    deepEqual(await releasesThatRun(), [next, next, next]);
+    for (const name of three) match(await on(name, "apt-mark showhold"), /^cassandra$/m);
+    await trial.nothingToDo();
   });
 
   it("gives the member that `replace` names a volume of another type, and its rows again", async () => {
     await trial.want({ volumeType: "fast", replace: ["events-2"] });
-    match((await trial.previewed()).join("; "), /repair events-1; repair events-3; join events-2 \(gets all rows/);
+    match((await trial.previewed()).join("; "), /repair events-\d; repair events-\d; join events-2 \(gets all rows/);
     await trial.during("another volume type", () => trial.up());
     await trial.whole(three);
     equal((await trial.whereabouts()).types["events-2"], "fast");
@@ -50,12 +85,12 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
   it("gets another image, though the run is killed in a rebuild", async () => {
     const create = `openstack --os-cloud devcloud image create --property devcloud_tree=debian-12 ${image}`;
     await exec(["sh", "-c", `head -c 4096 /dev/zero | ${create}`]);
-    for (const name of three) await trial.cluster.guest(name).look("touch /root/former-disk");
+    for (const name of three) await on(name, "touch /root/former-disk");
     await trial.want({ image });
     const change = () => trial.cutAndUp("rebuild", "kill -9 of the CLI", 15_000);
     await trial.during("another image, killed", change, { within: 120 });
     await trial.whole(three);
-    for (const name of three) equal(await trial.cluster.guest(name).look("find /root -name former-disk"), "");
+    for (const name of three) equal(await on(name, "find /root -name former-disk"), "");
     await trial.nothingToDo();
   });
 

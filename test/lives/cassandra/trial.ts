@@ -2,7 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Client as Driver } from "cassandra-driver";
+import { concurrent, type Client as Driver } from "cassandra-driver";
 import { exec, serveCassandra } from "../../../devcloud";
 import type { Major } from "../../../tools/cassandra";
 import { Trial, until, type Lost } from "../trial";
@@ -78,8 +78,9 @@ export class CassandraTrial extends Trial {
       await driver.execute(`CREATE KEYSPACE IF NOT EXISTS ${keyspace} WITH replication = ${replication}`);
       await driver.execute(`CREATE TABLE IF NOT EXISTS ${keyspace}.rows_ (id int PRIMARY KEY, filler blob)`);
       const insert = `INSERT INTO ${keyspace}.rows_ (id, filler) VALUES (?, ?)`;
-      for (let id = first; id < first + rows; id++)
-        await driver.execute(insert, [id, randomBytes(bytes)], { prepare: true });
+      const filler = randomBytes(bytes);
+      const values = Array.from({ length: rows }, (_, index) => [first + index, filler]);
+      await concurrent.executeConcurrent(driver, insert, values, { concurrencyLevel: 4 });
     });
   }
 
@@ -87,7 +88,10 @@ export class CassandraTrial extends Trial {
   count(keyspace: string): Promise<number> {
     return this.asClient(async (driver) => {
       const ids = new Set<unknown>();
-      for await (const row of await driver.execute(`SELECT id FROM ${keyspace}.rows_`, [], { fetchSize: 100 }))
+      for await (const row of await driver.execute(`SELECT id FROM ${keyspace}.rows_`, [], {
+        fetchSize: 100,
+        readTimeout: 60_000,
+      }))
         ids.add(row.id);
       return ids.size;
     });
