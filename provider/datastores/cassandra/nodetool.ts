@@ -19,8 +19,8 @@ const systemKeyspaces = [...ownKeyspaces, "system", "system_schema", "system_vie
 /** Has `nodetool` say or do something on a member. It starts a JVM each time, which takes a second. */
 export const nodetool = (...words: string[]): string => sh`nodetool ${words}`;
 
-/** Seconds after which a server that hangs is not waited for. `nodetool` itself has no deadline. */
-const answerSeconds = 60;
+/** Seconds after which a server that hangs is not waited for. `nodetool` itself has no deadline, and a look ends after 60. */
+const answerSeconds = 50;
 
 const question = (word: string): string => `timeout ${answerSeconds} ${nodetool(word)}`;
 
