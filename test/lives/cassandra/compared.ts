@@ -36,6 +36,16 @@ export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): vo
   if (step.do === "start" && ups(Object.entries(before)).length === 0)
     for (const [name, { copies, fewest, own, secured }] of ups(Object.entries(seen)))
       Object.assign(expected[name]!, { copies, own, secured }, fewest !== undefined && { fewest });
+  untoldOfRing(before, step, expected, seen);
+}
+
+/** The simulation has three racks. And a member lets nobody in while most of those that hold the accounts are down. */
+function untoldOfRing(before: Seen, step: Step, expected: Seen, seen: Seen): void {
+  const views = ups(Object.entries(seen));
+  const hasThirdRack = views.some(([, { rack }]) => rack === "az3");
+  const letNobodyIn = ups(Object.entries(before)).every(([, { secured }]) => !secured);
+  for (const [name, { rack, secured }] of views)
+    Object.assign(expected[name]!, !hasThirdRack && { rack }, step.do === "start" && letNobodyIn && { secured });
 }
 
 /** What a simulation cannot know: how Cassandra calls its members, and how much they hold. */
