@@ -1,9 +1,10 @@
 import type { AnyDatastore } from "./datastore";
 import { cassandra } from "./cassandra";
 import { galera } from "./galera";
+import { mongodb } from "./mongodb";
 import { redis } from "./redis";
 
-const all = { cassandra, galera, redis };
+const all = { cassandra, galera, mongodb, redis };
 
 /** Only here do the datastores' own types meet: what a datastore saw is given back to that datastore alone. */
 export function byName(name: string): AnyDatastore {

@@ -9,6 +9,7 @@ const ours: [RegExp, string][] = [
   ],
   [/^net\.(tls|ssl)/, "the cluster has an authority and certificates of its own"],
   [/^security\.(authorization|keyFile|clusterAuthMode|transitionToAuth)/, "clients and members log in"],
+  [/^setParameter\.enableLocalhostAuthBypass$/, "nobody gets in without a password"],
   [/^(replication\.replSetName|sharding\.)/, "members find their cluster by it"],
   [
     /^storage\.(dbPath|directoryPerDB|engine|wiredTiger\.engineConfig\.directoryForIndexes)/,

@@ -1,0 +1,32 @@
+import type { Guest } from "../../guest/guest";
+import type { MongoDb } from "./configuration";
+import { primaryOf } from "./gates";
+import { keyOf } from "./key";
+import type { Step } from "./prepare";
+import { roleOf } from "./roles";
+import { asAdministrator, asOwnUser, attempt, letsIn, majority, ownUser, succeeded, tell } from "./shell";
+
+/** The users of the config servers are those of the whole cluster. A shard's count only for who connects to it directly. */
+const isOfCluster = ({ name }: Guest): boolean => roleOf(name) === "config";
+
+/** Whether the users of a replica set have the passwords that they are to have. */
+export async function isSecured({ passwords }: MongoDb, primary: Guest): Promise<boolean> {
+  if (isOfCluster(primary) && !(await letsIn(primary, asOwnUser(primary.name)))) return false;
+  return letsIn(primary, asAdministrator(primary.name, passwords[0]));
+}
+
+/** Makes the users of a replica set, or gives them their passwords. */
+export async function makeUsers(cluster: MongoDb, primary: Guest): Promise<void> {
+  if (isOfCluster(primary)) await makeUser(primary, ownUser, (await keyOf(cluster)).trim());
+  await makeUser(primary, "admin", cluster.passwords[0]);
+}
+
+async function makeUser(primary: Guest, name: string, password: string): Promise<void> {
+  const account = { pwd: password, roles: ["root"], ...majority };
+  const create = { createUser: name, ...account };
+  const reply = await attempt(primary, create);
+  if (reply.errmsg?.includes("already exists")) await tell(primary, { updateUser: name, ...account });
+  else succeeded(primary, create, reply);
+}
+
+export const secure: Step = async (cluster, { name }) => makeUsers(cluster, (await primaryOf(cluster, name)).guest);

@@ -1,0 +1,84 @@
+import { Refused } from "../../errors";
+import { eventually, type Progress } from "../../eventually";
+import type { Guest } from "../../guest/guest";
+import { traffic } from "../../guest/traffic";
+import { mark } from "../../guest/volume";
+import { names } from "../../planning/topology";
+import type { MongoDb } from "./configuration";
+import { routerOf, stillSeconds } from "./gates";
+import { once, type Step } from "./prepare";
+import { groupOf, roleOf } from "./roles";
+import { goOnWith, shardsOn } from "./sharding";
+import { ask, attempt, succeeded, type Reply } from "./shell";
+
+/** The reply to `removeShard`. */
+interface Removal extends Reply {
+  state: string;
+  remaining?: { chunks: number };
+  /** Databases whose unsharded collections lie on the shard. */
+  dbsToMove?: string[];
+  /** From 8.0 on: such collections, also those that people have moved there. */
+  collectionsToMove?: string[];
+}
+
+/** Moves all data of a shard to the others, and removes it. The balancer goes on with that when a run is cut. */
+export const drain: Step = once(async (cluster, members, { what: shard = "" }) => {
+  const router = await routerOf(cluster);
+  await refuseJumboChunks(router, shard);
+  for (const member of members)
+    await mark(await cluster.guest(member.name), cluster.want.owner, member, { hasHadData: true, left: true });
+  const giver = await cluster.guest(members[0]!.name);
+  const chunks = { most: 0, left: 0 };
+  const progress = async (): Promise<Progress> => ({
+    "chunks moved": chunks.most - chunks.left,
+    ...(await traffic(giver)),
+  });
+  const patience = { seconds: stillSeconds, every: 5000, say: router.say, progress };
+  await eventually(`the data of ${shard} to move`, patience, async () => {
+    const command = { removeShard: shard };
+    const reply = await attempt<Removal>(router, command);
+    if (reply.codeName === "ShardNotFound" || succeeded(router, command, reply).state === "completed") return true;
+    if (!reply.remaining) return "the balancer begins";
+    chunks.left = reply.remaining.chunks;
+    chunks.most = Math.max(chunks.most, chunks.left);
+    if (chunks.left === 0) return moveUnsharded(cluster, router, reply);
+    await refuseJumboChunks(router, shard);
+    return `${chunks.left} chunks are left`;
+  });
+});
+
+/** Refuses while a shard has chunks that are too large for the balancer: its removal would never end. */
+async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
+  const command = { count: "chunks", $db: "config", query: { shard, jumbo: true } };
+  const { n } = succeeded(router, command, (await ask<[Reply & { n: number }]>(router, command))[0]);
+  if (n === 0) return;
+  throw new Refused(
+    "a shard leaves only while the balancer can move all its chunks",
+    `${shard} has ${n} jumbo chunks`,
+    `on a router, find them in config.chunks; split them with \`sh.splitAt\`, or move each with \`moveRange\` and \`forceJumbo: true\`; then run \`pulumi up\` again`,
+  );
+}
+
+/** Moves one database or collection that the balancer does not move. Databases come first: they take collections along. */
+async function moveUnsharded(cluster: MongoDb, router: Guest, removal: Removal): Promise<string> {
+  const { dbsToMove: [database] = [], collectionsToMove: [collection] = [] } = removal;
+  if (database === undefined && collection === undefined) return "it drops what it has handed over";
+  const to = await emptiestShard(cluster, router);
+  const command = database === undefined ? { moveCollection: collection, toShard: to } : { movePrimary: database, to };
+  const answer = await goOnWith(router, command);
+  return answer === true ? `${database ?? collection} is on ${to} now` : answer;
+}
+
+/** The shard that stays and holds least. */
+async function emptiestShard(cluster: MongoDb, router: Guest): Promise<string> {
+  const shards = await shardsOn(router);
+  const staying = names(cluster.want)
+    .filter((name) => roleOf(name) === "shard")
+    .map(groupOf)
+    .filter((shard) => shards[shard] === "serves");
+  const [{ databases = [] }] = await ask<[Reply & { databases?: { shards: Record<string, number> }[] }]>(router, {
+    listDatabases: 1,
+  });
+  const bytesOn = (shard: string) => databases.reduce((sum, database) => sum + (database.shards[shard] ?? 0), 0);
+  return staying.sort((a, b) => bytesOn(a) - bytesOn(b))[0]!;
+}

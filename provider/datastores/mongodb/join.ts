@@ -1,0 +1,87 @@
+import { Refused } from "../../errors";
+import { eventually } from "../../eventually";
+import type { Guest } from "../../guest/guest";
+import { traffic } from "../../guest/traffic";
+import { hasEnded, stateOf } from "../../guest/unit";
+import { lookAtVolume, mark } from "../../guest/volume";
+import type { Member } from "../../planning/topology";
+import { makeUsers } from "./accounts";
+import { hostOf, type MongoDb } from "./configuration";
+import { gateSeconds, primaryOf, refuseFailed, stillSeconds, wordsOf } from "./gates";
+import { lookAtData } from "./observe";
+import type { Step } from "./prepare";
+import { hasAllData, lagOf, mostLag, setOf, toldOn } from "./replication";
+import { groupOf, roleOf } from "./roles";
+import { ask, attempt, succeeded, type Reply } from "./shell";
+import { startServer } from "./start";
+import { unitOf } from "./vendor";
+import { seat, seatOf } from "./votes";
+
+/** From now on a member starts at boots, and never with an empty data folder. */
+export const markAsMember = async ({ guest, want }: MongoDb, member: Member): Promise<boolean> =>
+  mark(await guest(member.name), want.owner, member, { hasHadData: true, left: false });
+
+/** Begins a replica set of one member, and makes its administrator. */
+export const initiate: Step = async (cluster, member) => {
+  await refuseBesideData(cluster, member);
+  await startServer(cluster, member);
+  const guest = await cluster.guest(member.name);
+  const config = { _id: groupOf(member.name), members: [{ _id: 0, host: hostOf(member) }] };
+  const command = { replSetInitiate: { ...config, ...(roleOf(member.name) === "config" && { configsvr: true }) } };
+  const reply = await attempt(guest, command);
+  if (reply.codeName !== "AlreadyInitialized") succeeded(guest, command, reply);
+  await eventually(`${guest.name} to take writes`, { seconds: gateSeconds, say: guest.say }, async () => {
+    const [hello] = await ask<[Reply & { isWritablePrimary?: boolean }]>(guest, { hello: 1 });
+    return hello.isWritablePrimary === true || (hello.errmsg ?? "it is not primary yet");
+  });
+  await makeUsers(cluster, guest);
+  await markAsMember(cluster, member);
+};
+
+/** Refuses to begin a replica set while another of its members has data, or is in a set: there would be two. */
+async function refuseBesideData(cluster: MongoDb, first: Member): Promise<void> {
+  const others = setOf(cluster, first.name).filter((name) => name !== first.name);
+  for (const other of [...cluster.want.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {
+    const guest = await cluster.guest(other.name);
+    const [{ hasHadData }, data] = await lookAtVolume(guest, cluster.want.owner, other, lookAtData);
+    const isDown = hasEnded(await stateOf(guest, unitOf(other.name)));
+    if (!hasHadData && (isDown ? data === "" : (await toldOn(guest)).state === "new")) continue;
+    throw new Refused(
+      "no replica set is begun while another of its members has data",
+      `${other.name} has data, or had some`,
+      "run `pulumi up` again: it plans from what it then sees",
+    );
+  }
+}
+
+/**
+ * Brings a member into its replica set. It has no vote while it lacks data: with its vote a member that has missed an
+ * acknowledged write could become primary.
+ */
+export const join: Step = async (cluster, member) => {
+  const guest = await cluster.guest(member.name);
+  const isRunning = (await stateOf(guest, unitOf(member.name))) === "active";
+  if (!isRunning || !hasAllData(await toldOn(guest))) {
+    const { config } = await primaryOf(cluster, member.name);
+    if (seatOf(config, member) === "with a vote") await seat(cluster, member, "without a vote");
+    await startServer(cluster, member);
+    await seat(cluster, member, "without a vote");
+  }
+  await waitForData(cluster, guest);
+  await seat(cluster, member, "with a vote");
+  await markAsMember(cluster, member);
+};
+
+/** Waits until a member has all data and follows its primary closely, for as long as data move. */
+const waitForData = (cluster: MongoDb, guest: Guest): Promise<void> =>
+  eventually(
+    `${guest.name} to get all data`,
+    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => traffic(guest) },
+    async () => {
+      await refuseFailed(guest);
+      const told = await toldOn(guest);
+      if (!hasAllData(told)) return wordsOf(guest.name, told);
+      const lag = lagOf(told, (await primaryOf(cluster, guest.name)).told);
+      return lag <= mostLag || `it is ${lag} s behind`;
+    },
+  );

@@ -1,0 +1,190 @@
+import { TimedOut } from "../../errors";
+import { eventually, Interrupted } from "../../eventually";
+import type { Guest } from "../../guest/guest";
+import { missingPackages } from "../../guest/packages";
+import { assignments, sh } from "../../guest/shell";
+import { isDown, stateOf } from "../../guest/unit";
+import { mountPoint } from "../../guest/volume";
+import {
+  certificatesIn,
+  lookAtOwnVolume,
+  packagesIn,
+  tellCertificates,
+  tellInstalled,
+  tellUnheld,
+  type OwnVolume,
+  type Unseen,
+} from "../../member/observe";
+import { isUpgraded, tellUpgraded } from "../../member/upgrade";
+import type { Member } from "../../planning/topology";
+import { isSecured } from "./accounts";
+import { aboutCluster, shardingIn, type Catalog } from "./catalog";
+import {
+  dataDirectory,
+  dataPath,
+  folder,
+  header,
+  heldFile,
+  keyFile,
+  nameOf,
+  optionsFile,
+  optionsText,
+  runningFile,
+  type MongoDb,
+} from "./configuration";
+import {
+  aboutSet,
+  hasAllData,
+  optimeIn,
+  primaryHostIn,
+  toldBy,
+  type Configured,
+  type Status,
+  type Told,
+} from "./replication";
+import { hasVolume, roleOf } from "./roles";
+import { ask, knock, type Reply } from "./shell";
+import type { Prepared, Sight, View } from "./sight";
+import { softwareOf, unitOf } from "./vendor";
+
+/** Prints something if there are data below the volume's root. */
+export const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}" 2>/dev/null)" ] || echo data`;
+
+/** Seconds for a server that starts to find its primary, before anything else is thought of. */
+const settleSeconds = 45;
+
+/** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
+export async function observe(cluster: MongoDb, member: Member): Promise<Sight> {
+  const guest = await cluster.guest(member.name);
+  const server = await (cluster.glance ? serverOf(guest) : settled(guest));
+  const { unit, told } = server;
+  const volume = await volumeOf(guest, cluster, member, unit);
+  if ("is" in volume) return volume;
+  const { current, ...software } = await installationOf(guest, cluster, member);
+  const prepared: Prepared = { ...software, ...volume.marks };
+  if (isDown(unit)) return { is: "down", data: volume.answer !== "", ...prepared };
+  if (!told) return { is: "starting", ...prepared };
+  if (told.state === undefined) return { is: "silent", why: `MongoDB runs: ${told.status.errmsg}`, ...prepared };
+  return { is: "up", ...(await viewOf(guest, cluster, { ...server, told })), current, ...prepared };
+}
+
+async function volumeOf(guest: Guest, cluster: MongoDb, member: Member, unit: string): Promise<OwnVolume | Unseen> {
+  if (hasVolume(member.name))
+    return lookAtOwnVolume(guest, cluster, member, {
+      below: lookAtData,
+      ...(!isDown(unit) && { server: `MongoDB is ${unit}` }),
+    });
+  const isHeld = (await guest.look(sh`[ ! -e ${heldFile} ] || echo held`)) !== "";
+  return { marks: { mounted: false, hasHadData: false, left: false, ...(isHeld && { held: true }) }, answer: "" };
+}
+
+/** The state of a member's unit, and what its server answers once it listens. */
+export interface Server {
+  unit: string;
+  told?: Told;
+  features?: string;
+  /** Of a config server. */
+  catalog?: Catalog;
+}
+
+type Features = Reply & { featureCompatibilityVersion?: { version: string } };
+
+export async function serverOf(guest: Guest): Promise<Server> {
+  const unit = await stateOf(guest, unitOf(guest.name));
+  if (unit !== "active") return { unit };
+  if (!hasVolume(guest.name)) {
+    // A login would need the config servers.
+    const status = await knock(guest);
+    return { unit, told: { status, state: status.ok === 1 ? "routes" : undefined } };
+  }
+  const isConfig = roleOf(guest.name) === "config";
+  const [status, config, features, ...catalog] = await ask<[Status, Configured, Features, ...Catalog]>(
+    guest,
+    ...aboutSet,
+    { getParameter: 1, featureCompatibilityVersion: 1 },
+    ...(isConfig ? aboutCluster : []),
+  );
+  const told = toldBy(status, config);
+  if (!hasAllData(told)) return { unit, told };
+  return { unit, told, features: features.featureCompatibilityVersion?.version, ...(isConfig && { catalog }) };
+}
+
+/** What the server says. One that starts, or whose replica set elects a primary, gets time for that. */
+async function settled(guest: Guest): Promise<Server> {
+  let last!: Server;
+  const patience = { seconds: settleSeconds, every: 2000, say: guest.say };
+  await eventually("MongoDB to serve, or to be down", patience, async () => {
+    last = await serverOf(guest);
+    if (!last.told) return isDown(last.unit) || `it is ${last.unit}`;
+    return last.told.state !== "secondary" || primaryHostIn(last.told) !== undefined || "it has no primary";
+  }).catch((error) => {
+    if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
+  });
+  return last;
+}
+
+/** What a member says of itself and of its replica set, with members by their names. */
+async function viewOf(guest: Guest, cluster: MongoDb, server: Server & { told: Told }): Promise<Omit<View, "current">> {
+  const { told, features, catalog } = server;
+  return {
+    state: told.state!,
+    ...setIn(cluster, told),
+    ...(catalog && { sharding: shardingIn(catalog) }),
+    ...(features && { features }),
+    // Secondaries have the accounts of their primary.
+    secured: told.state !== "primary" || (await isSecured(cluster, guest)),
+    ...(hasVolume(guest.name) && { space: await spaceOn(guest) }),
+  };
+}
+
+/** Who is in a member's replica set, and how far its data are. */
+function setIn(cluster: MongoDb, told: Told): Pick<View, "voters" | "others" | "set" | "optime" | "away"> {
+  const { state, status, config } = told;
+  if (!config) return { voters: [], others: [] };
+  const namesWith = (hasVote: boolean) =>
+    config.members.filter(({ votes }) => votes > 0 === hasVote).map(({ host }) => nameOf(cluster, host));
+  const away = (status.members ?? []).filter(({ health }) => health === 0).map(({ name }) => nameOf(cluster, name));
+  return {
+    voters: namesWith(true).sort(),
+    others: namesWith(false).sort(),
+    set: config.settings?.replicaSetId?.$oid,
+    optime: optimeIn(told),
+    ...(state === "primary" && away.length > 0 && { away }),
+  };
+}
+
+async function spaceOn(guest: Guest): Promise<View["space"]> {
+  const answer = await guest.look(
+    sh`du -sb --exclude=journal --exclude=diagnostic.data ${dataPath} 2>/dev/null | cut -f 1 || true
+df --block-size=1 --output=avail ${mountPoint} | tail -n 1`,
+  );
+  const [held = 0, free = 0] = answer.trim().split(/\s+/).map(Number);
+  return { held, free };
+}
+
+/** Looks at a member's packages, settings and certificates. */
+async function installationOf(guest: Guest, cluster: MongoDb, member: Member) {
+  const { want, authority } = cluster;
+  const { server, families, packages } = softwareOf(want.options, member.name);
+  const missing = await missingPackages(guest, packages);
+  const answers = assignments(
+    await guest.look(
+      [
+        tellInstalled(server.name),
+        tellUnheld(families),
+        tellUpgraded,
+        `echo "options=$(base64 -w 0 ${optionsFile} 2>/dev/null)"`,
+        `echo "running=$(head -n 1 ${runningFile} 2>/dev/null)"`,
+        `[ -s ${keyFile} ] || echo keyless=yes`,
+        tellCertificates(folder, optionsFile, "Certificates of the authority"),
+      ].join("\n"),
+    ),
+  );
+  const options = Buffer.from(answers.options ?? "", "base64").toString();
+  return {
+    ...packagesIn(answers, missing, cluster),
+    configured: !answers.keyless && options === optionsText(want, member, authority),
+    current: answers.running === header(want.options, member.name) && isUpgraded(answers, cluster),
+    ...certificatesIn(answers, cluster),
+  };
+}

@@ -1,0 +1,86 @@
+import { Refused } from "../../errors";
+import { areRead, noteRead, showsCertificate, writeCertificates } from "../../guest/certificates";
+import type { Guest } from "../../guest/guest";
+import { offeredVersion, preferVersion, sparePackages, spareUnit } from "../../guest/packages";
+import { sh } from "../../guest/shell";
+import { addSource } from "../../guest/sources";
+import { stateOf } from "../../guest/unit";
+import { installVersion } from "../../member/prepare";
+import type { Step as Planned } from "../../planning/step";
+import type { Member } from "../../planning/topology";
+import { folder, hostOf, identityFile, keyFile, optionsFile, optionsText, type MongoDb } from "./configuration";
+import { keyOf } from "./key";
+import type { Do } from "./plan";
+import { roleOf } from "./roles";
+import { tell } from "./shell";
+import { writeUnit } from "./unit";
+import { programOf, softwareOf, vendors } from "./vendor";
+
+/** What is done on one member. */
+export type Step = (cluster: MongoDb, member: Member, step: Planned<Do>) => Promise<void>;
+
+/** For a step that is one act on several members: does it once, for all of them. */
+export const once =
+  (act: (cluster: MongoDb, members: Member[], step: Planned<Do>) => Promise<void>): Step =>
+  async (cluster, { name }, step) => {
+    const members = [...cluster.want.members, ...cluster.leaving].filter((each) => step.on.includes(each.name));
+    if (name === step.on[0]) await act(cluster, members, step);
+  };
+
+export const install: Step = async (cluster, member) => {
+  const { options } = cluster.want;
+  const { packages, ...own } = softwareOf(options, member.name);
+  const guest = await cluster.guest(member.name);
+  await sparePackages(guest, own.families);
+  await spareUnit(guest, own.unit);
+  await writeUnit(cluster, guest);
+  await guest.write("/etc/mongosh.conf", "mongosh:\n  enableTelemetry: false\n");
+  const offers = async (from: Guest) => [(await from.look(offeredVersion(own.server.name))).trim()].filter(Boolean);
+  if (!options.packages && (await offers(guest)).length === 0)
+    await addSource(guest, vendors[options.vendor].repository(options.version ?? "8.0"));
+  await installVersion(cluster, member, {
+    ...own,
+    packages: () => packages,
+    prefer: (to, version) => preferVersion(to, [own.server.name], `${version}.*`),
+    offers,
+  });
+};
+
+/** Gives a member its key, certificates and settings. A running server reads the certificates now, the rest at its next start. */
+export const configure: Step = async (cluster, member, step) => {
+  const guest = await cluster.guest(member.name);
+  const { user, unit } = softwareOf(cluster.want.options, member.name);
+  const owner = `${user}:${user}`;
+  await guest.run(sh`mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
+  await writeUnit(cluster, guest);
+  await guest.write(keyFile, await keyOf(cluster), { mode: "600", owner });
+  const certificates = { wanted: cluster.authority, step: step.what };
+  const { authority, anew } = await writeCertificates(guest, member, certificates, { folder, owner, shared: owner });
+  await guest.run(sh`umask 077; cat ${folder}/server.key ${folder}/server.pem >${identityFile}.new
+chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
+  const text = optionsText(cluster.want, member, authority);
+  await refuseUnknownOptions(guest, text);
+  await guest.write(optionsFile, text, { mode: "600", owner });
+  const isUnread = anew || (await guest.look(`${areRead(folder)} || echo unread`)) !== "";
+  if (isUnread && (await stateOf(guest, unit)) === "active") {
+    await tell(guest, { rotateCertificates: 1 });
+    await showsCertificate(guest, authority, [`-connect ${hostOf(member)}`], { folder });
+  }
+  await noteRead(guest, folder);
+};
+
+/** Has the server's program read options before they are written: with wrong ones it would not come back from a boot. */
+async function refuseUnknownOptions(guest: Guest, text: string): Promise<void> {
+  const program = programOf(guest.name);
+  const said = await guest.look(
+    sh`file=$(mktemp); trap 'rm -f "$file"' EXIT; cat >"$file"
+said=$(${program} --config "$file" --outputConfig 2>&1) || echo "$said"`,
+    text,
+  );
+  if (said === "") return;
+  throw new Refused(
+    "a member gets only settings that its server reads",
+    `${program} on ${guest.name} says: ${said.split("\n")[0]}`,
+    `mend \`configuration.${roleOf(guest.name)}\``,
+  );
+}

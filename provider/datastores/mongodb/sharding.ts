@@ -1,0 +1,73 @@
+import { eventually } from "../../eventually";
+import type { Guest } from "../../guest/guest";
+import { seedListOf } from "./configuration";
+import { gate, routerOf, stillSeconds } from "./gates";
+import { markAsMember } from "./join";
+import { once, type Step } from "./prepare";
+import { ask, attempt, find, majority, succeeded, tell, type Command, type Found, type Reply } from "./shell";
+import { pauseNote, shardsIn, type ShardEntry } from "./catalog";
+import type { Sharding } from "./sight";
+
+/** The shards that the cluster has, as a router says. */
+export async function shardsOn(router: Guest): Promise<Sharding["shards"]> {
+  const command = find("config.shards");
+  const [found] = await ask<[Found<ShardEntry>]>(router, { ...command, readConcern: { level: "majority" } });
+  return shardsIn(succeeded(router, command, found));
+}
+
+/** Adds a shard to the cluster, or ends its removal. */
+export const add: Step = once(async (cluster, members, { what: shard = "" }) => {
+  await gate(cluster, members[0]!.name);
+  const router = await routerOf(cluster);
+  await defaultToMajority(router);
+  const state = (await shardsOn(router))[shard];
+  // Before 8.3 MongoDB has no command that ends a removal.
+  const stay = { q: { _id: shard }, u: { $unset: { draining: "" } } };
+  if (state === "drains") await tell(router, { update: "shards", $db: "config", updates: [stay], ...majority });
+  if (state === undefined) await tell(router, { addShard: seedListOf(members), name: shard });
+  for (const member of members) await markAsMember(cluster, member);
+});
+
+/** Has clients read and write with majority concern, unless people have chosen another default. */
+async function defaultToMajority(router: Guest): Promise<void> {
+  const question = { getDefaultRWConcern: 1 };
+  const [now] = await ask<[Reply & { defaultWriteConcernSource?: string }]>(router, question);
+  if (succeeded(router, question, now).defaultWriteConcernSource !== "implicit") return;
+  const concerns = { defaultReadConcern: { level: "majority" }, defaultWriteConcern: { w: "majority" } };
+  await tell(router, { setDefaultRWConcern: 1, ...concerns, ...majority });
+}
+
+/** Why a long command has not ended yet. Its server goes on with it. */
+const underWay = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy"];
+
+/** Has a router begin or go on with a command that may take long. True once it has ended, else why it has not. */
+export async function goOnWith(router: Guest, command: Command): Promise<true | string> {
+  const reply = await attempt(router, { ...command, maxTimeMS: 60_000 });
+  if (underWay.includes(reply.codeName ?? "")) return `${Object.entries(command)[0]!.join(" ")} is under way`;
+  succeeded(router, command, reply);
+  return true;
+}
+
+const finish = (router: Guest, what: string, command: Command): Promise<void> =>
+  eventually(what, { seconds: stillSeconds, every: 2000, say: router.say }, () => goOnWith(router, command));
+
+/** Stops the balancer. The note comes first: a balancer that is off without it stays off. */
+export const pause: Step = async (cluster, { name }) => {
+  const router = await cluster.guest(name);
+  const updates = [{ q: pauseNote.document, u: pauseNote.document, upsert: true }];
+  await tell(router, { update: pauseNote.collection, updates, ...majority });
+  await finish(router, "the balancer to end its moves", { balancerStop: 1 });
+};
+
+export const resume: Step = async (cluster, { name }) => {
+  const router = await cluster.guest(name);
+  await tell(router, { balancerStart: 1 });
+  await tell(router, { delete: pauseNote.collection, deletes: [{ q: pauseNote.document, limit: 1 }], ...majority });
+};
+
+/** Lets data use the features of a major version. The former version does not open them after that. */
+export const commit: Step = async (cluster, { name }, { what }) =>
+  finish(await cluster.guest(name), `all to use the features of ${what}`, {
+    setFeatureCompatibilityVersion: what,
+    confirm: true,
+  });

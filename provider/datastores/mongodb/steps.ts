@@ -1,0 +1,70 @@
+import { eventually } from "../../eventually";
+import { sh } from "../../guest/shell";
+import { mark, mountPoint } from "../../guest/volume";
+import { mount } from "../../member/prepare";
+import { secure } from "./accounts";
+import { dataPath, heldFile } from "./configuration";
+import { drain } from "./drain";
+import { gate, gateSeconds } from "./gates";
+import { initiate, join, markAsMember } from "./join";
+import { leave, remove } from "./leave";
+import type { Do } from "./plan";
+import { configure, install, type Step } from "./prepare";
+import { setOf } from "./replication";
+import { rebuild, resize, restart } from "./restart";
+import { hasVolume } from "./roles";
+import { add, commit, pause, resume } from "./sharding";
+import { ask } from "./shell";
+import { hold, start } from "./start";
+
+/** Sets aside what a member took along when it left: it joins as a new one. */
+const clean: Step = async (cluster, member) => {
+  const guest = await cluster.guest(member.name);
+  const aside = `${dataPath}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
+  await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${aside}; sync -f ${mountPoint}`);
+  await mark(guest, cluster.want.owner, member, { hasHadData: false, left: false });
+};
+
+/** Waits until a router reaches all shards, or until a replica set is whole. Marks the members of that. */
+const verify: Step = async (cluster, member, { on }) => {
+  const guest = await cluster.guest(member.name);
+  if (!hasVolume(member.name)) {
+    await eventually(`${guest.name} to reach all shards`, { seconds: gateSeconds, say: guest.say }, async () => {
+      // A router remembers a former password for half a minute.
+      const replies = await ask(guest, { invalidateUserCache: 1 }, { listDatabases: 1, maxTimeMS: 30_000 });
+      return replies.find(({ ok }) => ok !== 1)?.errmsg ?? true;
+    });
+    await guest.run(sh`rm -f ${heldFile}`);
+    return;
+  }
+  const set = setOf(cluster, member.name).filter((name) => on.includes(name));
+  // One gate serves all members of a set.
+  if (member.name !== set[0]) return;
+  await gate(cluster, member.name);
+  for (const each of cluster.want.members.filter(({ name }) => set.includes(name))) await markAsMember(cluster, each);
+};
+
+/** What is done on a member, by the word that the plan has for it. */
+export const steps: Record<Do, Step> = {
+  install,
+  mount,
+  configure,
+  start,
+  secure,
+  clean,
+  bootstrap: initiate,
+  initiate,
+  remove,
+  join,
+  add,
+  pause,
+  restart,
+  resize,
+  rebuild,
+  resume,
+  drain,
+  leave,
+  commit,
+  hold,
+  verify,
+};

@@ -1,0 +1,64 @@
+import { dirname } from "node:path/posix";
+import { guard, guardUnit } from "../../guest/guard";
+import type { Guest } from "../../guest/guest";
+import { sh } from "../../guest/shell";
+import { dataDirectory, heldFile, optionsFile, runningFile, type MongoDb } from "./configuration";
+import { ports } from "./machine";
+import { hasVolume, roleOf } from "./roles";
+import { programOf, softwareOf } from "./vendor";
+
+/**
+ * The unit that starts a member's server. No package has one for routers, and those of `mongod` do not tell when it is
+ * ready. This one is `activating` until the server listens: a router does once it has reached the config servers.
+ * It leaves glibc's restartable sequences on: with its own, MongoDB 8 does not start on Linux 6.19 (SERVER-121912).
+ */
+const unitText = (member: string, user: string, more: string[]): string => `[Unit]
+Description=MongoDB
+After=network-online.target
+Wants=network-online.target
+
+[Service]
+Type=exec
+User=${user}
+Group=${user}
+LimitNOFILE=64000
+LimitNPROC=64000
+LimitMEMLOCK=infinity
+TasksMax=infinity
+ExecStart=/usr/bin/${programOf(member)} --config ${optionsFile}
+ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/127.0.0.1/${ports[roleOf(member)]}) 2>/dev/null && exit; sleep 0.5; done; exit 1'
+${more.join("\n")}
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+const noteOptions = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}"`;
+
+/** A router has no volume to guard, and nothing to lose by another start. */
+const ofRouter = [
+  `ExecCondition=+${guard}`,
+  `ExecStartPre=+${noteOptions}`,
+  "Restart=on-failure",
+  "RestartSec=5",
+  "TimeoutStartSec=infinity",
+];
+
+const routerGuard = `#!/bin/sh
+refuse() { echo "not started: $1"; exit 1; }
+[ -e ${optionsFile} ] || refuse "not configured yet"
+[ ! -e ${heldFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
+`;
+
+/** Writes the unit, which starts a server only where it may. On one that runs it changes nothing until then. */
+export async function writeUnit({ want }: MongoDb, guest: Guest): Promise<void> {
+  const { name } = guest;
+  const { server, user, unit } = softwareOf(want.options, name);
+  await guest.write(`/etc/systemd/system/${unit}`, unitText(name, user, hasVolume(name) ? [] : ofRouter));
+  if (hasVolume(name)) {
+    const start = { server: server.name, user, configured: optionsFile, data: dataDirectory, first: noteOptions };
+    return guardUnit(guest, unit, start);
+  }
+  await guest.run(sh`mkdir -p ${dirname(guard)}; systemctl daemon-reload`);
+  await guest.write(guard, routerGuard, { mode: "0755" });
+}

@@ -1,0 +1,67 @@
+import type { Source } from "../../guest/sources";
+import type { ServerPackages } from "../../member/upgrade";
+import type { Options } from "./options";
+import { hasVolume } from "./roles";
+
+/** What the builds of MongoDB call otherwise. */
+interface Vendor {
+  /** The packages of the server, of the router and of the shell. */
+  mongod: string;
+  mongos: string;
+  mongosh: string;
+  /** How the names of its packages begin. */
+  family: string;
+  /** The user that its packages make. */
+  user: string;
+  /** Its own package source for Debian 12. */
+  repository(version: string): Source;
+}
+
+export const vendors: Record<Options["vendor"], Vendor> = {
+  mongodb: {
+    mongod: "mongodb-org-server",
+    mongos: "mongodb-org-mongos",
+    mongosh: "mongodb-mongosh",
+    family: "mongodb",
+    user: "mongodb",
+    repository: (version) => ({
+      source: `deb https://repo.mongodb.org/apt/debian bookworm/mongodb-org/${version} main`,
+      key: `https://pgp.mongodb.com/server-${version}.asc`,
+    }),
+  },
+  percona: {
+    mongod: "percona-server-mongodb-server",
+    mongos: "percona-server-mongodb-mongos",
+    mongosh: "percona-mongodb-mongosh",
+    family: "percona",
+    user: "mongod",
+    repository: (version) => ({
+      source: [`psmdb-${version.replace(".", "")}`, "telemetry"]
+        .map((name) => `deb https://repo.percona.com/${name}/apt bookworm main`)
+        .join("\n"),
+      key: "https://repo.percona.com/yum/PERCONA-PACKAGING-KEY",
+    }),
+  },
+};
+
+/** The program that runs on a member. */
+export const programOf = (member: string): "mongod" | "mongos" => (hasVolume(member) ? "mongod" : "mongos");
+
+export const unitOf = (member: string): string => `${programOf(member)}.service`;
+
+/** What a member runs on. */
+export interface Software extends ServerPackages {
+  packages: string[];
+  user: string;
+}
+
+export function softwareOf({ vendor }: Pick<Options, "vendor">, member: string): Software {
+  const { mongosh, family, user, [programOf(member)]: name } = vendors[vendor];
+  return {
+    server: { name, title: "MongoDB" },
+    families: [family],
+    unit: unitOf(member),
+    packages: hasVolume(member) ? [name, mongosh, "xfsprogs"] : [name, mongosh],
+    user,
+  };
+}

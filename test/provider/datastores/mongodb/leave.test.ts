@@ -1,0 +1,34 @@
+import { deepEqual, rejects } from "node:assert/strict";
+import { leave } from "../../../../provider/datastores/mongodb/leave";
+import { fast } from "../../../support/clock";
+import { member } from "../../../support/cluster";
+import { servers } from "./servers";
+
+const whole = { "db-1-1": "primary", "db-1-2": "secondary", "db-1-3": "secondary" } as const;
+const primaryLeaves = ({ set }: ReturnType<typeof servers>) =>
+  fast(() => leave(set, member("db-1-1"), { do: "leave", on: ["db-1-1"] }));
+
+describe("mongodb: a primary that leaves", () => {
+  it("steps down, is taken out, is marked, and only then stops", async () => {
+    const shard = servers(whole);
+    await primaryLeaves(shard);
+    deepEqual(shard.done, [
+      "db-1-1 steps down",
+      "votes 1 1",
+      'mark db-1-1 "hasHadData":true,"left":true',
+      "stop db-1-1",
+    ]);
+  });
+
+  it("stays while nobody can take over", async () => {
+    const shard = servers(whole, { replSetStepDown: "ExceededTimeLimit" });
+    await rejects(primaryLeaves(shard), /another to take over from db-1-1/);
+    deepEqual(shard.done, []);
+  });
+
+  it("stays while another voter is down", async () => {
+    const shard = servers({ ...whole, "db-1-3": "down" });
+    await rejects(primaryLeaves(shard), /db-1-3 does not answer: MongoDB is inactive/);
+    deepEqual(shard.done, []);
+  });
+});

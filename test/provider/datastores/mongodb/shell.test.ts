@@ -1,0 +1,32 @@
+import { deepEqual, ok, rejects } from "node:assert/strict";
+import { shardingIn } from "../../../../provider/datastores/mongodb/catalog";
+import { ask, asOwnUser, letsIn, tell } from "../../../../provider/datastores/mongodb/shell";
+
+function guestThatPrints(text: string) {
+  const commands: string[] = [];
+  const answer = async (command: string) => (commands.push(command), text);
+  return { guest: { name: "db-1-1", look: answer, run: answer } as never, commands };
+}
+
+describe("mongodb: the shell", () => {
+  it("answers each command with why it could not log in", async () => {
+    const errmsg = "MongoNetworkError: connect ECONNREFUSED 127.0.0.1:27018";
+    const failed = { ok: 0, errmsg };
+    deepEqual(await ask(guestThatPrints(`${errmsg}\n`).guest, { ping: 1 }, { hello: 1 }), [failed, failed]);
+  });
+
+  it("takes no write for done that most members lack, and shows its password nowhere", async () => {
+    const { guest, commands } = guestThatPrints('{"ok":1,"writeConcernError":{"errmsg":"timed out"}}\n');
+    await rejects(
+      tell(guest, { createUser: "admin", pwd: "a-secret" }),
+      ({ message }: Error) => message.includes("createUser with: timed out") && !message.includes("a-secret"),
+    );
+    ok(!commands.join().includes("a-secret"));
+  });
+
+  it("takes no silence for a wrong password, or for a cluster without shards", async () => {
+    await rejects(letsIn(guestThatPrints("").guest, asOwnUser("db-1-1")), /no answer within/);
+    const silent = { ok: 0, errmsg: "not now" };
+    await rejects(async () => shardingIn([silent, silent, silent]), /does not say which shards there are: not now/);
+  });
+});
