@@ -36,11 +36,16 @@ export function createCluster(spec: ClusterSpec) {
   const addresses = all.apply((each) => each.filter(Boolean));
   const memberNames = places.map((place) => place.name);
   const placesOf = (what: "zone" | "volumeType") =>
-    pulumi.output(Object.fromEntries(Object.entries(placed).map(([member, { has }]) => [member, has[what]])));
+    pulumi.output(
+      Object.fromEntries(
+        Object.entries(placed).flatMap(([member, { has }]) => (has[what] ? [[member, has[what]]] : [])),
+      ),
+    );
+  const isForClients = (address: string, index: number) => Boolean(address) && !places[index]!.hasNoClients;
   const outputs = {
     members: pulumi.output(memberNames),
     addresses,
-    endpoints: addresses.apply((each) => each.map((address) => `${address}:${port}`)),
+    endpoints: all.apply((each) => each.filter(isForClients).map((address) => `${address}:${port}`)),
     caCertificate: trustedBy(cluster),
     plan: cluster.plan,
     status: cluster.status,

@@ -80,20 +80,13 @@ interface Surroundings {
 }
 
 /** Registers the ports, the volume and the server of one member. */
-function createMember({ name, turn }: Place, surroundings: Surroundings) {
+function createMember({ name, turn, hasNoVolume }: Place, surroundings: Surroundings) {
   const { args, parent } = surroundings;
   const { availabilityZones } = args;
   const zone = args.memberOverrides?.[name]?.zone ?? availabilityZones?.[turn % availabilityZones.length];
   const ports = createPorts(name, surroundings);
-  const volume = createVolume(name, surroundings);
+  const volume = hasNoVolume ? undefined : createVolume(name, surroundings);
   const server = createServer(name, surroundings, { zone, ports, volume });
-  // The attachment ends with its server, which is stopped first. Detached before, the disk would be pulled from under
-  // the database; and `deletedWith` does not keep the engine from that when it replaces the server.
-  const disk = new openstack.compute.VolumeAttach(
-    name,
-    { instanceId: server.id, volumeId: volume.id },
-    { parent, deleteBeforeReplace: true, retainOnDelete: true },
-  );
   return {
     name,
     address: ports[0]!.allFixedIps.apply(
@@ -101,13 +94,24 @@ function createMember({ name, turn }: Place, surroundings: Surroundings) {
     ),
     server: server.id,
     // Taken from the attachment, not from the volume: so the cluster is made once the disk is there.
-    volume: disk.volumeId,
+    volume: volume ? attach(name, server, volume, parent).volumeId : "",
     place: {
       asked: { zone, volumeType: args.volume.type },
-      has: { zone: server.availabilityZone, volumeType: volume.volumeType },
+      has: { zone: server.availabilityZone, volumeType: volume?.volumeType },
     },
   };
 }
+
+/**
+ * Registers the attachment of a volume. It ends with its server, which is stopped first. Detached before, the disk would
+ * be pulled from under the database; and `deletedWith` does not keep the engine from that when it replaces the server.
+ */
+const attach = (name: string, server: pulumi.CustomResource, volume: pulumi.CustomResource, parent: pulumi.Resource) =>
+  new openstack.compute.VolumeAttach(
+    name,
+    { instanceId: server.id, volumeId: volume.id },
+    { parent, deleteBeforeReplace: true, retainOnDelete: true },
+  );
 
 /**
  * Whether a member is named in `replace`. To be named replaces its server once, and its volume where that has another
@@ -158,7 +162,7 @@ function createVolume(name: string, { args, options }: Surroundings) {
 interface Parts {
   zone: pulumi.Input<string> | undefined;
   ports: openstack.networking.Port[];
-  volume: openstack.blockstorage.Volume;
+  volume: openstack.blockstorage.Volume | undefined;
 }
 
 /** Registers a member's server. */
@@ -180,7 +184,7 @@ function createServer(name: string, surroundings: Surroundings, { zone, ports, v
     {
       parent,
       // The provider detaches a volume that it deletes from whatever server has it: so the server goes first.
-      dependsOn: [volume],
+      dependsOn: volume ? [volume] : [],
       deleteBeforeReplace: true,
       ignoreChanges: frozen,
       replaceOnChanges: isReplaced(name, args) ? ["metadata"] : [],

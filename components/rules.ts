@@ -97,6 +97,7 @@ const common = {
 
 /** Of one type of cluster alone, and not of the provider's rules. */
 const special: Partial<Record<string, z.ZodType>> = {
+  flavors: group({ config: common.flavor.optional(), router: common.flavor.optional() }),
   recovery: group({
     from: text("a member's name"),
     evidence: z
@@ -105,12 +106,19 @@ const special: Partial<Record<string, z.ZodType>> = {
   }),
 };
 
-/** How large a cluster is to be, in the words of its type. */
+/** MongoDB lets seven members of a replica set vote. */
+const voters = whole("a whole number, 1 to 7", 1, 7).optional();
+
+/** How large a cluster is to be, in the words of its type. Where two types have one word, a dot tells them apart. */
 const sizes = {
   members: whole("a whole number, at least 1", 1),
   // Fewer than three primaries are no majority without one of them (Redis: Cluster specification).
   shards: whole("a whole number, at least 3", 3, 1000),
   replicasPerShard: whole("a whole number, at least 0", 0).optional(),
+  "mongodb.shards": whole("a whole number, 1 to 1000", 1, 1000),
+  membersPerShard: voters,
+  configServers: voters,
+  routers: whole("a whole number, 1 to 100", 1, 100).optional(),
 };
 export type Size = keyof typeof sizes;
 
@@ -122,7 +130,7 @@ export type Size = keyof typeof sizes;
  */
 export function refuse(cluster: string, args: object, size: Size[], own: string[]): pulumi.Output<void>[] {
   const schema = group({
-    ...Object.fromEntries(size.map((argument) => [argument, sizes[argument]])),
+    ...Object.fromEntries(size.map((key) => [key.split(".").at(-1)!, sizes[key]])),
     ...common,
     ...Object.fromEntries(own.map((argument) => [argument, (special[argument] ?? z.unknown()).optional()])),
   });

@@ -15,6 +15,10 @@ export interface Place {
    * hosts.
    */
   group: string;
+  /** It keeps no data, as a router. */
+  hasNoVolume?: true;
+  /** Clients reach it only through other members. */
+  hasNoClients?: true;
 }
 
 /** The arguments that all kinds of clusters take. */
