@@ -1,0 +1,107 @@
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { randomBytes } from "node:crypto";
+import { powerCut, powerOn } from "../../devcloud";
+import { driverOf, type Access } from "../lives/mongodb/client";
+import { MongoDbTrial } from "../lives/mongodb/trial";
+import { until } from "../lives/trial";
+
+/** Documents of 100 KiB: enough for several chunks of 1 MiB. */
+const ballast = 300;
+
+describe("a MongoDB cluster on real guests", function () {
+  const trial = new MongoDbTrial(this);
+  const count = (namespace: string, filter = {}) => {
+    const [database, collection] = namespace.split(".");
+    return trial.asClient((driver) => driver.db(database).collection(collection!).countDocuments(filter));
+  };
+
+  it("is created, and lets in its administrator alone", async () => {
+    await trial.up();
+    await trial.hasShards(["catalog-1"]);
+    await trial.nothingToDo();
+    const access = await trial.outputs<Access>();
+    const stranger = driverOf({ ...access, connectionString: access.connectionString.replace(/\/\/.*@/, "//") });
+    await rejects(stranger.db("shop").collection("things").findOne(), /requires authentication/).finally(() =>
+      stranger.close(),
+    );
+    equal((await trial.cli("status")).exitCode, 0);
+    const concern = "db.adminCommand({ getDefaultRWConcern: 1 }).defaultReadConcern.level";
+    equal((await trial.cli("client", "catalog-router-1", concern)).stdout, "majority");
+    await trial.write();
+  });
+
+  it("grows by a shard, which gets chunks", async () => {
+    await trial.asClient(async (driver) => {
+      await driver.db("admin").command({ shardCollection: "ballast.things", key: { _id: 1 } });
+      await driver.db("admin").command({ configureCollectionBalancing: "ballast.things", chunkSize: 4 });
+      const things = Array.from({ length: ballast }, () => ({ filler: randomBytes(100 * 1024) }));
+      await driver.db("ballast").collection("things").insertMany(things);
+    });
+    await trial.want({ shards: 2 });
+    match((await trial.previewed()).join("; "), /initiate catalog-2-1; join catalog-2-2; join catalog-2-3; add /);
+    await trial.during("grow 1 to 2 shards", () => trial.up());
+    await trial.hasShards(["catalog-1", "catalog-2"]);
+    await until("chunks to move", async () => (await count("config.chunks", { shard: "catalog-2" })) > 0, 300);
+    await trial.nothingToDo();
+  });
+
+  it("shrinks by that shard, with its chunks and a database of its own, though the run is killed", async () => {
+    await trial.asClient(async (driver) => {
+      await driver.db("admin").command({ enableSharding: "second", primaryShard: "catalog-2" });
+      await driver.db("second").collection("things").insertOne({ name: "a lamp" });
+    });
+    await trial.want({ shards: 1 });
+    await trial.during("shrink 2 to 1, killed", () => trial.cutAndUp("drain", "kill -9 of the CLI", 20_000));
+    await trial.hasShards(["catalog-1"]);
+    deepEqual([await count("ballast.things"), await count("second.things")], [ballast, 1]);
+    ok(!(await trial.servers()).some((name) => name.startsWith("catalog-2")));
+    await trial.nothingToDo();
+  });
+
+  it("refuses a setting that its servers do not know, and restarts a shard for one that they do", async () => {
+    await trial.want({ configuration: JSON.stringify({ shard: { "net.maxConnections": 500 } }) });
+    match(await trial.refused(["up", "--yes", "--skip-preview"]), /Unrecognized option: net\.maxConnections/);
+    await trial.want({ configuration: JSON.stringify({ shard: { "net.maxIncomingConnections": 500 } }) });
+    await trial.during("a setting", () => trial.up());
+    const limit = "db.serverStatus().connections.current + db.serverStatus().connections.available";
+    equal((await trial.cli("client", "catalog-1-1", limit)).stdout, "500");
+    equal((await trial.cli("client", "catalog-router-1", "sh.getBalancerState()")).stdout, "true");
+    await trial.nothingToDo();
+  });
+
+  it("gives a member whose server and volume are gone all data again", async () => {
+    await trial.during("a lost member", async () => {
+      await trial.loseMember("catalog-1-2");
+      match((await trial.previewed()).join("; "), /join catalog-1-2 \(gets all data from the others\)/);
+      await trial.up();
+    });
+    equal((await trial.cli("status")).exitCode, 0);
+    await trial.nothingToDo();
+  });
+
+  it("has all that was acknowledged after all lost power at once, without a run", async () => {
+    const outage = async () => {
+      await powerCut(trial.cluster.names);
+      await powerOn(trial.cluster.names);
+      await trial.untilItWrites();
+    };
+    await trial.during("power lost on all", outage, { within: 600 });
+  });
+
+  it("stops, and starts again", async () => {
+    const pause = async () => {
+      await trial.want({ state: "stopped" });
+      await trial.up();
+      for (const name of trial.cluster.names) equal(await trial.cluster.guest(name).look("pgrep mongo || true"), "");
+      await trial.want({ state: "running" });
+      await trial.up();
+      await trial.untilItWrites();
+    };
+    await trial.during("stop and start", pause, { within: 900 });
+    await trial.nothingToDo();
+  });
+
+  it("lost no acknowledged document in all that", () => trial.nothingLost());
+
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroy(), []));
+});
