@@ -11,7 +11,8 @@ interface Stored {
     id?: string;
     owner?: { cluster: string };
     resource?: string;
-    members?: { server: string; volume: string }[];
+    /** Its members, and those that have still to leave. */
+    known?: { server: string; volume: string }[];
     deletionProtection?: boolean;
   };
 }
@@ -50,7 +51,7 @@ export async function lastOf(component: pulumi.ComponentResource, resource: stri
 
 /** Which of a cluster's servers and volumes the stack has. */
 function machinesOf(state: State, cluster: Stored["outputs"] = {}): Pick<Before, "servers" | "volumes"> {
-  const ids = new Set(cluster.members?.flatMap(({ server, volume }) => [server, volume]));
+  const ids = new Set(cluster.known?.flatMap(({ server, volume }) => [server, volume]));
   const own = Object.entries(state).filter(([, { outputs }]) => outputs.id !== undefined && ids.has(outputs.id));
   const ofType = (wanted: string) => own.filter(([, { type }]) => type === wanted);
   return {

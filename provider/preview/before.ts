@@ -96,7 +96,8 @@ function documentOf({ servers, volumes }: Before, olds: Outputs, asked: Asked, d
   const { unknownValue: unknown } = runtime;
   const again = (asked.replace ?? []).filter((name) => !olds.replace?.includes(name));
   const members = asked.members.map((name) => {
-    const old = olds.members.find((each) => each.name === name);
+    // Among those that were to leave, too: a shrink that failed may be taken back.
+    const old = olds.known.find((each) => each.name === name);
     if (!old) return { name, address: unknown, server: unknown, volume: unknown };
     const isNew = again.includes(name) || servers[old.server] === undefined;
     if (!isNew) return old;

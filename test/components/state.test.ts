@@ -86,7 +86,7 @@ describe("of a stack that has a cluster, a program", () => {
     const withMembers = (name: string, ids: string[]) => {
       const { type, outputs } = stored(name);
       const members = ids.map((id) => ({ server: `server-${id}`, volume: `volume-${id}` }));
-      return { type, outputs: { ...outputs, members } };
+      return { type, outputs: { ...outputs, members: [], known: members } };
     };
     const state = {
       [urn("")]: withMembers("orders", ["a", "gone"]),

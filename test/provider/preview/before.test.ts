@@ -1,5 +1,6 @@
 import { equal, match } from "node:assert/strict";
 import { refusedChange } from "../../../provider/preview/before";
+import { running } from "../datastores/cassandra/model";
 import { all } from "../datastores/galera/model";
 import { known as orders, news } from "../../support/document";
 
@@ -60,6 +61,12 @@ describe("a change, before the first resource of its cluster changes", () => {
   it("is let pass where it changes no argument: a member may be well again", async () => {
     const seen = { ...cluster.seen, ...all(["invoices-3"], "unreachable") };
     equal(await refused({}, { before: { cluster: { ...cluster, seen } } }), undefined);
+  });
+
+  it("is let pass where it takes back a shrink that failed: the members that were to leave have their data", async () => {
+    const ring = { datastore: "cassandra", options: { racks: ["az1"] } };
+    const failed = { status: "failed", members: known.members.slice(0, 1), seen: running(names(1, 2, 3), 3) };
+    equal(await refused(ring, { before: { cluster: { ...cluster, ...ring, ...failed } } }), undefined);
   });
 
   it("is let pass where a member's lost data are to be made good, by a new server and a new volume", async () => {
