@@ -1,7 +1,6 @@
 import { deepEqual } from "node:assert/strict";
 import { CassandraTrial } from "../lives/cassandra/trial";
 import { today } from "../lives/cuts";
-import { until } from "../lives/trial";
 
 const creation = ["install", "mount", "configure", "bootstrap", "secure", "join", "verify"];
 const three = ["events-1", "events-2", "events-3"];
@@ -12,12 +11,6 @@ describe("a Cassandra cluster on real guests, each step cut", function () {
   /** Cuts the first of these steps that a run comes to. */
   const cutAt = (steps: string[], place: number) =>
     trial.cutAt(steps, today.kind(steps[0]!, place), today.after(place));
-
-  async function othersSeeEachOther(): Promise<boolean> {
-    await trial.again();
-    const rings = await Promise.all(["events-1", "events-2"].map((name) => trial.ring(name)));
-    return rings.every((ring) => Object.values(ring).filter((letters) => letters === "UN").length === 2);
-  }
 
   for (const [place, step] of creation.entries())
     it(`while it is created, its ${step} is cut by ${today.kind(step, place)}`, () =>
@@ -65,8 +58,6 @@ describe("a Cassandra cluster on real guests, each step cut", function () {
       async () => {
         await trial.loseMember("events-3");
         await cutAt(["repair"], 13);
-        // A run refuses while a member that has just booted is still down to the other.
-        await until("the others to see each other", othersSeeEachOther, 600);
         await cutAt(["join"], 14);
         await trial.up();
       },

@@ -3,7 +3,7 @@ import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import type { Member } from "../../planning/topology";
 import { accounts } from "./configuration";
-import { administrator, execute, known, letsIn, query, text, type Account, type Cassandra } from "./cql";
+import { administrator, execute, known, letsIn, NoLogins, query, text, type Account, type Cassandra } from "./cql";
 import { serving } from "./gates";
 import { ask, nodetool, ownKeyspaces } from "./nodetool";
 import type { Step } from "./prepare";
@@ -61,8 +61,13 @@ export async function letIn(guest: Guest, member: Member, authority: Authority):
     `Cassandra on ${guest.name} to let in its administrator`,
     { seconds: setupSeconds, every: 2000, say: guest.say },
     async () => {
-      account =
-        (await administrator(guest, member, authority)) ?? ((await letsIn(guest, member, known)) ? known : undefined);
+      try {
+        account =
+          (await administrator(guest, member, authority)) ?? ((await letsIn(guest, member, known)) ? known : undefined);
+      } catch (error) {
+        if (error instanceof NoLogins) return error.message;
+        throw error;
+      }
       return account !== undefined || wayBackIn;
     },
   );

@@ -51,12 +51,24 @@ export const query = (guest: Guest, where: Where, by: Account, statements: strin
 export const execute = (guest: Guest, where: Where, by: Account, statements: string): Promise<string> =>
   guest.run(cqlsh(where), inputOf(by, statements));
 
+/** A member cannot check any password. That says nothing of the accounts: nobody may make them anew because of it. */
+export class NoLogins extends Error {
+  override name = "NoLogins";
+  constructor(member: string) {
+    super(
+      `Cassandra on ${member} cannot check a password, for most of the members that hold the account do not answer it: \`sudo nodetool status\` there shows whom it sees`,
+    );
+  }
+}
+
 /** Whether a member lets somebody in. Throws where it cannot say. */
 export async function letsIn(guest: Guest, member: Where, account: Account): Promise<boolean> {
   try {
     await query(guest, member, account, "SELECT key FROM system.local;");
     return true;
   } catch (error) {
+    // Cassandra answers "Bad credentials" to this too.
+    if (String(error).includes("Unable to perform authentication")) throw new NoLogins(guest.name);
     if (/Bad credentials|AuthenticationFailed|username and\/or password are incorrect/i.test(String(error)))
       return false;
     throw error;

@@ -5,6 +5,7 @@ import { missingPackages } from "../../guest/packages";
 import { assignments, sh } from "../../guest/shell";
 import { isDown, stateOf } from "../../guest/unit";
 import { mountPoint } from "../../guest/volume";
+import { everyone } from "../../member/cluster";
 import {
   certificatesIn,
   lookAtOwnVolume,
@@ -29,13 +30,14 @@ import {
   runningFile,
   server,
 } from "./configuration";
-import { letsIn, type Cassandra } from "./cql";
+import { letsIn, NoLogins, type Cassandra } from "./cql";
 import { filesMark } from "./files";
 import { closedAmong, nameOf } from "./gates";
 import { answerTo, ask, copiesIn, type Told } from "./nodetool";
 import { seedsOf } from "./seeds";
 import type { Prepared, Sight, View } from "./sight";
 import { isJoining } from "./streams";
+import { unit } from "./unit";
 
 /** Below the volume's root: later members hold rows that this one still has. */
 const surplus = ".surplus";
@@ -52,7 +54,7 @@ const settleSeconds = 90;
 /** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
 export async function observe(cluster: Cassandra, member: Member): Promise<Sight> {
   const guest = await cluster.guest(member.name);
-  const { state, told, why } = await (cluster.glance ? serverOf(guest) : settled(guest));
+  const { state, told, why } = await (cluster.glance ? serverOf(guest) : settled(cluster, guest));
   const down = isDown(state);
   const volume = await lookAtOwnVolume(guest, cluster, member, {
     below: lookAtData,
@@ -122,10 +124,17 @@ function stateIn(letters: string | undefined): View["state"] {
   return ({ J: "joining", L: "leaving" } as const)[letters[1]!] ?? "normal";
 }
 
-/** Whether the administrator of people and that of the provider have the passwords that they are to have. */
+/** Whether the administrator of people and that of the provider are seen to have the passwords that they are to have. */
 async function isSecured({ passwords, authority }: Cassandra, guest: Guest, member: Member): Promise<boolean> {
   const own = accounts(authority)[0]!;
-  return (await letsIn(guest, member, { name: "admin", password: passwords[0] })) && letsIn(guest, member, own);
+  const admin = { name: "admin", password: passwords[0] };
+  try {
+    return (await letsIn(guest, member, admin)) && (await letsIn(guest, member, own));
+  } catch (error) {
+    // The plan has to know this member all the same: it starts those that hold the accounts.
+    if (error instanceof NoLogins) return false;
+    throw error;
+  }
 }
 
 async function spaceOn(guest: Guest): Promise<View["space"]> {
@@ -145,21 +154,38 @@ interface Server {
 
 /** What the server says. Its unit is `activating` until clients can log in: before that only one that joins is asked. */
 async function serverOf(guest: Guest): Promise<Server> {
-  const state = await stateOf(guest, `${server.name}.service`);
+  const state = await stateOf(guest, unit);
   if (state === "activating" && !(await isJoining(guest))) return { state, why: "it does not listen for clients yet" };
   return { state, ...(isDown(state) ? { why: "" } : await ask(guest)) };
 }
 
-/** What the server says. One that is just starting gets time to find the others. */
-async function settled(guest: Guest): Promise<Server> {
+/** What the server says. One that is just starting gets time to find the others, and they get time to find it. */
+async function settled(cluster: Cassandra, guest: Guest): Promise<Server> {
   let last: Server = { state: "", why: "" };
   await eventually("Cassandra to be in its ring, or down", { seconds: settleSeconds, say: guest.say }, async () => {
     last = await serverOf(guest);
-    return isDown(last.state) || last.told ? true : `it is ${last.state}: ${last.why}`;
+    if (!last.told) return isDown(last.state) || `it is ${last.state}: ${last.why}`;
+    const coming = await comingBack(cluster, last.told);
+    return coming.length === 0 || `it does not see ${coming.join(", ")} up yet`;
   }).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
   });
   return last;
+}
+
+/** The members that a server still sees as down, though they start or serve. One that gets its rows is down until it has. */
+async function comingBack(cluster: Cassandra, { ring }: Told): Promise<string[]> {
+  const down = Object.keys(ring)
+    .filter((address) => ring[address]!.letters === "DN")
+    .map((address) => nameOf(cluster, address))
+    .filter((name) => everyone(cluster).includes(name));
+  const comes = async (name: string) => {
+    const guest = await cluster.guest(name);
+    if ((await stateOf(guest, unit)) === "activating") return !(await isJoining(guest));
+    return (await closedAmong(cluster, [name])).length === 0;
+  };
+  const answers = await Promise.all(down.map((name) => comes(name).catch(() => false)));
+  return down.filter((_, index) => answers[index]);
 }
 
 /** Looks at a member's packages, settings and certificates. `hasHadData`: whether it may be one of its own seeds. */

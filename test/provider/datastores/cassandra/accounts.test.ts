@@ -1,8 +1,9 @@
-import { match, ok } from "node:assert/strict";
+import { equal, match, ok, rejects } from "node:assert/strict";
 import { secure } from "../../../../provider/datastores/cassandra/accounts";
 import { accounts } from "../../../../provider/datastores/cassandra/configuration";
+import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
-import { servers } from "./servers";
+import { noQuorum, servers } from "./servers";
 
 describe("the provider's own account in Cassandra", () => {
   it("changes only its password when another authority signs, and members forget the former one", async () => {
@@ -15,5 +16,14 @@ describe("the provider's own account in Cassandra", () => {
     await secure({ ...ring, authority }, member("db-2"), { do: "secure", on: ["db-2"], what: "2" });
     ok(done().includes(`ALTER ROLE datastores WITH PASSWORD = '${password}';`));
     match(done(), /ALTER ROLE.*nodetool invalidatecredentialscache datastores/s);
+  });
+
+  it("is not said to be gone while a member cannot check passwords", async () => {
+    const { ring, done } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
+    await rejects(
+      fast(() => secure(ring, member("db-2"), { do: "secure", on: ["db-2"], what: "2" })),
+      /Cassandra on db-2 cannot check a password, for most of the members that hold the account do not answer it/,
+    );
+    equal(done(), "");
   });
 });

@@ -14,6 +14,11 @@ export interface Server {
   answers?: Record<string, string | Error>;
 }
 
+/** What cqlsh says while most of the members that hold an account are down. */
+export const noQuorum = new Error(
+  `AuthenticationFailed('Error from server: code=0100 [Bad credentials] message="Unable to perform authentication: Cannot achieve consistency level QUORUM"')`,
+);
+
 const line = (name: string, letters: string, rack = "az1") =>
   `${letters}  ${member(name).address}  1 KiB  16  50%  00000000-0000-0000-0000-00000000000${name.at(-1)}  ${rack}\n`;
 
@@ -26,6 +31,7 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
   const done: string[] = [];
   const status = () => line("db-1", "UN") + (second.letters ? line("db-2", second.letters, second.rack) : "");
   const answersOf = ({ mode, unit, answers }: Server): Record<string, string | Error> => ({
+    "blkid -p": "disk=blank\n",
     "echo ---": `${status()}---\n`,
     "nodetool netstats": `Mode: ${mode}\nNot sending any streams.\n`,
     "nodetool status": status(),

@@ -1,0 +1,39 @@
+import { deepEqual, equal } from "node:assert/strict";
+import { observe } from "../../../../provider/datastores/cassandra/observe";
+import type { Up } from "../../../../provider/datastores/cassandra/sight";
+import { fast } from "../../../support/clock";
+import { member } from "../../../support/cluster";
+import { noQuorum, servers, type Server } from "./servers";
+
+describe("a look at a member of Cassandra", () => {
+  /** How db-1 sees db-2, whose letters become `UN` after so many seconds; and how many the look took. */
+  async function seenAfter(seconds: number, first: Omit<Server, "letters">) {
+    const { ring, second } = servers({ ...first, letters: "DN" });
+    return fast(async () => {
+      const began = Date.now();
+      Object.defineProperty(second, "letters", { get: () => (Date.now() - began >= seconds * 1000 ? "UN" : "DN") });
+      const sight = (await observe(ring, member("db-1"))) as Up;
+      return [sight.ring["db-2"], Date.now() - began >= 1000 ? "waited" : "at once"];
+    });
+  }
+
+  it("waits until it sees another up that starts, or has just started", async () => {
+    deepEqual(await seenAfter(20, { mode: "STARTING", unit: "activating" }), ["UN", "waited"]);
+    deepEqual(await seenAfter(20, { mode: "NORMAL", unit: "active" }), ["UN", "waited"]);
+  });
+
+  it("ends with what it sees where they do not find each other", async () =>
+    deepEqual(await seenAfter(Infinity, { mode: "NORMAL", unit: "active" }), ["DN", "waited"]));
+
+  it("does not wait for one that is down, or gets the rows of a lost member", async () => {
+    deepEqual(await seenAfter(20, { mode: "", unit: "inactive" }), ["DN", "at once"]);
+    deepEqual(await seenAfter(20, { mode: "JOINING", unit: "activating" }), ["DN", "at once"]);
+  });
+
+  it("sees a member up that cannot check passwords without the others", async () => {
+    const { ring } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
+    const sight = (await observe(ring, member("db-2"))) as Up;
+    equal(sight.is, "up");
+    equal(sight.secured, false);
+  });
+});
