@@ -24,7 +24,7 @@ Module._load = function (request, parent, ...rest) {
 };
 
 function compared(it, look) {
-  const { after, alike, untold } = model();
+  const { after, alike, untold, placed } = model();
   let expected;
   let wanted = [];
   let authorities;
@@ -42,6 +42,7 @@ function compared(it, look) {
     const before = expected;
     expected = after(before, step, wanted, authorities);
     const seen = await look();
+    placed?.(expected, cluster.want.options);
     untold(before, step, expected, seen);
     const [real, simulated] = [alike(seen), alike(expected)];
     for (const name of Object.keys(expected))

@@ -36,16 +36,19 @@ export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): vo
   if (step.do === "start" && ups(Object.entries(before)).length === 0)
     for (const [name, { copies, fewest, own, secured }] of ups(Object.entries(seen)))
       Object.assign(expected[name]!, { copies, own, secured }, fewest !== undefined && { fewest });
-  untoldOfRing(before, step, expected, seen);
+  untoldOfAccounts(before, step, expected, seen);
 }
 
-/** The simulation has three racks. And a member lets nobody in while most of those that hold the accounts are down. */
-function untoldOfRing(before: Seen, step: Step, expected: Seen, seen: Seen): void {
-  const views = ups(Object.entries(seen));
-  const hasThirdRack = views.some(([, { rack }]) => rack === "az3");
-  const letNobodyIn = ups(Object.entries(before)).every(([, { secured }]) => !secured);
-  for (const [name, { rack, secured }] of views)
-    Object.assign(expected[name]!, !hasThirdRack && { rack }, step.do === "start" && letNobodyIn && { secured });
+/** A member lets nobody in while most of those that hold the accounts are down: only a later look shows the passwords. */
+function untoldOfAccounts(before: Seen, step: Step, expected: Seen, seen: Seen): void {
+  if (step.do !== "start" || ups(Object.entries(before)).some(([, { secured }]) => secured)) return;
+  for (const [name, { secured }] of ups(Object.entries(seen))) Object.assign(expected[name]!, { secured });
+}
+
+/** Deals the simulated members to the racks of this cluster: the simulation itself has three. */
+export function placed(expected: Seen, { racks }: { racks: string[] }): void {
+  for (const [name, view] of ups(Object.entries(expected)))
+    view.rack = racks[(Number(name.split("-").at(-1)) - 1) % racks.length]!;
 }
 
 /** What a simulation cannot know: how Cassandra calls its members, and how much they hold. */
