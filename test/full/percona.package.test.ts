@@ -103,6 +103,16 @@ describe("the packages of the stand-in for Percona XtraDB Cluster in a Debian 12
     equal(await sql(two, "SHOW STATUS LIKE 'wsrep_cluster_size'"), "wsrep_cluster_size\t2");
   });
 
+  it("show their state while they refuse other questions", async () => {
+    await sql(two, "SET GLOBAL wsrep_reject_queries = ALL");
+    const { stdout, stderr } = await two.try(
+      `mysql -Ne "SHOW STATUS LIKE 'wsrep_cluster_size'; SHOW VARIABLES LIKE 'port'; SELECT id FROM shop.t"`,
+    );
+    await sql(two, "SET GLOBAL wsrep_reject_queries = NONE");
+    equal(stdout, "wsrep_cluster_size\t2\nport\t3306");
+    match(stderr, /^ERROR 1047 /m);
+  });
+
   it("have two passwords of an account while they are changed, on all members", async () => {
     await sql(
       one,

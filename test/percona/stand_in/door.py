@@ -1,5 +1,6 @@
 """The door in front of MariaDB: where PXC listens, it lets clients in and hands their statements on, translated."""
 
+import re
 import select
 import socket
 import ssl
@@ -8,7 +9,7 @@ import time
 
 from . import wire as packets
 from .accounts import ACCESS_SUPER
-from .inner import Inner, connect, enter, refused
+from .inner import Inner, answered, connect, enter, refused
 from .login import Login, account_of, denied, new_nonce
 from .sql import Refused
 from .translate import translated
@@ -18,6 +19,7 @@ from .wire import Closed, Reply, Wire, error, packet
 QUERY, PREPARE, USE = 0x03, 0x16, 0x02
 # MariaDB's errors that have another number in MySQL.
 NUMBERS = {4151: (3118, "HY000")}
+SHOW = re.compile(rb"\x03\s*show\s+(global\s+|session\s+)?(status|variables)\b", re.I)
 
 
 class House:
@@ -57,6 +59,7 @@ class Visitor:
         self.house, self.client = house, Wire(connection)
         self.settings, self.plugins = house.settings, house.plugins
         self.user, self.account_host, self.database, self.expired = "", "", "", False
+        self.shows = False
         self.accounts, self.ask = house.inner.accounts, house.inner.ask
         self.table, self.forget, self.has_plugin = house.table, house.tables.clear, house.has_plugin
 
@@ -168,6 +171,7 @@ class Visitor:
         if head[3] or not payload or size == packets.FULL:
             self.server.socket.sendall(head + payload)
             return False
+        self.let_show(bool(SHOW.match(payload)))
         if payload[0] == USE:
             self.database = payload[1:].decode("utf-8", "surrogateescape")
         if payload[0] in (QUERY, PREPARE):
@@ -178,6 +182,14 @@ class Visitor:
             payload = payload[:1] + text.encode("utf-8", "surrogateescape")
         self.server.socket.sendall(packet(payload, 0))
         return True
+
+    def let_show(self, shows: bool) -> None:
+        """PXC answers SHOW outside the cluster too. MariaDB does so for the SELECT that it becomes only by dirty reads."""
+        if shows and not self.shows:
+            answered(self.server, "SET @stand_in_dirty_reads = @@wsrep_dirty_reads, wsrep_dirty_reads = ON")
+        if self.shows and not shows:
+            answered(self.server, "SET wsrep_dirty_reads = @stand_in_dirty_reads")
+        self.shows = shows
 
     def renamed(self, part: bytes) -> bytes:
         """An error of MariaDB's in MySQL's words."""
