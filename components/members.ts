@@ -1,6 +1,6 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
-import { Locality, type ClusterArgs } from "./arguments";
+import { Locality, type ClusterArgs, type VolumeArgs } from "./arguments";
 import { networkId } from "./cloud";
 import { createSecurityGroup } from "./firewall";
 import { publicKeyOf } from "./keys";
@@ -19,7 +19,7 @@ export function createMembers(spec: ClusterSpec, document: Document) {
   const publicKey = publicKeyOf(name, args.access.privateKey);
   const { size: volumeSize, type: volumeType } = args.volume;
   const machines = { flavor, image, network, availabilityZones, locality, memberOverrides };
-  const servers = { ...machines, volumeSize, volumeType, publicKey };
+  const servers = { ...machines, volumeSize, volumeType, ...ownVolumes(places, args), publicKey };
   const keyPairName = keyPairNameOf(name);
   const grouped = groupsOf(places);
 
@@ -55,6 +55,24 @@ export function createMembers(spec: ClusterSpec, document: Document) {
 const keyPairNameOf = (cluster: string): string =>
   `${pulumi.getProject()}-${pulumi.getStack()}-${cluster}`.replace(/[^\w-]/g, "-");
 
+/** What a member's volume is to be. */
+const volumeArgsOf = ({ volume: own }: Place, { volume }: ClusterArgs): VolumeArgs => ({
+  size: own?.size ?? volume.size,
+  type: own?.type ?? volume.type,
+  keep: volume.keep,
+});
+
+/** By member, the volumes that are not as `volume` says. A size of 0 is no volume. */
+function ownVolumes(places: Place[], args: ClusterArgs): { volumes?: object } {
+  const own = places
+    .filter((place) => place.hasNoVolume ?? place.volume)
+    .map((place) => {
+      const { size, type } = volumeArgsOf(place, args);
+      return [place.name, place.hasNoVolume ? { size: 0 } : { size, type }] as const;
+    });
+  return own.length === 0 ? {} : { volumes: Object.fromEntries(own) };
+}
+
 /** The names of the members in each server group. */
 function groupsOf(places: Place[]): Record<string, string[]> {
   const membersOf = (group: string) => places.filter((place) => place.group === group).map((place) => place.name);
@@ -80,12 +98,13 @@ interface Surroundings {
 }
 
 /** Registers the ports, the volume and the server of one member. */
-function createMember({ name, turn, hasNoVolume }: Place, surroundings: Surroundings) {
+function createMember(place: Place, surroundings: Surroundings) {
+  const { name, turn, hasNoVolume } = place;
   const { args, parent } = surroundings;
   const { availabilityZones } = args;
   const zone = args.memberOverrides?.[name]?.zone ?? availabilityZones?.[turn % availabilityZones.length];
   const ports = createPorts(name, surroundings);
-  const volume = hasNoVolume ? undefined : createVolume(name, surroundings);
+  const volume = hasNoVolume ? undefined : createVolume(place, surroundings);
   const server = createServer(name, surroundings, { zone, ports, volume });
   return {
     name,
@@ -96,7 +115,7 @@ function createMember({ name, turn, hasNoVolume }: Place, surroundings: Surround
     // Taken from the attachment, not from the volume: so the cluster is made once the disk is there.
     volume: volume ? attach(name, server, volume, parent).volumeId : "",
     place: {
-      asked: { zone, volumeType: args.volume.type },
+      asked: { zone, volumeType: volumeArgsOf(place, args).type },
       has: { zone: server.availabilityZone, volumeType: volume?.volumeType },
     },
   };
@@ -144,8 +163,9 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Sur
  * has Cinder give a volume another type under the database that runs on it, and those before delete the former while
  * its server still runs.
  */
-function createVolume(name: string, { args, options }: Surroundings) {
-  const { size, type, keep = true } = args.volume;
+function createVolume(place: Place, { args, options }: Surroundings) {
+  const { name } = place;
+  const { size, type, keep = true } = volumeArgsOf(place, args);
   return new openstack.blockstorage.Volume(
     name,
     { name, size, volumeType: type, enableOnlineResize: true },

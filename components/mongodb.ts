@@ -38,6 +38,20 @@ export interface MongoDbFlavorsArgs {
   router?: pulumi.Input<string>;
 }
 
+/** The volume of a role, where it is not as `volume` says. Both may change as those of `volume` do. */
+export interface MongoDbVolumeArgs {
+  /** GiB, at least 1. Default: `volume.size`. */
+  size?: pulumi.Input<number>;
+  /** Cinder volume type. Default: `volume.type`. */
+  type?: pulumi.Input<string>;
+}
+
+/** Volumes of roles that need another one than `volume`. Routers have none. */
+export interface MongoDbVolumesArgs {
+  /** Of the config servers, which hold little. */
+  config?: MongoDbVolumeArgs;
+}
+
 /** Arguments of a MongoDB cluster. Of one that exists a change of `vendor` is refused, too. */
 export interface MongoDbClusterArgs extends ClusterArgs {
   /** How many replica sets the data are dealt to, at least 1. */
@@ -50,6 +64,8 @@ export interface MongoDbClusterArgs extends ClusterArgs {
   routers?: number;
   /** Flavors of config servers and routers. Default: `flavor`, which shards have. */
   flavors?: MongoDbFlavorsArgs;
+  /** Volumes of config servers. Default: `volume`, which shards have. */
+  volumes?: MongoDbVolumesArgs;
   /** Which build of the server. Default: `mongodb`. */
   vendor?: MongoDbVendor;
   /** Major version, such as `8.0`. Default: what the image's package sources offer, or the vendor's repository for 8.0. */
@@ -160,12 +176,13 @@ type RolePlace = Place & { role: "config" | "shard" | "router" };
 
 /** Where each member is to be. Neighbours in a group are in different zones, and so are the first members of groups. */
 function placesOf(cluster: string, args: MongoDbClusterArgs): RolePlace[] {
-  const { shards, membersPerShard = 3, configServers = 3, routers = 2, without } = args;
+  const { shards, membersPerShard = 3, configServers = 3, routers = 2, without, volumes } = args;
   const groupOf = (role: RolePlace["role"], suffix: string, count: number, firstTurn: number): RolePlace[] => {
     const group = `${cluster}-${suffix}`;
     return memberNames(group, count, without).map((name) => ({
       ...{ name, role, group, turn: firstTurn + Number(name.slice(group.length + 1)) - 1 },
       ...(role === "router" ? { hasNoVolume: true } : { hasNoClients: true }),
+      ...(role === "config" && { volume: volumes?.config }),
     }));
   };
   return [
@@ -198,7 +215,7 @@ function shardsIn(places: RolePlace[]): Record<string, string[]> {
 
 const kind: Kind<MongoDbClusterArgs> = {
   size: ["mongodb.shards", "membersPerShard", "configServers", "routers"],
-  own: ["flavors", "vendor", "version", "configuration", "password", "packages"],
+  own: ["flavors", "volumes", "vendor", "version", "configuration", "password", "packages"],
   wrongTogether: (args) => [...wrongVoters("membersPerShard", args), ...wrongVoters("configServers", args)],
   membersOf: (cluster, args) => placesOf(cluster, args).map(({ name }) => name),
   namingOf: (cluster) => ({

@@ -44,6 +44,12 @@ const access = group({
   allowedCidrs: cidrs.optional(),
 });
 
+const volume = {
+  size: input(whole("a whole number of GiB, at least 1", 1)),
+  type: input(text("the name of a volume type")).optional(),
+  keep: flag.optional(),
+};
+
 /**
  * What each argument that all clusters take must be, whatever the others are. A rule that comes later belongs into the
  * provider's `check`, which spares a cluster that is there already.
@@ -52,11 +58,7 @@ const common = {
   flavor: input(text("the name of a flavor")),
   image: input(text("the name of an image")),
   network: input(text("the name or id of a network")),
-  volume: group({
-    size: input(whole("a whole number of GiB, at least 1", 1)),
-    type: input(text("the name of a volume type")).optional(),
-    keep: flag.optional(),
-  }),
+  volume: group(volume),
   availabilityZones: texts("the name of an availability zone")
     .min(1, { error: "must name an availability zone, or be left out" })
     .optional(),
@@ -98,6 +100,7 @@ const common = {
 /** Of one type of cluster alone, and not of the provider's rules. */
 const special: Partial<Record<string, z.ZodType>> = {
   flavors: group({ config: common.flavor.optional(), router: common.flavor.optional() }),
+  volumes: group({ config: group({ size: volume.size.optional(), type: volume.type }).optional() }),
   recovery: group({
     from: text("a member's name"),
     evidence: z

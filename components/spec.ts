@@ -1,6 +1,6 @@
 import type * as pulumi from "@pulumi/pulumi";
 import type { RequirementsArgs } from "../provider";
-import type { ClusterArgs } from "./arguments";
+import type { ClusterArgs, VolumeArgs } from "./arguments";
 
 /** Where a member is to be. */
 export interface Place {
@@ -17,6 +17,8 @@ export interface Place {
   group: string;
   /** It keeps no data, as a router. */
   hasNoVolume?: true;
+  /** What its volume has in place of what `volume` says. */
+  volume?: Partial<Pick<VolumeArgs, "size" | "type">>;
   /** Clients reach it only through other members. */
   hasNoClients?: true;
 }

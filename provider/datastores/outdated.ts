@@ -1,7 +1,7 @@
 import type { Document } from "../document/changes";
 import { optionsOf, type Outputs } from "../document/inputs";
-import { newVolumeSize } from "../document/servers";
 import { hasUnknown } from "../document/unknowns";
+import { newSizeOf } from "../document/volumes";
 import type { MemberSight } from "../member/sight";
 import { names } from "../planning/topology";
 import { rotation, type Passwords } from "../security/passwords";
@@ -17,7 +17,7 @@ const grown = (sight: MemberSight, size: number | undefined): MemberSight =>
 export function outdatedBy(
   olds: Pick<Outputs, "datastore" | "members" | "options" | "servers"> & Passwords,
   news: Document,
-): (sight: MemberSight) => MemberSight {
+): (name: string, sight: MemberSight) => MemberSight {
   const datastore = byName(news.datastore);
   const [was, wanted] = [names(olds), names(news)];
   const change = {
@@ -32,6 +32,5 @@ export function outdatedBy(
         }),
     passwords: rotation(olds, news),
   };
-  const grows = newVolumeSize(olds.servers, news.servers);
-  return (sight) => grown(datastore.outdated(sight, change), grows);
+  return (name, sight) => grown(datastore.outdated(sight, change), newSizeOf(olds.servers, news.servers, name));
 }

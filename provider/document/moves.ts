@@ -1,4 +1,5 @@
-import { isUnknown } from "./unknowns";
+import { hasUnknown, isUnknown } from "./unknowns";
+import { volumeOf } from "./volumes";
 
 /**
  * The zone and the volume type that a member should have, and those that it has. One is left out where the cloud may
@@ -40,9 +41,10 @@ export function movedArguments(
     (memberOverrides as Record<string, { zone?: unknown }> | undefined)?.[name]?.zone;
   const differs = (one: unknown, other: unknown) => !isUnknown(other) && JSON.stringify(one) !== JSON.stringify(other);
   const movedMembers = stay.filter((name) => differs(zoneOf(was, name), zoneOf(wanted, name)));
+  const isRetyped = stay.some((name) => differs(volumeOf(was, name).type, volumeOf(wanted, name).type));
   return [
     differs(was.availabilityZones, wanted.availabilityZones) && "availabilityZones",
-    differs(was.volumeType, wanted.volumeType) && "volume.type",
+    differs(was.volumeType, wanted.volumeType) ? "volume.type" : isRetyped && !hasUnknown(wanted) && "volumes",
     ...movedMembers.map((name) => `memberOverrides.${name}.zone`),
   ].filter((argument) => argument !== false);
 }

@@ -1,4 +1,5 @@
 import { differing, hasUnknown, isUnknown } from "./unknowns";
+import { growthOf, volumeOf } from "./volumes";
 
 type Raw = Record<string, unknown>;
 
@@ -20,14 +21,19 @@ export function changedServers(olds: Raw, news: Raw, stay: string[]): Changed[] 
     isUnknown(wanted) || hasUnknown(wanted.memberOverrides)
       ? was
       : { ...was, memberOverrides: overrides(was, wanted, stay) };
-  return differing(before, wanted)
-    .filter((key) => key !== "volumeSize" || newVolumeSize(was, wanted) === undefined)
+  const changed = differing(before, wanted)
+    .filter((key) => key !== "volumeSize" || !(Number(wanted.volumeSize) > Number(was.volumeSize)))
     .map((key) => ({
       argument: argument(key),
       was: before[key],
-      why: key === "volumeSize" ? "makes volumes smaller, which no cloud does" : "cannot be done by this version",
+      why: key === "volumeSize" ? smaller : "cannot be done by this version",
     }));
+  const shrunk = stay.find((name) => growthOf(olds, news, name) < 0);
+  if (shrunk === undefined || changed.some(({ why }) => why === smaller)) return changed;
+  return [...changed, { argument: "volumes", was: volumeOf(olds, shrunk).size, why: smaller }];
 }
+
+const smaller = "makes volumes smaller, which no cloud does";
 
 /** Without what servers that are there are given: by Nova, on themselves, or by being made again one at a time. */
 function withoutMachines(servers: Raw): Raw {
@@ -38,6 +44,7 @@ function withoutMachines(servers: Raw): Raw {
     publicKey: ____,
     availabilityZones: _____,
     volumeType: ______,
+    volumes: _______,
     memberOverrides,
     ...rest
   } = servers;
@@ -73,15 +80,6 @@ export function flavorOf(servers: Raw, name: string): string | undefined {
 /** The image that servers are asked to be made of; undefined while it is not known. */
 export const imageOf = ({ image }: Raw): string | undefined =>
   typeof image === "string" && !isUnknown(image) ? image : undefined;
-
-/**
- * GiB that each volume is to have from now on; undefined where that is as before, or less, which no volume can have.
- */
-export function newVolumeSize(was: Raw, wanted: Raw): number | undefined {
-  if (isUnknown(wanted)) return undefined;
-  const [before, then] = [was.volumeSize, wanted.volumeSize];
-  return typeof before === "number" && typeof then === "number" && then > before ? then : undefined;
-}
 
 const argument = (key: string): string => (key === "volumeSize" ? "volume.size" : key);
 

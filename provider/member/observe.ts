@@ -40,7 +40,7 @@ export async function lookAtOwnVolume(
   if (disk === "foreign") throw new Error(`${server}, and its volume is not ours: ${why}`);
   const marks = {
     // A cut between mounting and marking is mended by mounting again: what an unmarked volume holds is nobody's.
-    mounted: isReady(volume, want.volumeSize),
+    mounted: isReady(volume, want.volumeSizes?.[member.name]),
     hasHadData,
     left,
     ...(chosenOver && { chosenOver }),

@@ -48,4 +48,4 @@ export async function installVersion(
 
 /** Mounts a member's volume, with a file system as large as it was asked to be. */
 export const mount = async ({ guest, want }: Cluster, member: Member): Promise<void> =>
-  mountVolume(await guest(member.name), want.owner, member, want.volumeSize);
+  mountVolume(await guest(member.name), want.owner, member, want.volumeSizes?.[member.name]);

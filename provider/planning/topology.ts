@@ -48,8 +48,8 @@ export interface Topology<Options> {
   recovery?: Recovery;
   rollout?: Rollout;
   state?: State;
-  /** GiB that each data volume was asked to hold. */
-  volumeSize?: number;
+  /** By member, the GiB that its data volume was asked to hold. */
+  volumeSizes?: Record<string, number | undefined>;
 }
 
 /** What a planner is asked for: names only. */

@@ -1,4 +1,5 @@
 import type { dynamic } from "@pulumi/pulumi";
+import type { Volume } from "../document/volumes";
 import type { Named } from "../index";
 
 /** What is asked of the cloud for a cluster. */
@@ -17,6 +18,8 @@ export interface Asked {
     volumeType?: string;
     availabilityZones?: string[];
     volumeSize: number;
+    /** By member, the volumes of roles that have their own. */
+    volumes?: Record<string, Volume>;
     memberOverrides?: Record<string, { zone?: string; networks?: string[]; flavor?: string }>;
   };
 }

@@ -109,7 +109,7 @@ function expected(change: Change, gone: string[], last: Record<string, MemberSig
   };
   const outdated = outdatedBy(olds, news);
   const all = [...new Set([...wanted, ...was])];
-  return all.map((name) => [name, wanted.includes(name) ? outdated(sightOf(name)) : sightOf(name)]);
+  return all.map((name) => [name, wanted.includes(name) ? outdated(name, sightOf(name)) : sightOf(name)]);
 }
 
 /** Refuses to take away a volume, or what a member does, that no other member has yet. */

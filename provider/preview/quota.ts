@@ -1,4 +1,5 @@
-import { flavorOf, newVolumeSize } from "../document/servers";
+import { flavorOf } from "../document/servers";
+import { growthOf, volumeOf } from "../document/volumes";
 import type { Facts } from "../index";
 import { thing, type Asked, type Wrong } from "./asked";
 
@@ -43,14 +44,16 @@ function needsOf(
   const before = olds?.members === undefined ? {} : groupsOf(olds);
   const sum = (needOf: (member: string) => number) => added.map(needOf).reduce((all, one) => all + one, 0);
   const flavor = (key: "ram" | "vcpus") => sum((member) => thing(flavors[flavorOf(servers, member)!])?.[key] ?? 0);
-  const growth = newVolumeSize(olds?.servers ?? {}, servers);
-  const grown = growth === undefined ? 0 : growth - olds!.servers!.volumeSize;
+  const sizeOf = (member: string) => volumeOf(servers, member).size ?? 0;
+  const grown = members
+    .filter((member) => !added.includes(member))
+    .reduce((all, member) => all + Math.max(0, growthOf(olds?.servers ?? {}, servers, member)), 0);
   return {
     instances: added.length,
     cores: flavor("vcpus"),
     "MiB of RAM": flavor("ram"),
-    volumes: added.length,
-    "GiB of volumes": added.length * servers.volumeSize + (members.length - added.length) * grown,
+    volumes: added.filter((member) => sizeOf(member) > 0).length,
+    "GiB of volumes": sum(sizeOf) + grown,
     "server groups": Object.keys(groupsOf(asked)).filter((group) => !(group in before)).length,
     ports: sum((member) => 1 + (servers.memberOverrides?.[member]?.networks?.length ?? 0)),
   };

@@ -2,6 +2,7 @@ import type { dynamic } from "@pulumi/pulumi";
 import type { Raw } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { changedServers, rebuilt, resized } from "../document/servers";
+import { volumeArgument, volumeOf } from "../document/volumes";
 import { failure, hasUnknown } from "../document/unknowns";
 import type { Before, Facts } from "../index";
 import type { Asked, Wrong } from "./asked";
@@ -120,12 +121,15 @@ const runs = (before: Before | undefined, members: string[]): boolean => {
 
 /** Of who is named no more anew the server stays: a volume of another type would be taken from under it. */
 function parted(olds: Partial<Asked> | undefined, { servers, replace = [] }: Asked): Wrong {
-  const stay = replace.filter((name) => olds?.replace?.includes(name));
-  if (stay.length === 0 || !olds?.servers || hasUnknown(servers) || olds.servers.volumeType === servers.volumeType)
-    return [];
+  if (!olds?.servers || hasUnknown(servers)) return [];
+  const was = olds.servers;
+  const stay = replace.filter(
+    (name) => olds.replace?.includes(name) && volumeOf(was, name).type !== volumeOf(servers, name).type,
+  );
+  if (stay.length === 0) return [];
   return [
     {
-      property: "volume.type",
+      property: volumeArgument(servers, stay[0]!, "type"),
       reason: `comes with a server that is made again, and ${stay.join(", ")} was already: name another member in \`replace\`; or take ${stay.join(", ")} out, \`pulumi up\`, and name it again with this change`,
     },
   ];

@@ -1,4 +1,5 @@
 import { flavorOf } from "../document/servers";
+import { volumeArgument, volumeOf } from "../document/volumes";
 import type { Memory } from "../guest/machine";
 import type { Facts, Named } from "../index";
 import { thing, type Asked, type Wrong } from "./asked";
@@ -25,7 +26,7 @@ export function missing(demand: Demand): Wrong {
   const members = [...new Set([...come, ...others])];
   const wrong = members.flatMap((member) => [...wrongFlavor(demand, member), ...wrongPlace(demand, member)]);
   if (members.length > 0) wrong.unshift(...wrongImage(demand));
-  if (come.length > 0) wrong.push(...wrongVolumeType(demand), ...wrongZones(demand));
+  if (come.length > 0) wrong.push(...come.flatMap((member) => wrongVolumeType(demand, member)), ...wrongZones(demand));
   return wrong.filter(({ property }, index) => wrong.findIndex((each) => each.property === property) === index);
 }
 
@@ -112,12 +113,13 @@ function wrongNetwork(property: string, name: string, { networks }: Facts): Wron
   return [{ property, reason: `the network ${name} has no ${missingSubnet}: members talk to each other over IPv4` }];
 }
 
-function wrongVolumeType({ servers: { volumeType }, facts: { volumeTypes } }: Demand): Wrong {
+function wrongVolumeType({ servers, facts: { volumeTypes } }: Demand, member: string): Wrong {
+  const { type: volumeType } = volumeOf(servers, member);
   // Cinder takes an id, too.
   const isId = volumeType !== undefined && /^[0-9a-f-]{32,36}$/.test(volumeType);
   if (volumeType === undefined || isId || !volumeTypes || volumeTypes.includes(volumeType)) return [];
   const reason = `the cloud has no volume type ${JSON.stringify(volumeType)}; \`openstack volume type list\` shows what it has`;
-  return [{ property: "volume.type", reason }];
+  return [{ property: volumeArgument(servers, member, "type"), reason }];
 }
 
 function wrongZones({ servers, facts: { zones: there } }: Demand): Wrong {

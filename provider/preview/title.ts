@@ -1,6 +1,7 @@
 import type { Document } from "../document/changes";
 import { movedArguments } from "../document/moves";
-import { flavorOf, imageOf, newVolumeSize, rebuilt, resized } from "../document/servers";
+import { flavorOf, imageOf, rebuilt, resized } from "../document/servers";
+import { newSizeOf } from "../document/volumes";
 import { names } from "../planning/topology";
 import { changesKey } from "../security/keys";
 import { madeAgain } from "./forecast";
@@ -43,8 +44,10 @@ function membership({ before, after }: Change) {
   return gone.length > 0 && `${come.join(", ")} for ${gone.join(", ")}`;
 }
 
-const largerVolumes = ({ before, after }: Change) =>
-  newVolumeSize(before.servers, after.servers) !== undefined && `volumes to ${String(after.servers.volumeSize)} GiB`;
+function largerVolumes({ before, after }: Change) {
+  const sizes = new Set(names(after).flatMap((name) => newSizeOf(before.servers, after.servers, name) ?? []));
+  return sizes.size > 0 && `volumes to ${[...sizes].join(" and ")} GiB`;
+}
 
 function replacedMembers({ before, after }: Change) {
   const replaced = madeAgain(before.members, after);

@@ -44,7 +44,7 @@ function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, Mem
   // Of a member that is not reached now it is not known whether it has got what this run brought.
   const outdated = outdatedBy(olds, news);
   return Object.fromEntries([
-    ...names({ members: news.members.filter(isSame) }).map((name) => [name, outdated(seen[name]!)]),
+    ...names({ members: news.members.filter(isSame) }).map((name) => [name, outdated(name, seen[name]!)]),
     ...names({ members: leaving.filter(isSame) }).map((name) => [name, seen[name]!]),
   ]);
 }

@@ -18,7 +18,7 @@ export async function preflight<O, S extends MemberSight, Do extends string>(
   seen: Record<string, S>,
   say: (line: string) => void,
 ): Promise<boolean> {
-  const { members, options, volumeSize } = cluster.want;
+  const { members, options, volumeSizes } = cluster.want;
   const newcomers = datastore.newcomers(
     members.map(({ name }) => name),
     seen,
@@ -40,7 +40,7 @@ export async function preflight<O, S extends MemberSight, Do extends string>(
         needs,
         others: called.filter(({ name }) => name !== member.name),
       });
-      return [{ ...member, needs, volumeSize, newcomer: newcomers[member.name], sight }];
+      return [{ ...member, needs, volumeSize: volumeSizes?.[member.name], newcomer: newcomers[member.name], sight }];
     } catch (error) {
       say(`warning: the machine of ${member.name} could not be looked at: ${reason(error)}`);
       return [];

@@ -4,6 +4,7 @@ import { byName } from "../datastores";
 import type { Cluster } from "../member/cluster";
 import { Guests } from "../guest/guests";
 import { optionsOf, type Inputs } from "../document/inputs";
+import { volumeOf } from "../document/volumes";
 import { passwordsOf } from "../security/passwords";
 import type { Member } from "../planning/topology";
 
@@ -48,7 +49,9 @@ export function reach(of: Inputs, { leaving, pins, former = [], seconds, say }: 
       recovery: of.recovery,
       rollout: of.rollout,
       state: of.state,
-      volumeSize: volumeSizeOf(of),
+      volumeSizes: Object.fromEntries(
+        [...of.members, ...leaving].map(({ name }) => [name, volumeOf(of.servers, name).size]),
+      ),
     },
     passwords: passwordsOf(of),
     authority: of.authority,
@@ -56,6 +59,3 @@ export function reach(of: Inputs, { leaving, pins, former = [], seconds, say }: 
   };
   return { guests, cluster };
 }
-
-const volumeSizeOf = ({ servers: { volumeSize } }: Inputs): number | undefined =>
-  typeof volumeSize === "number" ? volumeSize : undefined;

@@ -37,6 +37,14 @@ describe("MongoDbCluster", () => {
     );
   });
 
+  it("gives config servers the volumes of their role", async () => {
+    const of = await registeredBy({ volume: { size: 100, type: "fast" }, volumes: { config: { size: 5 } } });
+    deepEqual(
+      of("Volume").map(({ size, volumeType }) => `${String(size)} ${String(volumeType)}`),
+      ["100 fast", "100 fast", "100 fast", "5 fast", "5 fast", "5 fast"],
+    );
+  });
+
   const refusals: [object, RegExp][] = [
     [{ shards: 0 }, /shards must be a whole number, 1 to 1000; it is 0/],
     [{ routers: 0 }, /routers must be a whole number, 1 to 100; it is 0/],
@@ -44,6 +52,8 @@ describe("MongoDbCluster", () => {
     [{ membersPerShard: 4 }, /membersPerShard must be 3, 5 or 7; it is 4, .*allowUnsafe: \["even-members"\]/],
     [{ configServers: 1 }, /configServers must be 3, 5 or 7; it is 1, .*allowUnsafe: \["under-three-members"\]/],
     [{ flavors: { shard: "m1.tiny" } }, /flavors has no shard: it takes config, router/],
+    [{ volumes: { router: { size: 1 } } }, /volumes has no router: it takes config/],
+    [{ volumes: { config: { size: 0 } } }, /volumes.config.size must be a whole number of GiB, at least 1; it is 0/],
     [{ without: ["db-2"] }, /without names db-2, but members are named db-config-1, db-router-1, db-1-1/],
   ];
   for (const [args, words] of refusals) it(`refuses ${JSON.stringify(args)}`, () => rejects(mongodb(args), words));

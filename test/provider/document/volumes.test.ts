@@ -1,0 +1,50 @@
+import { deepEqual, equal, match } from "node:assert/strict";
+import { runtime } from "@pulumi/pulumi";
+import { movedArguments } from "../../../provider/document/moves";
+import { changedServers } from "../../../provider/document/servers";
+import { newSizeOf, volumeOf } from "../../../provider/document/volumes";
+import { exceeded } from "../../../provider/preview/quota";
+import { missing } from "../../../provider/preview/supply";
+
+const members = ["db-config-1", "db-router-1", "db-1-1"];
+const servers = (config: object, volumeSize = 100) => ({
+  ...{ flavor: "m1.small", image: "debian-12", network: "private", volumeSize },
+  volumes: { "db-config-1": config, "db-router-1": { size: 0 } },
+});
+const was = servers({ size: 5 });
+const facts = { flavors: {}, images: {}, networks: {}, quotas: {} };
+
+describe("volumes that differ by role", () => {
+  it("are that of all where a member has none of its own", () => {
+    deepEqual(
+      members.map((name) => volumeOf(was, name).size),
+      [5, 0, 100],
+    );
+    deepEqual(volumeOf(servers({ size: runtime.unknownValue, type: runtime.unknownValue }), "db-config-1"), {});
+  });
+
+  it("grow each by itself", () => {
+    const grown = (wanted: typeof was) => members.map((name) => newSizeOf(was, wanted, name));
+    deepEqual(grown(servers({ size: 8 })), [8, undefined, undefined]);
+    deepEqual(grown(servers({ size: 5 }, 200)), [undefined, undefined, 200]);
+    deepEqual(changedServers(was, servers({ size: 8 }), members), []);
+  });
+
+  it("do not shrink", () =>
+    deepEqual(changedServers(was, servers({ size: 4 }), members), [
+      { argument: "volumes", was: 5, why: "makes volumes smaller, which no cloud does" },
+    ]));
+
+  it("get another type as those of all do, and only one that the cloud has", () => {
+    const wanted = servers({ size: 5, type: "fats" });
+    deepEqual(movedArguments(was, wanted, members), ["volumes"]);
+    const [wrong] = missing({ servers: wanted, come: members, others: [], facts: { ...facts, volumeTypes: ["fast"] } });
+    equal(wrong?.property, "volumes");
+  });
+
+  it("count for the quota as they are, and routers not at all", () => {
+    const quotas = { volumes: { limit: 1, used: 0 }, "GiB of volumes": { limit: 100, used: 0 } };
+    const [wrong] = exceeded({ cluster: "db", members, servers: was }, members, { ...facts, quotas }, undefined);
+    match(wrong!.reason, /2 volumes, where 1 of 1 are left; 105 GiB of volumes/);
+  });
+});
