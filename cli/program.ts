@@ -154,7 +154,7 @@ role    of a Galera member: in cluster; donor (gives its data to a joiner or a b
         outside (of the majority); silent (its server does not answer); down; of any: unreachable
 state   in the database's own words
 lag     of Galera: writes of others that wait here for a second already (wsrep_local_recv_queue), and for which share of that
-        second flow control paused the cluster's writes (wsrep_flow_control_paused_ns)
+        second flow control paused the cluster's writes (wsrep_flow_control_paused_ns); of MongoDB: seconds behind the primary
 disk    of the data volume; from 90 % on that is wrong
 Below the table stands what is wrong, each with the command to go on with. What there is to do is the next run's own plan.
 

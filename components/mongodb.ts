@@ -2,6 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { movable } from "./aliases";
 import { Unsafe, type ClusterArgs, type MemberOverrideArgs } from "./arguments";
 import { createCluster, sealed } from "./cluster";
+import type { RecoveryArgs } from "./galera";
 import { clusterNameOf } from "./name";
 import { memberNames } from "./numbered";
 import { refuseArguments, type Kind } from "./refusals";
@@ -77,6 +78,11 @@ export interface MongoDbClusterArgs extends ClusterArgs {
    * give applications users of their own. Default: generated, and kept in the state.
    */
   password?: pulumi.Input<string>;
+  /**
+   * From whose data a replica set goes on that has lost most of its votes. Write it as the refusal prints it. It has no
+   * effect once the set has a primary.
+   */
+  recovery?: RecoveryArgs;
 }
 
 /**
@@ -145,7 +151,7 @@ export class MongoDbCluster extends pulumi.ComponentResource {
     const given = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
     super("pulumi-openstack-datastores:index:MongoDbCluster", name, given, movable(opts));
     if (opts?.urn) return;
-    const { vendor = MongoDbVendor.MongoDb, version, configuration } = given;
+    const { vendor = MongoDbVendor.MongoDb, version, configuration, recovery } = given;
     const places = placesOf(clusterName, args);
     const common = createCluster({
       name: clusterName,
@@ -154,7 +160,12 @@ export class MongoDbCluster extends pulumi.ComponentResource {
       places,
       args: { ...given, memberOverrides: overridesOf(places, given) },
       port,
-      own: { datastore: "mongodb", options: { vendor, version, configuration }, rootPassword: given.password },
+      own: {
+        datastore: "mongodb",
+        options: { vendor, version, configuration },
+        rootPassword: given.password,
+        recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
+      },
       late,
     });
     const outputs = {
@@ -215,7 +226,7 @@ function shardsIn(places: RolePlace[]): Record<string, string[]> {
 
 const kind: Kind<MongoDbClusterArgs> = {
   size: ["mongodb.shards", "membersPerShard", "configServers", "routers"],
-  own: ["flavors", "volumes", "vendor", "version", "configuration", "password", "packages"],
+  own: ["flavors", "volumes", "vendor", "version", "configuration", "password", "packages", "recovery"],
   wrongTogether: (args) => [...wrongVoters("membersPerShard", args), ...wrongVoters("configServers", args)],
   membersOf: (cluster, args) => placesOf(cluster, args).map(({ name }) => name),
   namingOf: (cluster) => ({

@@ -2,10 +2,11 @@ import { TimedOut } from "../../errors";
 import { eventually, Interrupted } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { missingPackages } from "../../guest/packages";
-import { assignments, sh } from "../../guest/shell";
+import { assignments } from "../../guest/shell";
 import { isDown, stateOf } from "../../guest/unit";
 import { mountPoint } from "../../guest/volume";
 import { everyone } from "../../member/cluster";
+import { spaceOn } from "../../member/data";
 import {
   certificatesIn,
   lookAtOwnVolume,
@@ -114,7 +115,7 @@ async function viewOf(cluster: Cassandra, member: Member, told: Told, joins: boo
     ),
     ...copiesIn(told),
     secured: serves && (await isSecured(cluster, guest, member)),
-    space: await spaceOn(guest),
+    space: await spaceOn(guest, `${dataPath}/data`),
   };
 }
 
@@ -135,15 +136,6 @@ async function isSecured({ passwords, authority }: Cassandra, guest: Guest, memb
     if (error instanceof NoLogins) return false;
     throw error;
   }
-}
-
-async function spaceOn(guest: Guest): Promise<View["space"]> {
-  const data = `${dataPath}/data`;
-  const answer = await guest.look(
-    sh`du -sb ${data} 2>/dev/null | cut -f 1; df --block-size=1 --output=avail ${mountPoint} | tail -n 1`,
-  );
-  const [held = 0, free = 0] = answer.trim().split(/\s+/).map(Number);
-  return { held, free };
 }
 
 interface Server {

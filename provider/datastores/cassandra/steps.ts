@@ -1,5 +1,5 @@
-import { sh } from "../../guest/shell";
-import { lookAtVolume, mark, mountPoint } from "../../guest/volume";
+import { lookAtVolume } from "../../guest/volume";
+import { setAside } from "../../member/data";
 import { mount } from "../../member/prepare";
 import { names } from "../../planning/topology";
 import { secure } from "./accounts";
@@ -13,20 +13,6 @@ import { configure, install, type Step } from "./prepare";
 import { rebuild, resize, restart } from "./restart";
 import { bootstrap, markAsMember, start } from "./start";
 import { compareRows, dropSurplus, remove, repair, tidy, upgrade } from "./upkeep";
-
-/**
- * Sets aside what a member took along when it left: it joins as a new one. It is marked first, for a member whose data
- * went without a word is taken for one that lost them.
- */
-const clean: Step = async (cluster, member) => {
-  const { owner } = cluster.want;
-  const guest = await cluster.guest(member.name);
-  await mark(guest, owner, member, { hasHadData: true, left: true });
-  const aside = `${dataPath}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
-  await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${aside}
-rm -f ${surplusFile}; sync -f ${mountPoint}`);
-  await mark(guest, owner, member, { hasHadData: false, left: false });
-};
 
 /** Waits until all members are one ring, and marks them so. */
 const verify: Step = async (cluster, member) => {
@@ -49,7 +35,7 @@ export const steps: Record<Do, Step> = {
   bootstrap,
   secure,
   start,
-  clean,
+  clean: (cluster, member) => setAside(cluster, member, dataPath, [surplusFile]),
   repair,
   join,
   remove,

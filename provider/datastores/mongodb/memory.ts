@@ -69,9 +69,17 @@ function placeIn({ primary, sights }: ReplicaSet, name: string): Partial<View> {
   };
 }
 
-/** What is remembered: how far data have come, and how many there are, is news at each look. */
-export const kept = (seen: Record<string, Sight>): Record<string, Sight> =>
-  remembered(seen, ["away", "optime", "space"]);
+/**
+ * What is remembered: how far data have come, and how many there are, is news at each look. Without a primary they get no
+ * further, and a person may have to decide by how far they are.
+ */
+export function kept(seen: Record<string, Sight>): Record<string, Sight> {
+  const stuck = ups(Object.entries(seen)).filter(([, { hasNoPrimary }]) => hasNoPrimary);
+  return {
+    ...remembered(seen, ["away", "optime", "space"]),
+    ...remembered(Object.fromEntries(stuck), ["away", "space"]),
+  };
+}
 
 /** What others see of members that are gone with their volumes: they do not answer, and another is primary. */
 export const bereft = (others: Record<string, Sight>): Record<string, Sight> => agreed(Object.entries(others));

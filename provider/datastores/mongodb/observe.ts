@@ -4,7 +4,7 @@ import type { Guest } from "../../guest/guest";
 import { missingPackages } from "../../guest/packages";
 import { assignments, sh } from "../../guest/shell";
 import { isDown, stateOf } from "../../guest/unit";
-import { mountPoint } from "../../guest/volume";
+import { spaceOn } from "../../member/data";
 import {
   certificatesIn,
   lookAtOwnVolume,
@@ -133,12 +133,15 @@ async function viewOf(guest: Guest, cluster: MongoDb, server: Server & { told: T
     ...(features && { features }),
     // Secondaries have the accounts of their primary.
     secured: told.state !== "primary" || (await isSecured(cluster, guest)),
-    ...(hasVolume(guest.name) && { space: await spaceOn(guest) }),
+    ...(hasVolume(guest.name) && { space: await spaceOn(guest, dataPath, ["journal", "diagnostic.data"]) }),
   };
 }
 
 /** Who is in a member's replica set, and how far its data are. */
-function setIn(cluster: MongoDb, told: Told): Pick<View, "voters" | "others" | "set" | "optime" | "away"> {
+function setIn(
+  cluster: MongoDb,
+  told: Told,
+): Pick<View, "voters" | "others" | "set" | "optime" | "away" | "hasNoPrimary"> {
   const { state, status, config } = told;
   if (!config) return { voters: [], others: [] };
   const namesWith = (hasVote: boolean) =>
@@ -150,16 +153,8 @@ function setIn(cluster: MongoDb, told: Told): Pick<View, "voters" | "others" | "
     set: config.settings?.replicaSetId?.$oid,
     optime: optimeIn(told),
     ...(state === "primary" && away.length > 0 && { away }),
+    ...(state === "secondary" && primaryHostIn(told) === undefined && { hasNoPrimary: true }),
   };
-}
-
-async function spaceOn(guest: Guest): Promise<View["space"]> {
-  const answer = await guest.look(
-    sh`du -sb --exclude=journal --exclude=diagnostic.data ${dataPath} 2>/dev/null | cut -f 1 || true
-df --block-size=1 --output=avail ${mountPoint} | tail -n 1`,
-  );
-  const [held = 0, free = 0] = answer.trim().split(/\s+/).map(Number);
-  return { held, free };
 }
 
 /** Looks at a member's packages, settings and certificates. */

@@ -4,6 +4,7 @@ import { situationOf, type Situation } from "../../member/situation";
 import { abreast, announced, oneByOne, restartsOfSilent, together, told, type Step } from "../../planning/step";
 import { rest } from "../../planning/stopping";
 import type { Wanted } from "../../planning/topology";
+import { chosenBy, hasLostMajority, ledBy } from "./decision";
 import { hops } from "./hops";
 import { underNew } from "./memory";
 import { balance, changeInTurn } from "./restarts";
@@ -35,6 +36,8 @@ export type Do =
   | "bootstrap"
   /** The same for a shard. */
   | "initiate"
+  /** Makes the member that a person has chosen the only voter of its replica set, by force. */
+  | "recover"
   /** On a primary: takes the member `what` out of its set. */
   | "remove"
   /**
@@ -98,6 +101,8 @@ export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
       ...restartsOfSilent(silent),
       ...lookAgain(outlook),
     ];
+  const chosen = chosenBy(wanted.recovery, outlook.sets);
+  if (chosen !== undefined) return recoverFrom(chosen, outlook);
   const refused = unsound(outlook);
   if (refused) throw refused;
 
@@ -113,6 +118,16 @@ export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
     ...commitVersion(outlook),
   ];
   return steps.length > 0 || isUntidy(outlook) ? [...steps, { do: "verify", on: wanted.members }] : [];
+}
+
+/** Has a replica set go on from one member. Each other set that has lost its majority needs a decision of its own. */
+function recoverFrom(chosen: string, outlook: Outlook): Step<Do>[] {
+  const { wanted, seen, sets } = outlook;
+  const isLast = sets.filter(hasLostMajority).length === 1;
+  return [
+    { do: "recover", on: [chosen], words: "writes that only the others had are given up" },
+    ...(isLast ? plan(wanted, ledBy(chosen, seen)) : lookAgain(outlook)),
+  ];
 }
 
 /** Takes routers for members whose volume lacks nothing, and has no data: they have none. */

@@ -30,7 +30,7 @@ export interface Optime {
 export interface Status extends Reply {
   myState?: number;
   optimes?: { appliedOpTime: Optime };
-  members?: { name: string; health: number; state: number; stateStr: string }[];
+  members?: { name: string; health: number; state: number; stateStr: string; optime?: Optime }[];
 }
 
 /** The reply to `replSetGetConfig`. Only a primary tells whether most members have it, and all writes before it. */
@@ -83,6 +83,14 @@ export const mostLag = 15;
 
 /** Seconds by which a member with all data is behind its primary. */
 export const lagOf = (told: Told, primary: Told): number => optimeIn(primary)![1] - optimeIn(told)![1];
+
+/** Seconds by which a secondary is behind its primary, as it last heard of that. */
+export function ownLagIn(told: Told): number | undefined {
+  const primary = told.status.members?.find(({ state }) => state === states.primary)?.optime;
+  const [, second] = optimeIn(told) ?? [];
+  if (told.state !== "secondary" || !primary || second === undefined) return undefined;
+  return Math.max(0, primary.ts.$timestamp.t - second);
+}
 
 /** The members of the same replica set as this one, itself and those that leave among them. */
 export const setOf = (cluster: MongoDb, member: string): string[] =>

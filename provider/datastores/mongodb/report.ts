@@ -7,7 +7,7 @@ import type { Member } from "../../planning/topology";
 import type { Report } from "../datastore";
 import { nameOf, type MongoDb } from "./configuration";
 import { serverOf } from "./observe";
-import { hasAllData, primaryHostIn, type Told } from "./replication";
+import { hasAllData, ownLagIn, primaryHostIn, type Told } from "./replication";
 import { groupOf, hasVolume } from "./roles";
 import { asAdministrator, mongosh } from "./shell";
 import { softwareOf } from "./vendor";
@@ -27,7 +27,12 @@ export async function report(cluster: MongoDb, { name }: Member): Promise<Report
   }
   const what = wrongIn(cluster, name, told);
   const role = hasVolume(name) ? groupOf(name) : "router";
-  return { role, state: told.state ?? "silent", version, ...(what && { wrong: { what } }) };
+  return { role, state: told.state ?? "silent", lag: lagIn(told), version, ...(what && { wrong: { what } }) };
+}
+
+function lagIn(told: Told): Report["lag"] {
+  const seconds = ownLagIn(told);
+  return seconds === undefined ? undefined : { words: `${seconds} s`, measures: { seconds } };
 }
 
 /** What a member says that is not as it should be. */

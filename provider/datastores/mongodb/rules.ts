@@ -3,7 +3,8 @@ import type { Outlook } from "../../member/outlook";
 import { allAreSeen, noDataVanished, noVolumeIsForeign, othersServe } from "../../member/rules";
 import { namesOf, namesWhere } from "../../member/sight";
 import type { Situation as SituationOf } from "../../member/situation";
-import { entriesIn, isRetired, newest, votersIn, type ReplicaSet } from "./sets";
+import { hasLostMajority, votesWithoutPrimary, waysOn } from "./decision";
+import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
 import { evidence, serves, ups, type Sharding, type Sight, type Sights } from "./sight";
 
 interface Situation extends SituationOf<Sight> {
@@ -77,22 +78,20 @@ function isOneSet(set: ReplicaSet, { counted, forgotten }: Cluster): Refused | u
  * Refuses while a replica set has no primary. Where most of its votes are gone, no plan makes one: writes that only the
  * others had would be lost, and only a person may give them up.
  */
-function hasPrimary({ name, sights, primary }: ReplicaSet): Refused | undefined {
-  const views = ups(sights).filter(([, view]) => view.set !== undefined && view.state !== "removed");
-  const best = newest(views);
-  if (primary || !best) return undefined;
-  const { voters } = best[1];
-  const there = views.filter(([member, view]) => voters.includes(member) && serves(view));
-  if (there.length > voters.length / 2)
+function hasPrimary(set: ReplicaSet): Refused | undefined {
+  const { name, sights } = set;
+  const votes = votesWithoutPrimary(set);
+  if (!votes) return undefined;
+  if (!hasLostMajority(set))
     return new Refused(
       "a replica set is changed only while it has a primary",
       evidence(sights),
       `run \`pulumi up\` again: an election takes seconds. If ${name} still has none then, let its members reach each other`,
     );
   return new Refused(
-    "a replica set that has lost most of its votes is not brought back by force",
-    `${there.length} of ${voters.length} votes of ${name} are there; ${evidence(sights)}`,
-    `attach the volumes that hold the data of the others. If they are lost, so may be writes that were acknowledged: restore a backup in a new cluster. Or go on with what ${best[0]} has, the newest of all: there, run \`rs.reconfig\` with \`force: true\` and the members that are left, then \`pulumi refresh\` and \`pulumi up\``,
+    "a replica set that has lost most of its votes goes on only by a person's decision",
+    `${votes.there.length} of ${votes.voters.length} votes of ${name} are there; ${evidence(sights)}`,
+    waysOn(set),
   );
 }
 

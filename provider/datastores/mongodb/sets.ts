@@ -36,11 +36,12 @@ export function setsOf(wanted: string[], sights: Sights): ReplicaSet[] {
 
 /** The member whose data are the newest. Who was primary and does not know yet that another is has an older term. */
 export const newest = (views: [name: string, view: Up][]): [name: string, view: Up] | undefined =>
-  [...views].sort(([, a], [, b]) => compare(b.optime, a.optime))[0];
+  [...views].sort(([, a], [, b]) => compareOptimes(b.optime, a.optime))[0];
 
-function compare(a: number[] = [], b: number[] = []): number {
+/** Positive where `a` is later than `b`. Who tells none has the oldest. */
+export function compareOptimes(a: number[] = [0, 0, 0], b: number[] = [0, 0, 0]): number {
   const index = a.findIndex((part, place) => part !== b[place]);
-  return index < 0 ? 0 : a[index]! - (b[index] ?? 0);
+  return index < 0 ? 0 : a[index]! - b[index]!;
 }
 
 /** Members of a set that have all data and vote. */

@@ -33,6 +33,8 @@ export interface View {
   away?: string[];
   /** How far its data are: the term, the second, and the number of the last write in that second. */
   optime?: [term: number, second: number, write: number];
+  /** Of a secondary: it knows no primary, so its data get no further. */
+  hasNoPrimary?: true;
   /** Of a config server. */
   sharding?: Sharding;
   /** The major version whose features its data may use: the feature compatibility version. */

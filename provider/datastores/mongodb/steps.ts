@@ -1,6 +1,6 @@
 import { eventually } from "../../eventually";
 import { sh } from "../../guest/shell";
-import { mark, mountPoint } from "../../guest/volume";
+import { setAside } from "../../member/data";
 import { mount } from "../../member/prepare";
 import { secure } from "./accounts";
 import { dataPath, heldFile } from "./configuration";
@@ -10,20 +10,13 @@ import { initiate, join, markAsMember } from "./join";
 import { leave, remove } from "./leave";
 import type { Do } from "./plan";
 import { configure, install, type Step } from "./prepare";
+import { recover } from "./recover";
 import { setOf } from "./replication";
 import { rebuild, resize, restart } from "./restart";
 import { hasVolume } from "./roles";
 import { add, commit, pause, resume } from "./sharding";
 import { ask } from "./shell";
 import { hold, start } from "./start";
-
-/** Sets aside what a member took along when it left: it joins as a new one. */
-const clean: Step = async (cluster, member) => {
-  const guest = await cluster.guest(member.name);
-  const aside = `${dataPath}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
-  await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${aside}; sync -f ${mountPoint}`);
-  await mark(guest, cluster.want.owner, member, { hasHadData: false, left: false });
-};
 
 /** Waits until a router reaches all shards, or until a replica set is whole. Marks the members of that. */
 const verify: Step = async (cluster, member, { on }) => {
@@ -51,9 +44,10 @@ export const steps: Record<Do, Step> = {
   configure,
   start,
   secure,
-  clean,
+  clean: (cluster, member) => setAside(cluster, member, dataPath),
   bootstrap: initiate,
   initiate,
+  recover,
   remove,
   join,
   add,

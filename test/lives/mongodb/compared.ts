@@ -30,7 +30,15 @@ export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): vo
 function comparable(sight: Sight): object {
   const { was: _, ...shown } = sight as Sight & { was?: unknown };
   if (shown.is !== "up") return shown;
-  const { set: _set, optime: _optime, space: _space, away: _away, features: _features, ...view } = shown;
+  const {
+    hasNoPrimary: _none,
+    set: _set,
+    optime: _optime,
+    space: _space,
+    away: _away,
+    features: _features,
+    ...view
+  } = shown;
   const state = view.state === "primary" ? "secondary" : view.state;
   return { ...view, state, voters: serves(shown) && [...view.voters].sort(), others: serves(shown) && view.others };
 }

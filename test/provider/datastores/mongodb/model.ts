@@ -201,6 +201,14 @@ const acts: Record<string, Act> = {
     if (seen[what]?.is === "up") throw new Error(`${what} is up: it is not taken out`);
     reconfigure(seen, groupOf(name), { remove: what });
   },
+  recover: (seen, name) => {
+    const self = seen[name] as Up;
+    if (ups(Object.entries(seen)).some(([other, { state }]) => groupOf(other) === groupOf(name) && state === "primary"))
+      throw new Error(`${groupOf(name)} has a primary: it is not forced`);
+    const others = [...self.voters, ...self.others].filter((other) => other !== name);
+    Object.assign(self, { state: "primary", voters: [name], others });
+    settle(seen);
+  },
   join: enter,
   add: (seen, name, { what = "" }) => {
     if (!ups(Object.entries(seen)).some(([other, { state }]) => groupOf(other) === what && state === "primary"))

@@ -1,4 +1,4 @@
-import { deepEqual } from "node:assert/strict";
+import { deepEqual, match } from "node:assert/strict";
 import {
   bereft,
   blank as unknownBlank,
@@ -25,6 +25,7 @@ const steps: Record<Do, true> = {
   clean: true,
   bootstrap: true,
   initiate: true,
+  recover: true,
   remove: true,
   join: true,
   add: true,
@@ -92,6 +93,13 @@ describe("mongodb: what a preview remembers", () => {
     const there = cluster.filter((name) => !gone.includes(name));
     const seen = { ...recall(there, kept(seenAs())), "db-2-2": unreachable("gone") };
     deepEqual(answer({ members: there, forget: gone }, seen).slice(0, 1), ["remove db-2-1 (db-2-2 is gone for good)"]);
+  });
+
+  it("of a member without a primary is how far its data are, so that a decision can be previewed", () => {
+    const seen = seenAs("db-1-1=at:5:100", "db-1-2=blank", "db-1-3=blank");
+    Object.assign(seen["db-1-1"]!, { hasNoPrimary: true });
+    match(answer({ members: cluster }, recalled(seen))[0]!, /recovery: \{ from: "db-1-1", evidence: "\w{12}" \}/);
+    deepEqual(answer({ members: cluster }, recalled(seen)), answer({ members: cluster }, seen));
   });
 
   it("is nothing that changes by itself", () =>

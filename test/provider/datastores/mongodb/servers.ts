@@ -15,9 +15,10 @@ const commandsIn = (script: string): Command[] =>
 
 /**
  * A shard of three voters for steps to be tried on. A member that is started syncs until it was asked twice. `refused`
- * has the names of the errors by which commands fail. `done` says what was changed, in order.
+ * has the names of the errors by which commands fail. `ahead` has newer data than the others.
+ * `done` says what was changed, in order.
  */
-export function servers(first: Record<string, State>, refused: Record<string, string> = {}) {
+export function servers(first: Record<string, State>, refused: Record<string, string> = {}, ahead?: string) {
   const now = { ...first };
   const done: string[] = [];
   const entryOf = (name: string, _id: number): Entry => ({ _id, host: hostOf(member(name)), votes: 1, priority: 1 });
@@ -32,7 +33,7 @@ export function servers(first: Record<string, State>, refused: Record<string, st
     const numberOf = (each: string) => states[now[each] as keyof typeof states] ?? 8;
     return {
       myState: numberOf(name),
-      optimes: { appliedOpTime: { t: 1, ts: { $timestamp: { t: 100, i: 1 } } } },
+      optimes: { appliedOpTime: { t: 1, ts: { $timestamp: { t: name === ahead ? 101 : 100, i: 1 } } } },
       members: shard.map((each) => ({ name: hostOf(member(each)), state: numberOf(each), health: 1 })),
     };
   }
@@ -40,7 +41,10 @@ export function servers(first: Record<string, State>, refused: Record<string, st
   function replyTo(name: string, command: Command): object {
     const [word = ""] = Object.keys(command);
     if (refused[word]) return { ok: 0, codeName: refused[word], errmsg: refused[word] };
-    if (command.force) throw new Error(`${word} is forced`);
+    if (command.force) {
+      now[name] = "primary";
+      done.push(`${word} is forced`);
+    }
     if (word === "replSetGetStatus") return statusOf(name);
     if (word === "replSetGetConfig") return { config, commitmentStatus: true };
     if (word === "replSetStepDown") {

@@ -1,0 +1,26 @@
+import { deepEqual, rejects } from "node:assert/strict";
+import { recover } from "../../../../provider/datastores/mongodb/recover";
+import { fast } from "../../../support/clock";
+import { member } from "../../../support/cluster";
+import { servers } from "./servers";
+
+const step = { do: "recover" as const, on: ["db-1-1"] };
+
+describe("mongodb: a replica set that goes on from one member", () => {
+  it("has that one as its only voter, and is forced once however often that is asked", async () => {
+    const { set, done } = servers({ "db-1-1": "secondary", "db-1-2": "down", "db-1-3": "down" });
+    for (const _ of [1, 2]) await fast(() => recover(set, member("db-1-1"), step));
+    deepEqual(done, ["replSetReconfig is forced", "votes 1 0 0"]);
+  });
+
+  const cases = {
+    "most of its votes are back": servers({ "db-1-1": "secondary", "db-1-2": "secondary", "db-1-3": "down" }),
+    "the member has not all data": servers({ "db-1-1": "syncing", "db-1-2": "down", "db-1-3": "down" }),
+    "another has newer data": servers({ "db-1-1": "secondary", "db-1-2": "syncing", "db-1-3": "down" }, {}, "db-1-2"),
+  };
+  for (const [why, { set, done }] of Object.entries(cases))
+    it(`is not forced if ${why}`, async () => {
+      await rejects(recover(set, member("db-1-1"), step), /is forced only without most of its votes/);
+      deepEqual(done, []);
+    });
+});
