@@ -12,5 +12,13 @@ export { CassandraCluster } from "./cassandra";
 export type { CassandraClusterArgs } from "./cassandra";
 export { GaleraCluster, GaleraVendor } from "./galera";
 export type { ConnectionStrings, GaleraClusterArgs, RecoveryArgs } from "./galera";
+export { MongoDbCluster, MongoDbVendor } from "./mongodb";
+export type {
+  MongoDbClusterArgs,
+  MongoDbConfigurationArgs,
+  MongoDbFlavorsArgs,
+  MongoDbVolumeArgs,
+  MongoDbVolumesArgs,
+} from "./mongodb";
 export { ExtraCommand, Persistence, RedisCluster, RedisVendor } from "./redis";
 export type { ClientCommandsArgs, RedisClusterArgs } from "./redis";

@@ -39,6 +39,7 @@ describe("what is written for people", () => {
     "devcloud/README.md",
     "examples/cassandra/README.md",
     "examples/galera/README.md",
+    "examples/mongodb/README.md",
     "examples/percona/README.md",
     "examples/redis/README.md",
     ...readdirSync(join(root, "docs")).map((name) => `docs/${name}`),

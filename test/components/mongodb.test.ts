@@ -1,5 +1,5 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
-import { MongoDbCluster, type MongoDbClusterArgs } from "../../components/mongodb";
+import { MongoDbCluster, type MongoDbClusterArgs } from "../../components";
 import { least, program } from "./program";
 
 const { vendor: _vendor, members: _members, ...all } = least;

@@ -1,4 +1,4 @@
-import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { deepEqual, equal, match, notEqual, ok, rejects } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { powerCut, powerOn } from "../../devcloud";
 import { driverOf, type Access } from "../lives/mongodb/client";
@@ -18,15 +18,14 @@ describe("a MongoDB cluster on real guests", function () {
   it("is created, and lets in its administrator alone", async () => {
     await trial.up();
     await trial.hasShards(["catalog-1"]);
-    await trial.nothingToDo();
     const access = await trial.outputs<Access>();
     const stranger = driverOf({ ...access, connectionString: access.connectionString.replace(/\/\/.*@/, "//") });
     await rejects(stranger.db("shop").collection("things").findOne(), /requires authentication/).finally(() =>
       stranger.close(),
     );
-    equal((await trial.cli("status")).exitCode, 0);
+    await trial.isWell();
     const concern = "db.adminCommand({ getDefaultRWConcern: 1 }).defaultReadConcern.level";
-    equal((await trial.cli("client", "catalog-router-1", concern)).stdout, "majority");
+    equal(await trial.said("catalog-router-1", concern), "majority");
     await trial.write();
   });
 
@@ -64,19 +63,37 @@ describe("a MongoDB cluster on real guests", function () {
     await trial.want({ configuration: JSON.stringify({ shard: { "net.maxIncomingConnections": 500 } }) });
     await trial.during("a setting", () => trial.up());
     const limit = "db.serverStatus().connections.current + db.serverStatus().connections.available";
-    equal((await trial.cli("client", "catalog-1-1", limit)).stdout, "500");
-    equal((await trial.cli("client", "catalog-router-1", "sh.getBalancerState()")).stdout, "true");
+    equal(await trial.said("catalog-1-1", limit), "500");
+    equal(await trial.said("catalog-router-1", "sh.getBalancerState()"), "true");
     await trial.nothingToDo();
   });
 
   it("gives a member whose server and volume are gone all data again", async () => {
     await trial.during("a lost member", async () => {
-      await trial.loseMember("catalog-1-2");
+      await trial.lose("catalog-1-2");
       match((await trial.previewed()).join("; "), /join catalog-1-2 \(gets all data from the others\)/);
       await trial.up();
     });
-    equal((await trial.cli("status")).exitCode, 0);
-    await trial.nothingToDo();
+    await trial.isWell();
+  });
+
+  it("goes on without most of a shard only by a person's decision", async () => {
+    const recover = async () => {
+      // Else a write may be on the two lost members alone.
+      await powerCut(["catalog-router-1"]);
+      await trial.lose("catalog-1-1", "catalog-1-2");
+      await powerOn(["catalog-router-1"]);
+      const [, from = "", evidence = ""] =
+        /recovery: \{ from: "(.*?)", evidence: "(.*?)" \}/.exec(await trial.refused(["preview"])) ?? [];
+      equal(from, "catalog-1-3");
+      await trial.want({ recovery: { from, evidence } });
+      match((await trial.previewed()).join("; "), /^recover catalog-1-3 .*join catalog-1-1 .*join catalog-1-2 /);
+      await trial.up();
+      await trial.untilItWrites();
+    };
+    await trial.during("two of three lost, decided", recover, { within: 1200 });
+    await trial.isWell();
+    equal(await count("ballast.things"), ballast);
   });
 
   it("has all that was acknowledged after all lost power at once, without a run", async () => {
@@ -88,16 +105,22 @@ describe("a MongoDB cluster on real guests", function () {
     await trial.during("power lost on all", outage, { within: 600 });
   });
 
-  it("stops, and starts again", async () => {
+  it("stops, and starts again with a new key where a person has deleted the former", async () => {
+    const keyFile = "/etc/datastores/mongodb/keyfile";
+    const sumOfKey = () => trial.cluster.guest("catalog-1-1").look(`sha256sum ${keyFile}`);
+    const former = await sumOfKey();
     const pause = async () => {
+      await trial.again();
       await trial.want({ state: "stopped" });
       await trial.up();
       for (const name of trial.cluster.names) equal(await trial.cluster.guest(name).look("pgrep mongo || true"), "");
+      for (const name of trial.cluster.names) await trial.cluster.guest(name).look(`rm ${keyFile}`);
       await trial.want({ state: "running" });
       await trial.up();
       await trial.untilItWrites();
     };
     await trial.during("stop and start", pause, { within: 900 });
+    notEqual(await sumOfKey(), former);
     await trial.nothingToDo();
   });
 

@@ -44,6 +44,8 @@ const exampleOf = (file: string, name: string): string => {
 const examples = {
   "readme.ts": readme,
   "galera.ts": exampleOf("galera.ts", "GaleraCluster"),
+  "cassandra.ts": exampleOf("cassandra.ts", "CassandraCluster"),
+  "mongodb.ts": exampleOf("mongodb.ts", "MongoDbCluster"),
   "redis.ts": exampleOf("redis.ts", "RedisCluster"),
 };
 

@@ -1,22 +1,54 @@
-import { deepEqual } from "node:assert/strict";
+import { deepEqual, equal } from "node:assert/strict";
 import { join } from "node:path";
 import type { MongoClient } from "mongodb";
 import { exec, serveMongoDb } from "../../../devcloud";
+import { vendors } from "../../../provider/datastores/mongodb/vendor";
+import type { Major } from "../../../tools/mongodb";
 import { Trial, until, type Lost } from "../trial";
 import type { Database } from "../writer";
 import { Client, driverOf, type Access } from "./client";
+
+async function madePackages(version: Major): Promise<{ source: string; key: string }> {
+  const { source, key } = await serveMongoDb(version, () => undefined);
+  return { source: `deb ${source}`, key };
+}
+
+/** MongoDB's own repository. Guests reach it through the devcloud's cache, which speaks no HTTPS: apt checks signatures. */
+async function ownPackages(version: Major): Promise<{ source: string; key: string }> {
+  const { source, key } = vendors.mongodb.repository(version);
+  const answer = await fetch(key!);
+  if (!answer.ok) throw new Error(`${key} answered ${answer.status}`);
+  return { source: source.replace("https:", "http:"), key: await answer.text() };
+}
 
 /** The cluster `catalog` of the program beside this file. */
 export class MongoDbTrial extends Trial {
   private writing: Client | undefined;
 
-  constructor(suite: Mocha.Suite) {
+  constructor(suite: Mocha.Suite, version: Major = "8.0") {
     super(suite, { program: join(__dirname, "program"), cluster: "catalog", model: join(__dirname, "compared") });
     suite.timeout("45m");
-    suite.beforeAll(async () => {
-      const { source, key } = await serveMongoDb("8.0", () => undefined);
-      await this.want({ packages: { source: `deb ${source}`, key } });
-    });
+    suite.beforeAll(() => this.wantVersion(version));
+  }
+
+  /** The program names this major version and its packages from now on. */
+  async wantVersion(version: Major): Promise<void> {
+    const packagesOf = process.env.MONGODB_PACKAGES === "own" ? ownPackages : madePackages;
+    await this.want({ version, packages: await packagesOf(version) });
+  }
+
+  /** What the shell prints of an expression on a member. */
+  async said(name: string, expression: string): Promise<string> {
+    const { exitCode, stdout, all } = await this.cli("client", name, expression);
+    equal(exitCode, 0, all);
+    return stdout;
+  }
+
+  /** Each member is well, and a preview has nothing to do. */
+  async isWell(): Promise<void> {
+    const { exitCode, all } = await this.cli("status");
+    equal(exitCode, 0, all);
+    await this.nothingToDo();
   }
 
   /** Acts as the administrator, through a router, on a connection of its own. */
@@ -41,10 +73,10 @@ export class MongoDbTrial extends Trial {
     await this.writing!.changeOver(await this.outputs<Access>());
   }
 
-  /** Deletes a member's server and its volume, as a cloud loses them, and has the stack see that. */
-  async loseMember(name: string): Promise<void> {
-    await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", name]);
-    await exec(["openstack", "--os-cloud", "devcloud", "volume", "delete", name]);
+  /** Deletes the servers and volumes of members, as a cloud loses them, and has the stack see that. */
+  async lose(...names: string[]): Promise<void> {
+    await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", ...names]);
+    await exec(["openstack", "--os-cloud", "devcloud", "volume", "delete", ...names]);
     await this.refresh();
   }
 

@@ -1,24 +1,30 @@
 import { readFileSync } from "node:fs";
-import { createRequire } from "node:module";
 import * as pulumi from "@pulumi/pulumi";
-import type { State } from "pulumi-openstack-datastores";
-import type * as mongodb from "../../../../components/mongodb";
-
-// The package does not export this class.
-const { MongoDbCluster } = createRequire(require.resolve("pulumi-openstack-datastores"))("./mongodb") as typeof mongodb;
+import {
+  MongoDbCluster,
+  type MongoDbConfigurationArgs,
+  type PackagesArgs,
+  type RecoveryArgs,
+  type State,
+} from "pulumi-openstack-datastores";
 
 const config = new pulumi.Config();
 
 const catalog = new MongoDbCluster("catalog", {
   shards: config.getNumber("shards") ?? 1,
+  membersPerShard: config.getNumber("membersPerShard"),
   routers: config.getNumber("routers") ?? 1,
   without: config.getObject<string[]>("without"),
-  flavor: "m1.small",
-  image: "debian-12",
+  recovery: config.getObject<RecoveryArgs>("recovery"),
+  version: config.get("version"),
+  flavor: config.get("flavor") ?? "m1.small",
+  flavors: { config: "m1.small", router: "m1.small" },
+  image: config.get("image") ?? "debian-12",
   network: "private",
-  volume: { size: 3, keep: false },
-  configuration: config.getObject<mongodb.MongoDbConfigurationArgs>("configuration"),
-  packages: config.requireObject<{ source: string; key: string }>("packages"),
+  volume: { size: 4, keep: false },
+  volumes: { config: { size: config.getNumber("configVolumeSize") ?? 2 } },
+  configuration: config.getObject<MongoDbConfigurationArgs>("configuration"),
+  packages: config.getObject<PackagesArgs>("packages"),
   authorities: config.getObject<string[]>("authorities"),
   state: config.get("state") as State | undefined,
   password: config.get("password"),

@@ -1,0 +1,20 @@
+import * as pulumi from "@pulumi/pulumi";
+import { MongoDbCluster } from "pulumi-openstack-datastores";
+
+/** Defaults are in Pulumi.yaml. */
+const config = new pulumi.Config();
+
+const catalog = new MongoDbCluster("catalog", {
+  shards: config.requireNumber("shards"),
+  routers: config.requireNumber("routers"),
+  flavor: config.require("flavor"),
+  image: config.require("image"),
+  network: config.require("network"),
+  volume: { size: config.requireNumber("volumeSize"), keep: config.requireBoolean("keepVolumes") },
+  volumes: { config: { size: 10 } },
+  allowedCidrs: config.requireObject<string[]>("allowedCidrs"),
+  access: { user: config.require("user"), privateKey: config.requireSecret("privateKey") },
+  deletionProtection: config.requireBoolean("deletionProtection"),
+});
+
+export const { members, roles, shards, endpoints, connectionString, plan, status, caCertificate } = catalog;

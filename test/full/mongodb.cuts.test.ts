@@ -1,0 +1,63 @@
+import { deepEqual } from "node:assert/strict";
+import { today } from "../lives/cuts";
+import { MongoDbTrial } from "../lives/mongodb/trial";
+
+const creation = ["install", "mount", "configure", "bootstrap", "join", "initiate", "start", "add", "verify"];
+
+describe("a MongoDB cluster on real guests, each step cut", function () {
+  const trial = new MongoDbTrial(this);
+  const membersOfShard = async () => (await trial.servers()).filter((name) => name.startsWith("catalog-1-"));
+
+  /** Cuts one run in each of these steps, and lets the next run end. `first` is the place of the first in the life. */
+  async function cutEach(steps: string[], first: number): Promise<void> {
+    for (const [index, step] of steps.entries())
+      await trial.cutAt([step], today.kind(step, first + index), today.after(first + index));
+    await trial.up();
+  }
+
+  for (const [place, step] of creation.entries())
+    it(`while it is created, its ${step} is cut by ${today.kind(step, place)}`, () =>
+      trial.cutAt(creation.slice(place), today.kind(step, place), today.after(place)));
+
+  it("is whole then, and takes documents from a client from now on all the time", async () => {
+    await trial.want({ routers: 2 });
+    await trial.up();
+    await trial.hasShards(["catalog-1"]);
+    await trial.write();
+  });
+
+  it("grows by two members, though a join is cut", async () => {
+    await trial.want({ membersPerShard: 5 });
+    await trial.during("grow 3 to 5, cut", () => cutEach(["join"], 10), { within: 120 });
+    await trial.isWell();
+  });
+
+  it("shrinks by two members, its primary among them, though a leave is cut", async () => {
+    const stay = ["catalog-1-3", "catalog-1-4", "catalog-1-5"];
+    await trial.want({ membersPerShard: 3, without: ["catalog-1-1", "catalog-1-2"] });
+    await trial.during("shrink 5 to 3, cut", () => cutEach(["leave"], 11), { within: 120 });
+    deepEqual(await membersOfShard(), stay);
+    await trial.isWell();
+  });
+
+  it("restarts its config servers, though the pause, a restart and the resumption are cut", async () => {
+    await trial.want({ configuration: JSON.stringify({ config: { "net.maxIncomingConnections": 500 } }) });
+    await trial.during("a setting, cut", () => cutEach(["pause", "restart", "resume"], 12), { within: 120 });
+    deepEqual(await trial.said("catalog-router-1", "sh.getBalancerState()"), "true");
+    await trial.isWell();
+  });
+
+  it("stops and starts, though both are cut", async () => {
+    const pause = async () => {
+      await trial.want({ state: "stopped" });
+      await cutEach(["hold"], 15);
+      await trial.want({ state: "running" });
+      await cutEach(["start"], 16);
+      await trial.untilItWrites();
+    };
+    await trial.during("stop and start, cut", pause, { within: 1200 });
+    await trial.isWell();
+  });
+
+  it("lost no acknowledged document in all that", () => trial.nothingLost());
+});
