@@ -52,11 +52,11 @@ describe("MongoDB's packages in a Debian 12", function () {
   const install = (major: Major, ...names: string[]) =>
     debian.run(`${apt} ${names.map((name) => `${name}=${releases[major]}`).join(" ")}`);
 
-  /** Starts the server as systemd would by its unit. */
+  /** Starts the server as systemd would by its unit, but for the tunable with which 8.0 does not start on Linux 6.19. */
   const start = (unit = "/lib/systemd/system/mongod.service") =>
     debian.run(`command=$(sed -n 's/^ExecStart=//p' ${unit})
 install -d -o mongodb -g mongodb /run/mongodb
-export $(sed -n 's/^Environment="\\(.*\\)"$/\\1/p' ${unit})
+export $(sed -n 's/^Environment="\\(.*\\)"$/\\1/p' ${unit} | grep -v GLIBC_TUNABLES)
 setsid setpriv --reuid=mongodb --regid=mongodb --init-groups $command </dev/null >/dev/null 2>&1 &`);
   const stop = () => debian.run("pkill -x mongod; while pgrep -x mongod >/dev/null; do sleep 0.2; done");
   // The shell opens its standard input by name, which a pipe allows, and a socket does not.
