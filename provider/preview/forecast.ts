@@ -49,7 +49,7 @@ interface Change {
 
 /**
  * The steps from what was last seen. A server that is another than then, or not known yet, is seen as new, over its
- * volume if that is the same. A member to be forgotten is first taken as last seen; if that is refused, as gone.
+ * volume if that is the same.
  */
 export function forecast(olds: Last, news: Document): Forecast {
   const [was, wanted] = [names({ members: olds.known }), names(news)];
@@ -57,11 +57,26 @@ export function forecast(olds: Last, news: Document): Forecast {
   const replace = news.replace?.filter((name) => again.includes(name)) ?? [];
   const change = { olds, news, was, wanted, again, replace };
 
-  const asSeen = planned(change, []);
-  const forgotten = was.filter((name) => news.forget?.includes(name) && !wanted.includes(name));
-  const { lines, refused } = asSeen.refused && forgotten.length > 0 ? planned(change, forgotten) : asSeen;
+  const { lines, refused } = withForgotten(change);
   if (refused || !changesKey(olds, news)) return { lines, refused };
   return { lines: [admission([...new Set([...wanted, ...was])]), ...lines, dismissal(wanted)] };
+}
+
+/**
+ * The steps, where members may be forgotten. They are first taken as last seen; if that is refused, as gone. One that the
+ * last look did not reach may be either: if its loss takes other steps, those are said, and then what its return takes.
+ */
+function withForgotten(change: Change): Forecast {
+  const { olds, news, was, wanted } = change;
+  const forgotten = was.filter((name) => news.forget?.includes(name) && !wanted.includes(name));
+  const asSeen = planned(change, []);
+  if (asSeen.refused) return forgotten.length > 0 ? planned(change, forgotten) : asSeen;
+  const unreached = forgotten.filter((name) => olds.unreached.includes(name));
+  if (unreached.length === 0) return asSeen;
+  const { lines, refused } = planned(change, unreached);
+  if (refused || lines.every((line) => asSeen.lines.includes(line))) return asSeen;
+  const otherwise = asSeen.lines.filter((line) => !lines.includes(line));
+  return { lines: [...lines, ...otherwise.map((line) => `${line} (only if ${unreached.join(", ")} answers again)`)] };
 }
 
 /** The steps, where those of `gone` are never seen again. */

@@ -2,6 +2,7 @@ import { deepEqual, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
 import fc from "fast-check";
 import { diff } from "../../../provider/lifecycle";
+import { running } from "../datastores/cassandra/model";
 import { all, sight, type Seen } from "../datastores/galera/model";
 import { known, of } from "../../support/document";
 import { Fleet } from "../../support/fleet";
@@ -288,6 +289,20 @@ describe("diff", () => {
         );
       }
     });
+  });
+
+  it("names the steps by which Cassandra goes on without a member that was not reached and is to be forgotten", async () => {
+    const ring = { datastore: "cassandra", options: { racks: ["az1"] } };
+    const four = of(1, 2, 3, 4).members;
+    const seen = running(four.map(({ name }) => name));
+    const olds = { ...stored({}), ...ring, seen, members: four, known: four, unreached: ["orders-4"] };
+    await diff("orders", olds, { ...known, ...ring, forget: ["orders-4"] });
+    deepEqual(fleet.printed.map((line) => line.replace("[orders] ", "")).slice(1), [
+      ...["repair orders-1", "repair orders-2", "repair orders-3"],
+      "remove orders-1 (orders-4 is gone for good)",
+      "verify orders-1 orders-2 orders-3",
+      "leave orders-4 (only if orders-4 answers again)",
+    ]);
   });
 
   describe("a replacement that was asked for", () => {
