@@ -34,6 +34,7 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
     await trial.up();
     await trial.whole(three);
     match(await on("events-2", "nodetool status | grep -c az1"), /^2$/m);
+    match(await on("events-2", "nodetool getconcurrency RequestResponseStage"), /^RequestResponseStage +0 +2$/m);
     await trial.nothingToDo();
     await trial.fill("ballast", { rows: 200 });
   });

@@ -14,6 +14,12 @@ const heapSizes = (heap: string | undefined): string =>
   heap === undefined ? "" : `MAX_HEAP_SIZE=${heap} HEAP_NEWSIZE=${Math.ceil(mibOf(heap) / 4)}M`;
 
 /**
+ * Has a server reckon with two processors at least. With one it has a single thread for replies, and a repair of 5.0 waits
+ * on that very thread for each line of its history until the write times out: minutes for a table of no rows.
+ */
+const twoProcessors = "$$([ $$(nproc) -gt 2 ] || echo -Dcassandra.available_processors=2)";
+
+/**
  * The unit that starts the server. Apache's package has an init script, which does not tell when a server is ready. This
  * one is `activating` until clients are answered: of a member that joins, for as long as it gets its rows.
  */
@@ -24,6 +30,7 @@ Wants=network-online.target
 
 [Service]
 Type=exec
+SyslogIdentifier=cassandra
 User=cassandra
 Group=cassandra
 LimitNOFILE=1048576
@@ -32,7 +39,7 @@ LimitMEMLOCK=infinity
 LimitAS=infinity
 Environment=${heapSizes(heap)}
 EnvironmentFile=-${onceFile}
-ExecStart=/usr/sbin/cassandra -f -Dcassandra.config=file://${optionsFile} -Dcassandra-rackdc.properties=file://${rackFile}
+ExecStart=/bin/sh -c 'exec /usr/sbin/cassandra -f -Dcassandra.config=file://${optionsFile} -Dcassandra-rackdc.properties=file://${rackFile} ${twoProcessors}'
 ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/${address}/${port}) 2>/dev/null && exit; sleep 1; done; exit 1'
 SuccessExitStatus=143
 
