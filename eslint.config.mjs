@@ -117,7 +117,7 @@ const laws = [
     forbidden: [
       judged("what is required is judged", [
         ...["./asked", "./before", "./memory", "./quota", "./refusals", "./supply"],
-        ...["../document/servers", "../document/unknowns"],
+        ...["../document/servers", "../document/volumes", "../document/unknowns"],
       ]),
     ],
   },

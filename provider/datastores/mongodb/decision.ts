@@ -1,7 +1,7 @@
-import { createHash } from "node:crypto";
 import { Refused } from "../../errors";
 import { namesOf } from "../../member/sight";
 import type { Recovery } from "../../planning/topology";
+import { hashOf, holding } from "./evidence";
 import { groupOf } from "./roles";
 import { newest, type ReplicaSet } from "./sets";
 import { evidence, serves, ups, type Sight, type Up } from "./sight";
@@ -26,15 +26,6 @@ export function votesWithoutPrimary({ sights, primary }: ReplicaSet): Votes | un
 export function hasLostMajority(set: ReplicaSet): boolean {
   const votes = votesWithoutPrimary(set);
   return votes !== undefined && votes.there.length <= votes.voters.length / 2;
-}
-
-/** How far a member's data are, as a decision counts on it. */
-const holding = (sight: Sight): string => (sight.is === "up" && sight.optime?.join(":")) || "nothing";
-
-/** Names what the members of a replica set hold, in 12 hex digits. */
-export function hashOf({ sights }: ReplicaSet): string {
-  const table = sights.map(([name, sight]) => `${name} ${holding(sight)}`).sort();
-  return createHash("sha256").update(table.join("\n")).digest("hex").slice(0, 12);
 }
 
 /** The members that a person may choose: they have all data, and none has newer ones. */

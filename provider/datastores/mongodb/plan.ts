@@ -124,10 +124,8 @@ export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
 function recoverFrom(chosen: string, outlook: Outlook): Step<Do>[] {
   const { wanted, seen, sets } = outlook;
   const isLast = sets.filter(hasLostMajority).length === 1;
-  return [
-    { do: "recover", on: [chosen], words: "writes that only the others had are given up" },
-    ...(isLast ? plan(wanted, ledBy(chosen, seen)) : lookAgain(outlook)),
-  ];
+  const then = isLast ? plan(wanted, ledBy(chosen, seen)) : lookAgain(outlook);
+  return [{ do: "recover", on: [chosen], words: "writes that only the others had are given up" }, ...then];
 }
 
 /** Takes routers for members whose volume lacks nothing, and has no data: they have none. */

@@ -9,7 +9,8 @@ const step = { do: "recover" as const, on: ["db-1-1"] };
 describe("mongodb: a replica set that goes on from one member", () => {
   it("has that one as its only voter, and is forced once however often that is asked", async () => {
     const { set, done } = servers({ "db-1-1": "secondary", "db-1-2": "down", "db-1-3": "down" });
-    for (const _ of [1, 2]) await fast(() => recover(set, member("db-1-1"), step));
+    await fast(() => recover(set, member("db-1-1"), step));
+    await fast(() => recover(set, member("db-1-1"), step));
     deepEqual(done, ["replSetReconfig is forced", "votes 1 0 0"]);
   });
 
