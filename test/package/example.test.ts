@@ -7,7 +7,7 @@ import { npm, ofProject, project, type Program } from "./project";
 for (const [name, last, resources] of [
   ["cassandra", "[events] verify events-1 events-2 events-3", 22],
   ["galera", "[orders] verify orders-1 orders-2 orders-3", 22],
-  ["mongodb", "[catalog] verify catalog-config-1 catalog-config-2 catalog-config-3 catalog-router-1", 44],
+  ["mongodb", "[catalog] verify catalog-config-1 catalog-config-2 catalog-config-3 catalog-router-1", 40],
   ["percona", "[orders] verify orders-1 orders-2 orders-3", 22],
   ["redis", "[sessions] verify sessions-1-1 sessions-1-2 sessions-2-1 sessions-2-2 sessions-3-1 sessions-3-2", 36],
 ] as const)
