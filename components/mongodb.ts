@@ -80,7 +80,7 @@ export interface MongoDbClusterArgs extends ClusterArgs {
   password?: pulumi.Input<string>;
   /**
    * From whose data a replica set goes on that has lost most of its votes. Write it as the refusal prints it. It has no
-   * effect once the set has a primary.
+   * effect once the set has a primary. Default: none.
    */
   recovery?: RecoveryArgs;
 }
