@@ -65,7 +65,7 @@ export const today: Cuts = {
 };
 
 /** Pulumi was seen to stay, for ever, after it had said that its run failed. */
-const runMinutes = 18;
+const runMinutes = 40;
 
 /** Milliseconds into a step, or a wait for something that the step brings about. */
 export type Moment = number | (() => Promise<unknown>);

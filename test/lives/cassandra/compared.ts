@@ -37,6 +37,16 @@ export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): vo
     for (const [name, { copies, fewest, own, secured }] of ups(Object.entries(seen)))
       Object.assign(expected[name]!, { copies, own, secured }, fewest !== undefined && { fewest });
   untoldOfAccounts(before, step, expected, seen);
+  untoldOfRemovals(expected, seen);
+}
+
+/** A removal that a cut run has begun ends by itself, at a time that nothing tells. */
+function untoldOfRemovals(expected: Seen, seen: Seen): void {
+  for (const [name, { ring }] of ups(Object.entries(expected))) {
+    const real = seen[name];
+    if (real?.is !== "up") continue;
+    for (const other of Object.keys(ring)) if (ring[other] === "DL" && !(other in real.ring)) delete ring[other];
+  }
 }
 
 /** A member lets nobody in while most of those that hold the accounts are down: only a later look shows the passwords. */
