@@ -51,7 +51,9 @@ export const configure: Step = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { user, unit } = softwareOf(cluster.want.options, member.name);
   const owner = `${user}:${user}`;
-  await guest.run(sh`mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
+  // Only the package of `mongod` makes the user: a router has none.
+  await guest.run(sh`id ${user} >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin ${user}
+mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
   await writeUnit(cluster, guest);
   await guest.write(keyFile, await keyOf(cluster), { mode: "600", owner });
   const certificates = { wanted: cluster.authority, step: step.what };
