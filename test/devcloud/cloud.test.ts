@@ -108,6 +108,11 @@ describe("devcloud", function () {
     ok(Number(await ssh("one", "systemctl show -P UserspaceTimestampMonotonic")) < 10e6);
   });
 
+  it("lets a program without privileges lock memory, as MongoDB does for its keys", async () => {
+    const lock = "import ctypes; print(ctypes.CDLL(None).mlock(ctypes.create_string_buffer(64), 64))";
+    equal(await ssh("one", `python3 -c '${lock}'`), "0");
+  });
+
   it("lets the user of the image become root, and nobody else in", async () => {
     equal(await ssh("one", "sudo id -un"), "root");
     await rejects(
