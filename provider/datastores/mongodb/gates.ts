@@ -105,8 +105,11 @@ export async function routerOf(cluster: MongoDb): Promise<Guest> {
 export async function refuseFailed(guest: Guest): Promise<void> {
   const unit = unitOf(guest.name);
   if (!hasEnded(await stateOf(guest, unit))) return;
+  const grave = '"s":"[EF]"|^[A-Za-z ]*(Error|BadValue|Unrecognized)|not started';
+  // What a server writes while it aborts follows the reason, and does not name it.
+  const noise = "Writing fatal message|Fatal assertion|aborting after";
   const log = await guest.look(
-    sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E '"s":"[EF]"|^[A-Za-z ]*(Error|BadValue|Unrecognized)|not started' | tail -n 2 | cut -c -500 || true`,
+    sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E ${grave} | grep -vE ${noise} | tail -n 2 | cut -c -500 || true`,
   );
   throw new Error(
     `MongoDB on ${guest.name} has ended: ${log.trim() || "its journal does not say why"}. See \`sudo journalctl -u ${unit}\` there, mend it, and run \`pulumi up\` again`,
