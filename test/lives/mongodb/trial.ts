@@ -41,7 +41,7 @@ export class MongoDbTrial extends Trial {
   async said(name: string, expression: string): Promise<string> {
     const { exitCode, stdout, all } = await this.cli("client", name, expression);
     equal(exitCode, 0, all);
-    return stdout;
+    return stdout.trimEnd();
   }
 
   /** Each member is well, and a preview has nothing to do. */
