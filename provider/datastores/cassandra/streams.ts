@@ -37,11 +37,12 @@ export const waitForStreams = (guest: Guest): Promise<void> =>
     { seconds: stillSeconds, every: 5000, say: guest.say, progress: () => progressOn(guest) },
     async () => {
       const answer = await netstats(guest);
-      if (answer.includes("Not sending any streams")) return true;
       if (answer === "")
         throw new Error(
           `${guest.name} did not say whether it streams: run \`pulumi up\` again once nodetool answers there`,
         );
-      return `\`nodetool netstats\` shows ${/^Mode: .*\n(.*)/m.exec(answer)?.[1]}`;
+      // A plan counts only with a peer below it. After a removal, members that got nothing list an empty one until a restart.
+      const [, plan] = /^(\S.*)\n +\S/m.exec(answer) ?? [];
+      return plan === undefined || `\`nodetool netstats\` shows ${plan}`;
     },
   );

@@ -29,7 +29,10 @@ describe("a restart of a Cassandra member", () => {
   });
 
   it("breaks no stream, nor does a rebuild", async () => {
-    const { ring, done } = servers({ ...well, answers: { "nodetool netstats": "Mode: NORMAL\nRepair 5e1f\n" } });
+    const { ring, done } = servers({
+      ...well,
+      answers: { "nodetool netstats": "Mode: NORMAL\nRepair 5e1f\n    /198.18.0.11\n" },
+    });
     for (const act of [restart, rebuild])
       await rejects(
         fast(() => act(ring, member("db-2"), step)),

@@ -1,5 +1,5 @@
-import { deepEqual } from "node:assert/strict";
-import { progressOn } from "../../../../provider/datastores/cassandra/streams";
+import { deepEqual, doesNotReject } from "node:assert/strict";
+import { progressOn, waitForStreams } from "../../../../provider/datastores/cassandra/streams";
 
 const netstats = `Mode: JOINING
 Bootstrap 5a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11
@@ -17,4 +17,17 @@ describe("the progress of a Cassandra member", () => {
 
   it("names no stream if there is none", async () =>
     deepEqual(await progressOn(guestThat("Mode: NORMAL\nNot sending any streams.\n") as never), {}));
+});
+
+describe("the wait for a Cassandra member's streams", () => {
+  it("is not held up by the empty plan that a removal leaves behind", async () => {
+    const left = `Mode: NORMAL
+Restore replica count c7c99e60-00d5-11f2-b273-0fb522f8c39c
+Read Repair Statistics:
+Attempted: 0
+Pool Name                    Active   Pending      Completed   Dropped
+Large messages                  n/a         0            117         0
+`;
+    await doesNotReject(waitForStreams(guestThat(left) as never));
+  });
 });
