@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { CassandraCluster } from "pulumi-openstack-datastores";
+import { CassandraCluster, type PackagesArgs } from "pulumi-openstack-datastores";
 
 /** Defaults are in Pulumi.yaml. */
 const config = new pulumi.Config();
@@ -11,6 +11,7 @@ const events = new CassandraCluster("events", {
   image: config.require("image"),
   network: config.require("network"),
   volume: { size: config.requireNumber("volumeSize"), keep: config.requireBoolean("keepVolumes") },
+  packages: config.getObject<PackagesArgs>("packages"),
   allowedCidrs: config.requireObject<string[]>("allowedCidrs"),
   access: { user: config.require("user"), privateKey: config.requireSecret("privateKey") },
   deletionProtection: config.requireBoolean("deletionProtection"),

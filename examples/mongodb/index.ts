@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { MongoDbCluster } from "pulumi-openstack-datastores";
+import { MongoDbCluster, type PackagesArgs } from "pulumi-openstack-datastores";
 
 /** Defaults are in Pulumi.yaml. */
 const config = new pulumi.Config();
@@ -12,6 +12,7 @@ const catalog = new MongoDbCluster("catalog", {
   network: config.require("network"),
   volume: { size: config.requireNumber("volumeSize"), keep: config.requireBoolean("keepVolumes") },
   volumes: { config: { size: 10 } },
+  packages: config.getObject<PackagesArgs>("packages"),
   allowedCidrs: config.requireObject<string[]>("allowedCidrs"),
   access: { user: config.require("user"), privateKey: config.requireSecret("privateKey") },
   deletionProtection: config.requireBoolean("deletionProtection"),

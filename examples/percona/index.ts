@@ -1,5 +1,5 @@
 import * as pulumi from "@pulumi/pulumi";
-import { GaleraCluster } from "pulumi-openstack-datastores";
+import { GaleraCluster, type PackagesArgs } from "pulumi-openstack-datastores";
 
 /** Defaults are in Pulumi.yaml. */
 const config = new pulumi.Config();
@@ -12,6 +12,7 @@ const orders = new GaleraCluster("orders", {
   image: config.require("image"),
   network: config.require("network"),
   volume: { size: config.requireNumber("volumeSize"), keep: config.requireBoolean("keepVolumes") },
+  packages: config.getObject<PackagesArgs>("packages"),
   allowedCidrs: config.requireObject<string[]>("allowedCidrs"),
   access: { user: config.require("user"), privateKey: config.requireSecret("privateKey") },
   deletionProtection: config.requireBoolean("deletionProtection"),
