@@ -1,4 +1,4 @@
-import { copyFileSync, mkdirSync, readdirSync } from "node:fs";
+import { copyFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cached, type Run } from "./cache";
 import { condaPackages } from "./conda";
@@ -19,6 +19,7 @@ const programs = { strip: "binutils", gpg: "gnupg", "dpkg-deb": "dpkg" };
  * An apt repository as MongoDB's own for a major version: the same names, places, users, settings and unit, with
  * conda-forge's builds of the servers. Of what MongoDB's has, this one has not:
  * - the packages `mongodb-org-database`, `mongodb-org-tools` and others that only depend on packages, but `mongodb-org`;
+ * - HTTP in the shell, which it needs for telemetry, snippets and OIDC;
  * - manual pages, and machines that are no amd64.
  */
 export async function mongoDbRepository(major: Major, progress: Progress): Promise<Repository> {
@@ -76,7 +77,8 @@ const clientPackages = (progress: Progress): Promise<string> =>
         const conda = join(folder, "conda");
         await condaPackages([`nodejs=${clients.node}`, `mongo-tools=${clients.tools}`], conda, run);
         const make = packager({ folder, conda, pool: folder, run });
-        await bundleShell(folder, join(folder, "tree/usr/lib/mongodb-mongosh/mongosh.js"), run);
+        await bundleShell(folder, join(folder, "mongosh.js"), run);
+        await snapshotShell(folder, join(conda, "bin/node"), run);
         await make("mongodb-mongosh", clients.mongosh, "node");
         const tools = ["bsondump", "mongodump", "mongoexport", "mongofiles", "mongoimport", "mongorestore"];
         await make("mongodb-database-tools", clients.tools, ...tools, "mongostat", "mongotop");
@@ -89,7 +91,7 @@ const clientPackages = (progress: Progress): Promise<string> =>
 /** Some shells need these, and not this one, which goes on without them. */
 const absent = ["bindings", "electron", "ipv6-normalize", "pac-proxy-agent", "source-map", "@babel/preset-typescript"];
 
-/** Writes the shell and its hundreds of packages into one file, which starts in a third less time. */
+/** Writes the shell and its hundreds of packages into one file, of which a snapshot can be made. */
 async function bundleShell(folder: string, file: string, run: Run): Promise<void> {
   const modules = join(folder, "npm");
   mkdirSync(modules);
@@ -97,11 +99,35 @@ async function bundleShell(folder: string, file: string, run: Run): Promise<void
   const wanted = [`mongosh@${clients.mongosh}`, `@esbuild/linux-x64@${clients.esbuild}`];
   await run("npm", ["install", "--prefix", modules, "--ignore-scripts", "--omit=optional", ...quiet, ...wanted]);
   const options = ["--bundle", "--minify", "--platform=node", `--target=node${clients.node}`, "--log-level=error"];
+  const forSnapshot = [
+    "--supported:dynamic-import=false",
+    `--banner:js=${readFileSync(join(scripts, "snapshot.js"), "utf8")}`,
+  ];
   const without = absent.map((name) => `--external:${name}`);
   await run(
     join(modules, "node_modules/@esbuild/linux-x64/bin/esbuild"),
-    [join(modules, "node_modules/@mongosh/cli-repl/bin/mongosh.js"), ...options, ...without, `--outfile=${file}`],
+    [
+      join(modules, "node_modules/@mongosh/cli-repl/bin/mongosh.js"),
+      ...options,
+      ...forSnapshot,
+      ...without,
+      `--outfile=${file}`,
+    ],
     { cwd: modules },
   );
   await run("rm", ["--recursive", modules]);
+}
+
+/** Keeps the shell as it is once it has loaded. From that it starts in half the time, and a run starts hundreds. */
+async function snapshotShell(folder: string, node: string, run: Run): Promise<void> {
+  const [bundle, place] = [join(folder, "mongosh.js"), join(folder, "tree/usr/lib/mongodb-mongosh")];
+  mkdirSync(place, { recursive: true });
+  await run(node, [
+    "--max-semi-space-size=1",
+    "--snapshot-blob",
+    join(place, "mongosh.blob"),
+    "--build-snapshot",
+    bundle,
+  ]);
+  await run("rm", [bundle]);
 }

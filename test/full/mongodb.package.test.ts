@@ -145,6 +145,5 @@ systemLog: { destination: file, path: /var/log/mongodb/mongos.log }\n`,
     await stop();
     await debian.run("apt-get -q -y remove mongodb-org-server mongodb-mongosh");
     match(await debian.run("ls /var/lib/mongodb"), /^WiredTiger$/m);
-    equal((await debian.try("ls /var/cache/mongodb-mongosh")).stdout, "");
   });
 });
