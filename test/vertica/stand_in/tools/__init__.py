@@ -1,0 +1,1 @@
+"""The commands: install_vertica, admintools, vsql and verticad."""
