@@ -22,3 +22,5 @@ export type {
 } from "./mongodb";
 export { ExtraCommand, Persistence, RedisCluster, RedisVendor } from "./redis";
 export type { ClientCommandsArgs, RedisClusterArgs } from "./redis";
+export { VerticaCluster } from "./vertica";
+export type { VerticaClusterArgs, VerticaPackagesArgs } from "./vertica";

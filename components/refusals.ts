@@ -3,7 +3,7 @@ import { publicHalf } from "./keys";
 import { isLater, refuse, refuseAll, type Size } from "./rules";
 import type { CommonArgs } from "./spec";
 
-/** The arguments of any kind of cluster. Galera and MongoDB take `recovery`. */
+/** The arguments of any kind of cluster. Galera, MongoDB and Vertica take `recovery`. */
 type Args = CommonArgs & { recovery?: { from: string } };
 
 /** How the members of a cluster are named: in words for people, and as a pattern that each name matches. */

@@ -17,7 +17,7 @@ const quick = [
   [
     "test/*.test.ts",
     "test/provider/*.test.ts",
-    ...within("cli", "components", "percona", "vertica", "provider/!(datastores)", "scenarios", "tools", "package"),
+    ...within("cli", "components", "percona", "provider/!(datastores)", "scenarios", "tools", "package"),
   ],
   within("provider/datastores"),
   within("devcloud"),
@@ -59,7 +59,7 @@ function long() {
   const files = readdirSync(join(root, "test/full"))
     .filter((name) => name.endsWith(".test.ts"))
     .map((name) => `test/full/${name}`);
-  return files.filter((file) => !isAlone(file)).map((file) => [file]);
+  return [...files.filter((file) => !isAlone(file)).map((file) => [file]), within("vertica")];
 }
 
 /** Chapters of lives on real guests. The worst exit status. */

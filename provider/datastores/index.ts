@@ -3,8 +3,9 @@ import { cassandra } from "./cassandra";
 import { galera } from "./galera";
 import { mongodb } from "./mongodb";
 import { redis } from "./redis";
+import { vertica } from "./vertica";
 
-const all = { cassandra, galera, mongodb, redis };
+const all = { cassandra, galera, mongodb, redis, vertica };
 
 /** Only here do the datastores' own types meet: what a datastore saw is given back to that datastore alone. */
 export function byName(name: string): AnyDatastore {

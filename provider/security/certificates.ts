@@ -51,11 +51,27 @@ export async function newAuthority(cluster: string, name = "1"): Promise<Authori
   return { certificate: certificate.toString("pem"), key: exportKey(keys.privateKey) };
 }
 
+/** A member by the two things that its certificate names. */
+type Named = Record<"name" | "address", string>;
+
 /** A member's certificate, for both ends of a connection: members are servers and clients of each other. */
-export async function newLeaf(authority: Authority, name: string, address: string) {
+export const newLeaf = async (authority: Authority, name: string, address: string) =>
+  leafOf(authority, name, [{ name, address }], await pair());
+
+/** One certificate with an RSA key for all members of a cluster, for a database that takes no other. */
+export async function newSharedLeaf(authority: Authority, cluster: string, members: Named[]) {
+  const rsa = {
+    name: "RSASSA-PKCS1-v1_5",
+    modulusLength: 3072,
+    publicExponent: new Uint8Array([1, 0, 1]),
+    hash: "SHA-256",
+  };
+  return leafOf(authority, cluster, members, await webcrypto.subtle.generateKey(rsa, true, ["sign", "verify"]));
+}
+
+async function leafOf(authority: Authority, name: string, members: Named[], keys: webcrypto.CryptoKeyPair) {
   const x509 = await signer();
   const issuer = new x509.X509Certificate(authority.certificate);
-  const keys = await pair();
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(),
     subject: `CN=${name}`,
@@ -68,9 +84,9 @@ export async function newLeaf(authority: Authority, name: string, address: strin
       new x509.BasicConstraintsExtension(false, undefined, true),
       new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth, x509.ExtendedKeyUsage.clientAuth]),
       new x509.SubjectAlternativeNameExtension([
-        { type: "dns", value: name },
+        ...members.map((member) => ({ type: "dns" as const, value: member.name })),
         { type: "dns", value: "localhost" },
-        { type: "ip", value: address },
+        ...members.map(({ address }) => ({ type: "ip" as const, value: address })),
         { type: "ip", value: "127.0.0.1" },
       ]),
       await x509.AuthorityKeyIdentifierExtension.create(issuer),

@@ -90,7 +90,7 @@ describe("inputs", () => {
   });
 
   it("a datastore is one that we know", () => {
-    throws(() => byName("oracle"), /"oracle" is not known; known are cassandra, galera, mongodb, redis/);
+    throws(() => byName("oracle"), /"oracle" is not known; known are cassandra, galera, mongodb, redis, vertica/);
     throws(() => byName("constructor"), /not known/);
     doesNotThrow(() => byName(news.datastore));
   });

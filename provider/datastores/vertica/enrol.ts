@@ -1,0 +1,78 @@
+import type { Guest } from "../../guest/guest";
+import { sh } from "../../guest/shell";
+import type { Member } from "../../planning/topology";
+import { initiatorOf } from "./hosts";
+import { writeLicense } from "./parameters";
+import { dataPath, dba, debFile, enrolledFile, membersOf, type Vertica } from "./places";
+import { once, type Step } from "./prepare";
+import { finish } from "./tools";
+
+/** The key by which the installer logs in to all hosts as root. It lives no longer than one call of it. */
+const keyFile = "/run/datastores/installer-key";
+const keyName = "datastores-installer";
+const rootKeys = "/root/.ssh/authorized_keys";
+const forgetKey = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootKeys} ] || sed -i '/ ${keyName}$/d' ${rootKeys}`;
+
+/** Makes members hosts of the cluster, or sets hosts up again that got a new server or another release. */
+export const enrol: Step = once(async (cluster, members) => {
+  const { hosts, guest } = await initiatorOf(cluster);
+  const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
+  const all = membersOf(cluster).filter(({ address }) => [...hosts, ...added].includes(address));
+  const change =
+    hosts.length > 0 && added.length > 0 ? ["--add-hosts", added.join()] : ["--hosts", [...hosts, ...added].join()];
+  await runInstaller(cluster, guest, all, change);
+  await trustEachOther(cluster, all);
+  for (const { name } of all) await (await cluster.guest(name)).write(enrolledFile, cluster.want.options.version);
+});
+
+/** Takes a host out of the cluster, and its key from all others. */
+export async function strikeOff(cluster: Vertica, member: Member): Promise<void> {
+  const { hosts, guest } = await initiatorOf(cluster);
+  const all = membersOf(cluster).filter(({ address }) => hosts.includes(address));
+  // The key goes first: once the host is out, no plan comes here again.
+  await trustEachOther(
+    cluster,
+    all.filter(({ name }) => name !== member.name),
+  );
+  if (hosts.includes(member.address)) await runInstaller(cluster, guest, all, ["--remove-hosts", member.address]);
+}
+
+/** Runs `install_vertica` on the initiator. The checks of the machines are ours: Vertica's own ask for swap. */
+async function runInstaller(cluster: Vertica, initiator: Guest, hosts: Member[], change: string[]): Promise<void> {
+  const guests = await Promise.all(hosts.map(({ name }) => cluster.guest(name)));
+  const license = await writeLicense(cluster, initiator);
+  const { address } = membersOf(cluster).find(({ name }) => name === initiator.name)!;
+  await Promise.all(guests.map((guest) => guest.run(forgetKey)));
+  const key = await initiator.run(sh`ssh-keygen -q -t ed25519 -N '' -C ${keyName} -f ${keyFile}; cat ${keyFile}.pub`);
+  const admit = sh`install -d -m 700 /root/.ssh; umask 077
+echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" $(cat)" >>${rootKeys}`;
+  try {
+    await Promise.all(guests.map((guest) => guest.run(admit, key)));
+    await finish(initiator, "set up the hosts", [
+      "/opt/vertica/sbin/install_vertica",
+      ...change,
+      ...["--deb", debFile, "--ssh-identity", keyFile, "--data-dir", dataPath, "--license", license],
+      ...["--dba-user", dba, "--dba-group", dba, "--dba-user-password-disabled"],
+      ...["--point-to-point", "--accept-eula", "--failure-threshold", "NONE"],
+    ]);
+  } finally {
+    // A guest that is out of reach keeps it until it expires.
+    await Promise.allSettled(guests.map((guest) => guest.run(forgetKey)));
+  }
+}
+
+/** Lets the administrator of each of these hosts log in to the others, and nobody else. They know each other's host keys. */
+async function trustEachOther(cluster: Vertica, hosts: Member[]): Promise<void> {
+  const ssh = `/home/${dba}/.ssh`;
+  const keysOf = async ({ name, address }: Member) => {
+    const guest = await cluster.guest(name);
+    const own = await guest.look(sh`cat ${ssh}/id_*.pub`);
+    return { guest, own, known: await guest.look(sh`cat /etc/ssh/ssh_host_*_key.pub | sed 's/^/${address} /'`) };
+  };
+  const all = await Promise.all(hosts.map(keysOf));
+  const file = { mode: "600", owner: `${dba}:${dba}` };
+  for (const { guest } of all) {
+    await guest.write(`${ssh}/authorized_keys`, all.map(({ own }) => own).join(""), file);
+    await guest.write(`${ssh}/known_hosts`, all.map(({ known }) => known).join(""), file);
+  }
+}

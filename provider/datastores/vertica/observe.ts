@@ -1,0 +1,103 @@
+import { CommandFailed, reason } from "../../errors";
+import { guard } from "../../guest/guard";
+import type { Guest } from "../../guest/guest";
+import { installedVersion, missingPackages } from "../../guest/packages";
+import { assignments } from "../../guest/shell";
+import { lookAtOwnVolume, tellUnheld } from "../../member/observe";
+import type { Member } from "../../planning/topology";
+import { only } from "../../security/authorities";
+import { aboutNodes, aboutSafety, nodesIn, runsOn } from "./gates";
+import { hostsOn } from "./hosts";
+import { aboutParameters, isTuned, waitsForRestart } from "./parameters";
+import {
+  database,
+  dataDirectory,
+  enrolledFile,
+  nameOf,
+  optionsFile,
+  optionsText,
+  runningFile,
+  type Vertica,
+} from "./places";
+import { aboutSecurity, isSecured } from "./secure";
+import type { Prepared, Sight, View } from "./sight";
+import { isBusy } from "./tools";
+import { ask } from "./vsql";
+
+/** Prints something if a catalog lies below the volume's root. */
+const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}/${database}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
+
+/** Looks at one member: its package, its volume and data, its node. Changes nothing. */
+export async function observe(cluster: Vertica, member: Member): Promise<Sight> {
+  const guest = await cluster.guest(member.name);
+  // Asked first: what follows counts only if no tool was at work by then.
+  const busy = await isBusy(guest);
+  const runs = await runsOn(guest);
+  const volume = await lookAtOwnVolume(guest, cluster, member, {
+    below: lookAtData,
+    ...(runs && { server: "Vertica runs" }),
+  });
+  if ("is" in volume) return volume;
+  const { isStartedAnew, ...host } = await hostOf(cluster, guest);
+  const prepared: Prepared = { ...host, ...volume.marks, ...(busy && { busy }) };
+  if (!runs) return { is: "down", data: volume.answer !== "", ...prepared };
+  try {
+    const view = await viewOf(cluster, guest);
+    const authorities = cluster.want.authorities ?? only;
+    return {
+      is: "up",
+      ...view,
+      current: view.current && isStartedAnew,
+      ...(view.secured && { authorities }),
+      ...prepared,
+    };
+  } catch (error) {
+    // A node that is not up yet takes no client. One that refuses the login, or a query, will not by itself.
+    const refuses = error instanceof CommandFailed && /password|authenticat|^ERROR/im.test(error.stderr);
+    return refuses ? { is: "silent", why: reason(error), ...prepared } : { is: "starting", ...prepared };
+  }
+}
+
+/** What a node says of its database. Throws where it takes no client. */
+async function viewOf(cluster: Vertica, guest: Guest): Promise<View> {
+  const told = await ask(guest, {
+    nodes: aboutNodes,
+    safety: aboutSafety,
+    parameters: aboutParameters,
+    ...aboutSecurity,
+  });
+  const nodes = Object.entries(nodesIn(cluster, told.nodes));
+  return {
+    nodes: Object.fromEntries(nodes.map(([name, { state }]) => [name, state])),
+    ephemeral: nodes.flatMap(([name, { isEphemeral }]) => (isEphemeral ? [name] : [])),
+    kSafety: { is: Number(told.safety[0]![0]), wanted: cluster.want.options.kSafety },
+    tuned: await isTuned(cluster, guest, told.parameters),
+    secured: await isSecured(cluster, guest, told),
+    current: !waitsForRestart(told.parameters),
+  };
+}
+
+/** Looks at a member's package and files. */
+async function hostOf(cluster: Vertica, guest: Guest) {
+  const missing = await missingPackages(guest, ["vertica", "xfsprogs"]);
+  const { release, guarded, unheld, enrolled, options, running } = assignments(
+    await guest.look(`echo "release=$(${installedVersion("vertica")} || true)"
+[ ! -e ${guard} ] || echo guarded=yes
+${tellUnheld(["vertica"])}
+echo "enrolled=$(cat ${enrolledFile} 2>/dev/null)"
+echo "options=$(cat ${optionsFile} 2>/dev/null)"
+echo "running=$(cat ${runningFile} 2>/dev/null)"`),
+  );
+  const { hosts, listed } = await hostsOn(guest);
+  const namesAt = (addresses: string[]) => addresses.map((address) => nameOf(cluster, address));
+  const wanted = optionsText(cluster.want.options).trim();
+  return {
+    installed: missing.length === 0 && guarded === "yes",
+    ...(release && { release }),
+    ...(unheld && { unheld: true as const }),
+    ...(release && enrolled === release && { enrolled: true as const }),
+    ...(hosts.length > 0 && { hosts: namesAt(hosts), listed: namesAt(listed) }),
+    configured: options === wanted,
+    isStartedAnew: running === wanted,
+  };
+}

@@ -1,0 +1,106 @@
+import { dirname } from "node:path/posix";
+import { Refused } from "../../errors";
+import { apt, ended, failure, runApt } from "../../guest/apt";
+import { guardUnit } from "../../guest/guard";
+import type { Guest } from "../../guest/guest";
+import { holdPackages, installPackages, sparePackages, spareUnit, versionOn } from "../../guest/packages";
+import { sh } from "../../guest/shell";
+import type { Step as Planned } from "../../planning/step";
+import type { Member } from "../../planning/topology";
+import type { Options } from "./options";
+import {
+  dataDirectory,
+  dataPath,
+  database,
+  dba,
+  debFile,
+  folder,
+  membersOf,
+  noteOptions,
+  optionsFile,
+  optionsText,
+  unit,
+  type Vertica,
+} from "./places";
+import type { Do } from "./plan";
+
+/** What is done on one member. */
+export type Step = (cluster: Vertica, member: Member, step: Planned<Do>) => Promise<void>;
+
+/** For a step that is one act on several members: does it once, for all of them. */
+export const once =
+  (act: (cluster: Vertica, members: Member[], step: Planned<Do>) => Promise<void>): Step =>
+  async (cluster, { name }, step) => {
+    const members = membersOf(cluster).filter((each) => step.on.includes(each.name));
+    if (name === step.on[0]) await act(cluster, members, step);
+  };
+
+const aptSeconds = 1800;
+
+/** Why the file on a guest is not the wanted package; undefined where it is. */
+async function wrongPackage(guest: Guest, { version, sha256 }: Options): Promise<string | undefined> {
+  const answer = await guest.run(
+    sh`[ -s ${debFile} ] || exit 0; sha256sum <${debFile} | cut -d ' ' -f 1; dpkg-deb --show ${debFile} 2>/dev/null || true`,
+  );
+  const [sum, name, release] = answer.split(/\s+/);
+  if (!sum) return "there is no such file, or it could not be fetched";
+  if (sha256 !== undefined && sum !== sha256) return `its SHA-256 is ${sum}`;
+  if (!name) return "it is no Debian package";
+  return name === "vertica" && release === version ? undefined : `it is ${name} ${release}`;
+}
+
+/** Brings the user's package to a member, and refuses another than the one that the arguments describe. */
+export const fetch: Step = async (cluster, { name }) => {
+  const { options } = cluster.want;
+  const guest = await cluster.guest(name);
+  await ended(guest, aptSeconds);
+  if ((await wrongPackage(guest, options)) === undefined) return;
+  await guest.run(sh`mkdir -p ${dirname(debFile)}; rm -f ${debFile} ${debFile}.part`);
+  const copy = options.deb.startsWith("/") ? ["cp"] : ["/usr/lib/apt/apt-helper", "download-file"];
+  await runApt(guest, sh`\n${copy} ${options.deb} ${debFile}.part && mv ${debFile}.part ${debFile}`, aptSeconds);
+  const wrong = await wrongPackage(guest, options);
+  if (wrong === undefined) return;
+  throw new Refused(
+    "only the package that `version` and `packages` describe is installed",
+    `\`packages.deb\` on ${name}: ${wrong}`,
+    "mend `packages.deb`, `packages.sha256` or `version`; `sudo journalctl -u datastores-install` there shows how it was fetched",
+  );
+};
+
+export const install: Step = async (cluster, member, step) => {
+  const { version } = cluster.want.options;
+  const guest = await cluster.guest(member.name);
+  await sparePackages(guest, ["vertica"]);
+  await spareUnit(guest, unit);
+  await guest.run(
+    sh`id ${dba} >/dev/null 2>&1 || useradd --create-home --user-group --shell /bin/bash --password '*' ${dba}`,
+  );
+  const first = `/bin/sh -c "${noteOptions}"`;
+  await guardUnit(guest, unit, {
+    server: "vertica",
+    user: dba,
+    configured: optionsFile,
+    data: `${dataDirectory}/${database}`,
+    first,
+  });
+  await installPackages(guest, ["xfsprogs"]);
+  await fetch(cluster, member, step);
+  const isThere = async () => (await versionOn(guest, "vertica")).trim() === version;
+  if (!(await isThere())) {
+    const script = sh`\ndpkg --configure -a; fetch 120 ${apt} update && ${apt} install --allow-change-held-packages --allow-downgrades ${debFile}`;
+    await runApt(guest, script, aptSeconds);
+    if (!(await isThere())) throw await failure(guest, "install", ["vertica"]);
+  }
+  await holdPackages(guest, ["vertica"]);
+};
+
+/** Makes the folder of a member's node, if need be. */
+export const makeRoom = (guest: Guest): Promise<string> =>
+  guest.run(sh`[ -d ${dataPath} ] || install -d -o ${dba} -g ${dba} -m 750 ${dataPath}`);
+
+export const configure: Step = async (cluster, { name }) => {
+  const guest = await cluster.guest(name);
+  await makeRoom(guest);
+  await guest.run(sh`mkdir -p ${folder}`);
+  await guest.write(optionsFile, optionsText(cluster.want.options));
+};

@@ -1,0 +1,48 @@
+import { reason } from "../../errors";
+import type { Guest } from "../../guest/guest";
+import { versionOn } from "../../guest/packages";
+import { sh } from "../../guest/shell";
+import { reportIfHeld } from "../../member/report";
+import type { Member } from "../../planning/topology";
+import type { Reading, Report } from "../datastore";
+import { nodesBy, runsOn } from "./gates";
+import { databasePath, type Vertica } from "./places";
+import { vsql } from "./vsql";
+
+const shownBy = `sh -c 'tail -n 50 ${databasePath}/*_catalog/vertica.log'`;
+
+/** How one member is at this moment, as it says itself. */
+export async function report(cluster: Vertica, { name }: Member): Promise<Report> {
+  const guest = await cluster.guest(name);
+  const version = (await versionOn(guest, "vertica")).trim() || undefined;
+  if (!(await runsOn(guest))) {
+    const held = await reportIfHeld(guest, { unit: "inactive", server: "Vertica", wanted: cluster.want.state });
+    return {
+      role: "down",
+      state: "DOWN",
+      wrong: held ? undefined : { what: `Vertica on ${name} is down`, shownBy },
+      ...held,
+      version,
+    };
+  }
+  try {
+    const nodes = await nodesBy(cluster, guest);
+    const away = Object.entries(nodes).flatMap(([other, { state }]) =>
+      state === "UP" ? [] : [`${other} as ${state}`],
+    );
+    const wrong = away.length > 0 ? { what: `${name} sees ${away.join(", ")}`, shownBy } : undefined;
+    return { role: nodes[name]?.isEphemeral ? "ephemeral" : "node", state: "UP", version, wrong };
+  } catch (error) {
+    const wrong = { what: `Vertica on ${name} takes no client: ${reason(error)}`, shownBy };
+    return { role: "starting", state: "not UP", version, wrong };
+  }
+}
+
+const client = sh`cd /; ${vsql}`;
+
+/** What a node answers its superuser to statements. They count only with a COMMIT among them. */
+export const command = (_: Vertica, guest: Guest, words: string[]): Promise<string> =>
+  guest.run(client, `${words.join(" ").replace(/;?\s*$/, "")};\n`);
+
+/** What does the statements of a file, up to the first that fails. */
+export const reads = (): Promise<Reading> => Promise.resolve({ command: client });

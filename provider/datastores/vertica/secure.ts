@@ -1,0 +1,103 @@
+import { randomBytes } from "node:crypto";
+import type { Guest } from "../../guest/guest";
+import { bundle, each, sumOf } from "../../security/bundle";
+import { newSharedLeaf } from "../../security/certificates";
+import { tellerOf } from "./gates";
+import { digestOf, noteOn, noteOnAll } from "./notes";
+import { dba, type Vertica } from "./places";
+import { ask, execute, quoted } from "./vsql";
+
+export const aboutSecurity = {
+  tls: "SELECT lower(name), certificate, ca_certificate, mode FROM tls_configurations",
+  certificates: "SELECT name, expiration_date FROM certificates WHERE name LIKE 'datastores%'",
+  keys: "SELECT name FROM cryptographic_keys WHERE name LIKE 'datastores%'",
+  records: "SELECT auth_name FROM client_auth",
+};
+type Told = Record<keyof typeof aboutSecurity, string[][]>;
+
+/** How logins are judged, by the names of the records. Vertica's tools take a password only as an argument. */
+const records = {
+  datastores_local: { method: "'trust' LOCAL", to: dba },
+  datastores_tls: { method: "'hash' HOST TLS '0.0.0.0/0'", to: "public" },
+  datastores_tls6: { method: "'hash' HOST TLS '::/0'", to: "public" },
+  datastores_plain: { method: "'reject' HOST NO TLS '0.0.0.0/0'", to: "public" },
+  datastores_plain6: { method: "'reject' HOST NO TLS '::/0'", to: "public" },
+};
+
+/** Where TLS is used: with clients, and between nodes. */
+const modes = { server: "ENABLE", data_channel: "VERIFY_CA" };
+const year = 365 * 24 * 60 * 60 * 1000;
+
+/** How the name of the wanted certificate begins. It is another with other authorities or members. */
+const prefixOf = ({ authority, want }: Vertica): string =>
+  `datastores_${sumOf(bundle(authority) + want.members.map(({ address }) => address).join()).slice(0, 12)}_`;
+
+/** Whether both ends of TLS have the wanted certificate, and it stays valid for a year. */
+function isCertified(cluster: Vertica, { tls, certificates }: Told): boolean {
+  const lasts = (name: string) =>
+    certificates.some(([other, end = ""]) => other === name && Date.parse(end.slice(0, 10)) > Date.now() + year);
+  return Object.entries(modes).every(([use, wanted]) =>
+    tls.some(
+      ([name, certificate = "", , mode]) =>
+        name === use && mode === wanted && certificate.startsWith(prefixOf(cluster)) && lasts(certificate),
+    ),
+  );
+}
+
+/** Whether the password, the rules for logins and the certificate are as wanted. */
+export async function isSecured(cluster: Vertica, guest: Guest, told: Told): Promise<boolean> {
+  const hasRecords = Object.keys(records).every((name) => told.records.flat().includes(name));
+  return (
+    hasRecords &&
+    isCertified(cluster, told) &&
+    (await noteOn(guest, "password")) === digestOf(cluster, cluster.passwords[0])
+  );
+}
+
+/** Gives the database its certificate, then its rules for logins, and last its password. */
+export async function secure(cluster: Vertica): Promise<void> {
+  const { guest } = await tellerOf(cluster);
+  const told = await ask(guest, aboutSecurity);
+  if (!isCertified(cluster, told)) await execute(guest, await certifying(cluster, told));
+  const [password] = cluster.passwords;
+  const digest = digestOf(cluster, password);
+  const isSet = (await noteOn(guest, "password")) === digest;
+  // A run that is cut leaves no note of a password that may have ended.
+  if (!isSet) await noteOnAll(cluster, "password", "");
+  const missing = Object.entries(records).filter(([name]) => !told.records.flat().includes(name));
+  await execute(guest, [
+    ...missing.map(([name, { method }]) => `CREATE AUTHENTICATION ${name} METHOD ${method}`),
+    ...Object.entries(records).map(([name, { to }]) => `GRANT AUTHENTICATION ${name} TO ${to}`),
+    "ALTER AUTHENTICATION datastores_local PRIORITY 1000",
+  ]);
+  if (!isSet) await execute(guest, [`ALTER USER ${dba} IDENTIFIED BY ${quoted(password)}`]);
+  await noteOnAll(cluster, "password", digest);
+}
+
+/** The statements by which all nodes change over to a new certificate. Vertica has one for all, and takes RSA keys only. */
+async function certifying(cluster: Vertica, { tls, certificates, keys }: Told): Promise<string[]> {
+  const { authority, want } = cluster;
+  const leaf = await newSharedLeaf(authority, want.owner.cluster, want.members);
+  const name = prefixOf(cluster) + randomBytes(4).toString("hex");
+  const authorities = each(authority).map(
+    ({ certificate }) => [`datastores_ca_${sumOf(certificate).slice(0, 12)}`, certificate] as const,
+  );
+  const trusted = authorities.map(([known]) => known);
+  const present = certificates.map(([known]) => known!);
+  const inUse = tls.find(([use]) => use === "data_channel")?.[2]?.match(/datastores_ca_\w+/g) ?? [];
+  const added = trusted.filter((known) => !inUse.some((other) => other === known));
+  const adding = added.length > 0 ? ` ADD CA CERTIFICATES ${added.join(", ")}` : "";
+  const isFormer = (known: string) => !trusted.some((other) => other === known);
+  return [
+    ...authorities
+      .filter(([known]) => !present.includes(known))
+      .map(([known, text]) => `CREATE CA CERTIFICATE ${known} AS ${quoted(text)}`),
+    `CREATE KEY ${name} TYPE 'RSA' AS ${quoted(leaf.key)}`,
+    `CREATE CERTIFICATE ${name} AS ${quoted(leaf.certificate)} SIGNED BY ${trusted[0]} KEY ${name}`,
+    `ALTER TLS CONFIGURATION data_channel CERTIFICATE ${name}${adding} TLSMODE '${modes.data_channel}'`,
+    ...inUse.filter(isFormer).map((known) => `ALTER TLS CONFIGURATION data_channel REMOVE CA CERTIFICATES ${known}`),
+    `ALTER TLS CONFIGURATION server CERTIFICATE ${name} TLSMODE '${modes.server}'`,
+    ...keys.map(([known]) => `DROP KEY IF EXISTS ${known} CASCADE`),
+    ...present.filter(isFormer).map((known) => `DROP CERTIFICATE IF EXISTS ${known} CASCADE`),
+  ];
+}

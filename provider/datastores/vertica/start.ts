@@ -1,0 +1,154 @@
+import { Refused } from "../../errors";
+import { eventually } from "../../eventually";
+import { take } from "../../guest/guard";
+import type { Guest } from "../../guest/guest";
+import { sh } from "../../guest/shell";
+import { traffic } from "../../guest/traffic";
+import { hold as holdVolume, release } from "../../guest/volume";
+import type { Member } from "../../planning/topology";
+import { sumOf } from "../../security/bundle";
+import { gate, nodesBy, refuseIfNeeded, runsOn, tellerOf } from "./gates";
+import { initiatorOf } from "./hosts";
+import { database, databasePath, noteOptions, type Vertica } from "./places";
+import { once, type Step } from "./prepare";
+import { admintools, finish, patiently, stillSeconds, ToolFailed, toRest } from "./tools";
+
+/** Readies members for a start by Vertica's tools, as their unit does at a boot. */
+export async function beforeStart(cluster: Vertica, members: Member[]): Promise<void> {
+  for (const member of members) {
+    const guest = await cluster.guest(member.name);
+    await release(guest, cluster.want.owner, member);
+    await guest.run(`${take}; ${noteOptions}`);
+  }
+}
+
+/** Waits until a node is up, or has ended, for as long as its disk works. */
+const settled = (cluster: Vertica, guest: Guest): Promise<void> =>
+  eventually(
+    `the node on ${guest.name} to be up, or down`,
+    { seconds: stillSeconds, say: guest.say, progress: () => traffic(guest) },
+    async () =>
+      !(await runsOn(guest)) ||
+      nodesBy(cluster, guest).then(
+        () => true as const,
+        () => "it starts, or recovers its rows; vertica.log in its catalog says which",
+      ),
+  );
+
+export const wait: Step = async (cluster, { name }) => {
+  const guest = await cluster.guest(name);
+  await toRest(guest, "end what an earlier run began");
+  await settled(cluster, guest);
+};
+
+/** Starts a node of a database that runs, unless its boot has. `--force` among `more` lets it start without data. */
+export async function startNode(cluster: Vertica, member: Member, more: string[] = []): Promise<void> {
+  const own = await cluster.guest(member.name);
+  await beforeStart(cluster, [member]);
+  // Its boot may be about to start it.
+  await own.look("timeout 50 systemctl is-system-running --wait >/dev/null || true");
+  await settled(cluster, own);
+  if (await runsOn(own)) return;
+  const words = admintools("restart_node", "-d", database, "-s", member.address, ...more, ...patiently);
+  await finish((await tellerOf(cluster)).guest, `start ${member.name}`, words, () => traffic(own));
+}
+
+/** Starts all nodes together, and gives up no commit. False where Vertica wants to go back to its last good epoch. */
+export async function startDatabase(cluster: Vertica, members: Member[]): Promise<boolean> {
+  await beforeStart(cluster, members);
+  try {
+    await finish(
+      (await initiatorOf(cluster)).guest,
+      "start the database",
+      admintools("start_db", "-d", database, ...patiently),
+    );
+    return true;
+  } catch (error) {
+    if (error instanceof ToolFailed && /ASR Required|last good epoch/i.test(error.output)) return false;
+    throw error;
+  }
+}
+
+/** What a person decides on: the last good epoch that these members have together. `evidence` stands for all of it. */
+async function lastGoodEpoch(cluster: Vertica, members: Member[]) {
+  const { guest } = await initiatorOf(cluster);
+  const answer = await guest.run(sh`cd /; ${admintools("return_epoch", "-d", database)}`);
+  const [, epoch] = /(\d+)\s*$/.exec(answer) ?? [];
+  if (epoch === undefined) throw new Error(`\`admintools -t return_epoch\` on ${guest.name} names no epoch: ${answer}`);
+  const lastWrite = async ({ name }: Member) => {
+    const newest = sh`TZ=UTC find ${databasePath}/*_data -type f -size +0 -printf '%TY-%Tm-%TdT%TH:%TM:%.2TSZ\\n' | sort | tail -n 1`;
+    return `${name} last wrote at ${(await (await cluster.guest(name)).look(newest)).trim()}`;
+  };
+  const names = members.map(({ name }) => name);
+  return {
+    epoch,
+    from: names[0]!,
+    evidence: sumOf([epoch, ...[...names].sort()].join(" ")).slice(0, 12),
+    words: `the last good epoch of ${names.join(", ")} is ${epoch}; ${(await Promise.all(members.map(lastWrite))).join(", ")}`,
+  };
+}
+
+const undecided = ({ words, from, evidence }: Record<"words" | "from" | "evidence", string>): Refused =>
+  new Refused(
+    "a database that was not stopped in order starts from its last good epoch only by a person's decision on what is seen now",
+    words,
+    `bring back the volumes of all other nodes, if there are any: they may have later commits. To give up what was committed after that epoch: \`recovery: { from: "${from}", evidence: "${evidence}" }\``,
+  );
+
+export const start: Step = once(async (cluster, members, { what }) => {
+  if (what !== "all") for (const member of members) await startNode(cluster, member);
+  else if (!(await startDatabase(cluster, members))) throw undecided(await lastGoodEpoch(cluster, members));
+});
+
+export const recover: Step = once(async (cluster, members) => {
+  if (await startDatabase(cluster, members)) return;
+  const seen = await lastGoodEpoch(cluster, members);
+  if (seen.evidence !== cluster.want.recovery?.evidence) throw undecided(seen);
+  const words = admintools("restart_db", "-d", database, "-e", seen.epoch, ...patiently);
+  await finish((await initiatorOf(cluster)).guest, `start the database from epoch ${seen.epoch}`, words);
+});
+
+/** Stops all nodes together. It ends the sessions of clients; what they have committed stays. */
+export async function stopDatabase(cluster: Vertica): Promise<void> {
+  const words = admintools("stop_db", "-d", database, "--force", "--noprompts");
+  await finish((await tellerOf(cluster)).guest, "stop the database", words);
+}
+
+/** Stops the database, and then marks its members: no boot starts a node while all others are down. */
+export const hold: Step = once(async (cluster, members) => {
+  const guests = await Promise.all(members.map(({ name }) => cluster.guest(name)));
+  if ((await Promise.all(guests.map(runsOn))).includes(true)) {
+    await gate(cluster);
+    await stopDatabase(cluster);
+  }
+  for (const [index, member] of members.entries()) await holdVolume(guests[index]!, cluster.want.owner, member);
+});
+
+/** Stops a node once all are up, and the database can do without it. */
+async function stopInTurn(cluster: Vertica, { name, address }: Member): Promise<void> {
+  const guest = await cluster.guest(name);
+  await gate(cluster);
+  await refuseIfNeeded(cluster, guest);
+  await finish(guest, "stop its node", admintools("stop_node", "-s", address));
+  await eventually(
+    `the node on ${name} to end`,
+    { seconds: stillSeconds, say: guest.say },
+    async () => !(await runsOn(guest)) || "it still runs",
+  );
+}
+
+/** Stops a node and starts it again: it then has its new parameters, or its new flavor. */
+export const restart: Step = async (cluster, member, step) => {
+  await stopInTurn(cluster, member);
+  if (step.do === "resize") await cluster.resize!(member);
+  await startNode(cluster, member);
+  await gate(cluster);
+};
+
+export const resize: Step = (cluster, member, step) =>
+  step.what === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
+
+export const rebuild: Step = async (cluster, member, { what }) => {
+  if (what !== "idle") await stopInTurn(cluster, member);
+  await cluster.rebuild!(member);
+};

@@ -1,0 +1,47 @@
+import { setAside } from "../../member/data";
+import { mount } from "../../member/prepare";
+import { enrol } from "./enrol";
+import { gate } from "./gates";
+import { bootstrap, drain, join, leave, markAsMembers, protect, rebalance } from "./nodes";
+import { tune } from "./parameters";
+import { dataPath } from "./places";
+import type { Do } from "./plan";
+import { configure, fetch, install, makeRoom, once, type Step } from "./prepare";
+import { secure } from "./secure";
+import { hold, rebuild, recover, resize, restart, start, wait } from "./start";
+
+const clean: Step = async (cluster, member) => {
+  await setAside(cluster, member, dataPath);
+  await makeRoom(await cluster.guest(member.name));
+};
+
+const verify: Step = once(async (cluster, members) => {
+  await gate(cluster);
+  await markAsMembers(cluster, members);
+});
+
+/** What is done on a member, by the word that the plan has for it. */
+export const steps: Record<Do, Step> = {
+  wait,
+  fetch,
+  install,
+  mount,
+  configure,
+  clean,
+  enrol,
+  bootstrap,
+  start,
+  recover,
+  tune,
+  join,
+  rebalance,
+  protect,
+  secure,
+  restart,
+  resize,
+  rebuild,
+  drain,
+  leave,
+  hold,
+  verify,
+};

@@ -1,0 +1,84 @@
+import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
+import { readFileSync } from "node:fs";
+import { powerCut, powerOn } from "../../devcloud";
+import { rowsOf } from "../lives/vertica/client";
+import { VerticaTrial } from "../lives/vertica/trial";
+
+const kill = "kill -9 of the CLI";
+
+describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real guests", function () {
+  const trial = new VerticaTrial(this);
+
+  it("is created though the run is killed, and lets in its superuser alone, over TLS", async () => {
+    await trial.cutAndUp("bootstrap", kill, 4000);
+    await trial.again();
+    const access = await trial.access();
+    await rejects(rowsOf({ ...access, password: "another one" }, "SELECT 1"), /Invalid username or password/);
+    await rejects(rowsOf({ ...access, authorities: undefined }, "SELECT 1"), /Invalid username|reject|Authentication/i);
+    const [report = ""] = await trial.column("SELECT security_config_check('NETWORK')");
+    match(report, /Spread encryption is enabled[^]*TLS on the data channel is enabled/);
+    equal(
+      await trial.cluster.guest("warehouse-2").look("grep -c datastores /root/.ssh/authorized_keys || true"),
+      "0\n",
+    );
+    await trial.write();
+  });
+
+  it("grows to five with a licence, and to a K-safety of 2, though the run is killed", async () => {
+    const license = readFileSync(await trial.wantLicense(), "utf8");
+    await trial.want({ members: 5 });
+    match((await trial.previewed()).join("; "), /join warehouse-4; join warehouse-5; .*rebalance .*from 1 to 2/);
+    await trial.during("grow 3 to 5, killed", () => trial.cutAndUp("join", kill, 3000));
+    await trial.isWell(5, 2);
+    const { stdout: state } = await trial.stack.pulumi(["stack", "export"]);
+    ok(!state.includes(JSON.stringify(license).slice(1, -1)), "the state has the licence in plain text");
+  });
+
+  it("shrinks to three without its first member, though the run is killed", async () => {
+    await trial.want({ members: 3, without: ["warehouse-1"] });
+    match((await trial.previewed()).join("; "), /from 2 to 1.*drain .*leave warehouse-5; leave warehouse-1/);
+    await trial.during("shrink 5 to 3, killed", () => trial.cutAndUp("leave", kill, 8000));
+    await trial.isWell(3, 1);
+    const keys = await trial.cluster.guest("warehouse-2").look("wc -l </home/dbadmin/.ssh/authorized_keys");
+    equal(keys, "3\n");
+  });
+
+  it("gives a member whose server and volume are gone its rows again", async () => {
+    await trial.during("a lost member", async () => {
+      await trial.lose("warehouse-2");
+      match((await trial.previewed()).join("; "), /join warehouse-2 \(gets all rows from its buddies\)/);
+      await trial.up();
+    });
+    await trial.isWell(3, 1);
+  });
+
+  it("has a member back that lost power, without a run", async () => {
+    await trial.during("power lost on one", async () => {
+      await powerCut(["warehouse-3"]);
+      await trial.untilItWrites();
+      await powerOn(["warehouse-3"]);
+    });
+  });
+
+  it("starts from its last good epoch after all lost power only by a person's decision", async () => {
+    const outage = async () => {
+      await powerCut(trial.cluster.names);
+      await powerOn(trial.cluster.names);
+      await trial.refresh();
+      const said = await trial.refused(["up", "--yes", "--skip-preview"]);
+      match(said, /last good epoch of .* is \d+; warehouse-2 last wrote at 20\d\d-/);
+      const [, from = "", evidence = ""] = /recovery: \{ from: "(.*?)", evidence: "(.*?)" \}/.exec(said) ?? [];
+      await trial.want({ recovery: { from, evidence: "000000000000" } });
+      match(await trial.refused(["up", "--yes", "--skip-preview"]), /only by a person's decision/);
+      await trial.want({ recovery: { from, evidence } });
+      await trial.up();
+      await trial.untilItWrites();
+    };
+    await trial.during("power lost on all, decided", outage, { within: 900 });
+    await trial.isWell(3, 1);
+  });
+
+  it("lost no acknowledged row in all that", () => trial.nothingLost());
+
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroy(), []));
+});

@@ -1,0 +1,3 @@
+name: vertica
+description: A Vertica cluster with what the example leaves to defaults
+runtime: nodejs
