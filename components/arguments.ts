@@ -131,7 +131,7 @@ export interface RolloutArgs {
  * What every cluster type takes. Once a first `pulumi up` has begun, a change of `network`, `locality`,
  * and `networks` of members that stay, is refused by name.
  */
-export interface ClusterArgs {
+export interface BasicClusterArgs {
   /**
    * Nova flavor, by name. Of a cluster that exists a change resizes the servers, one at a time, each once its database
    * was stopped in order.
@@ -186,18 +186,8 @@ export interface ClusterArgs {
    * without a pause.
    */
   rollout?: RolloutArgs;
-  /**
-   * Where apt gets the database, for a cloud that reaches no other place, or a release that the image's own sources lack.
-   * Default: these; for Cassandra, which Debian has not, Apache's repository.
-   */
-  packages?: PackagesArgs;
   /** Any text: another one restarts the members, one at a time, without another change. Default: none. */
   restartTrigger?: pulumi.Input<string>;
-  /**
-   * Any text: another one brings the newest release of the database's packages, of the same major version, to one member
-   * after another. So security fixes come. Default: none.
-   */
-  upgradeTrigger?: pulumi.Input<string>;
   /**
    * Names of the cluster's certificate authorities, three at most: members and clients trust all of them, and the first
    * signs the members' certificates. The authority of a name that is new is made, of one that is taken out forgotten.
@@ -229,4 +219,18 @@ export interface ClusterArgs {
   maintenance?: pulumi.Input<boolean>;
   /** While true the cluster cannot be destroyed. Default: true. */
   deletionProtection?: pulumi.Input<boolean>;
+}
+
+/** What every cluster type takes whose database comes from a package source. */
+export interface ClusterArgs extends BasicClusterArgs {
+  /**
+   * Where apt gets the database, for a cloud that reaches no other place, or a release that the image's own sources lack.
+   * Default: these; for Cassandra, which Debian has not, Apache's repository.
+   */
+  packages?: PackagesArgs;
+  /**
+   * Any text: another one brings the newest release of the database's packages, of the same major version, to one member
+   * after another. So security fixes come. Default: none.
+   */
+  upgradeTrigger?: pulumi.Input<string>;
 }

@@ -1,6 +1,7 @@
 export { Locality, State, Unsafe } from "./arguments";
 export type {
   AccessArgs,
+  BasicClusterArgs,
   BastionArgs,
   ClusterArgs,
   MemberOverrideArgs,

@@ -1,6 +1,6 @@
 import * as pulumi from "@pulumi/pulumi";
 import { movable } from "./aliases";
-import { Unsafe, type ClusterArgs } from "./arguments";
+import { Unsafe, type BasicClusterArgs, type ClusterArgs } from "./arguments";
 import { createCluster, sealed } from "./cluster";
 import type { RecoveryArgs } from "./galera";
 import { clusterNameOf } from "./name";
@@ -18,7 +18,7 @@ export interface VerticaPackagesArgs {
 }
 
 /** Arguments of a Vertica cluster in Enterprise mode. */
-export interface VerticaClusterArgs extends Omit<ClusterArgs, "packages" | "upgradeTrigger"> {
+export interface VerticaClusterArgs extends BasicClusterArgs {
   /** How many members, each with one node: at least 3. More than 3 need a `license`. */
   members: number;
   /** Where the members get Vertica. */

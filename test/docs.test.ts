@@ -42,6 +42,7 @@ describe("what is written for people", () => {
     "examples/mongodb/README.md",
     "examples/percona/README.md",
     "examples/redis/README.md",
+    "examples/vertica/README.md",
     ...readdirSync(join(root, "docs")).map((name) => `docs/${name}`),
   ])
     it(`${file} leads to files and headings that there are`, () => {

@@ -10,6 +10,7 @@ for (const [name, last, resources] of [
   ["mongodb", "[catalog] verify catalog-config-1 catalog-config-2 catalog-config-3 catalog-router-1", 40],
   ["percona", "[orders] verify orders-1 orders-2 orders-3", 22],
   ["redis", "[sessions] verify sessions-1-1 sessions-1-2 sessions-2-1 sessions-2-2 sessions-3-1 sessions-3-2", 36],
+  ["vertica", "[warehouse] verify warehouse-1 warehouse-2 warehouse-3", 22],
 ] as const)
   describe(`examples/${name}, with the published package`, function () {
     const example = join(dirname(dirname(__dirname)), "examples", name);

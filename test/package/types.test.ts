@@ -47,6 +47,7 @@ const examples = {
   "cassandra.ts": exampleOf("cassandra.ts", "CassandraCluster"),
   "mongodb.ts": exampleOf("mongodb.ts", "MongoDbCluster"),
   "redis.ts": exampleOf("redis.ts", "RedisCluster"),
+  "vertica.ts": exampleOf("vertica.ts", "VerticaCluster"),
 };
 
 describe("the types of the published package", function () {

@@ -1,6 +1,3 @@
-/** The page that says which major version may follow which. */
-export const hops = "https://docs.vertica.com/latest/en/setup/upgrading/";
-
 /** The major version of a release: `24.4` of `24.4.0-0`. */
 export const seriesOf = (release: string): string => release.split(".").slice(0, 2).join(".");
 

@@ -1,7 +1,7 @@
 import { dirname } from "node:path/posix";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { mountPoint } from "../../guest/volume";
+import { lookAtVolume, mountPoint } from "../../guest/volume";
 import { database, dataPath, membersOf, type Vertica } from "./places";
 
 /** Where Vertica's tools find the hosts and nodes. Each host has one, and a tool sends that of its own host to all. */
@@ -38,11 +38,25 @@ export const guestsOf = (cluster: Vertica): Promise<Guest[]> =>
  * a new host would make all others forget it. Else any member will do, so that any may leave.
  */
 export async function initiatorOf(cluster: Vertica): Promise<Hosts & { guest: Guest }> {
-  const guests = await guestsOf(cluster);
+  const guests = await thoseThatStayed(cluster);
   const all = await Promise.all(guests.map(async (guest) => ({ guest, ...(await hostsOn(guest)) })));
   const knowing = all.find(({ listed }) => listed.length > 0);
   return knowing ?? (await restored(guests)) ?? all.find(({ hosts }) => hosts.length > 0) ?? all[0]!;
 }
+
+/** The guests of members that have not left: what one that did knows is as it was then. */
+async function thoseThatStayed(cluster: Vertica): Promise<Guest[]> {
+  const guests = await guestsOf(cluster);
+  const hasLeft = async (guest: Guest) => {
+    const member = membersOf(cluster).find(({ name }) => name === guest.name)!;
+    return (await lookAtVolume(guest, cluster.want.owner, member, ":"))[0].left;
+  };
+  const answers = await Promise.all(guests.map(hasLeft));
+  return guests.filter((_, index) => !answers[index]);
+}
+
+/** Has a member forget the cluster that it left. */
+export const forgetHosts = (guest: Guest): Promise<string> => guest.run(sh`rm -f ${confFile}`);
 
 /** Gives the member with the newest copy its admintools.conf back. Undefined where no volume has one. */
 async function restored(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | undefined> {

@@ -6,7 +6,7 @@ import { nothingDue, type Wanted } from "../../planning/topology";
 import { only } from "../../security/authorities";
 import { underNew } from "./memory";
 import { changeInTurn, outage } from "./restarts";
-import { isHeld, nodesOf, outdatedOf, unsafe, type Case } from "./rules";
+import { hostsOf, isHeld, nodesOf, outdatedOf, unsafe, type Case } from "./rules";
 import { answering, evidence, holdsData, isBegun, ups, type Sight, type Up } from "./sight";
 
 export type Do =
@@ -86,9 +86,6 @@ function lookAgain(situation: Case): Step<Do>[] {
   });
 }
 
-/** The hosts of the cluster, as any member's admintools.conf has them. */
-const hostsOf = ({ counted }: Case): string[] => answering(counted).flatMap(([, { hosts = [] }]) => hosts);
-
 /**
  * Gives servers of members that are down what is due, and all hosts their packages, volumes and files. `upgraded` get the
  * wanted release in place of another. The installer needs all hosts, also those that are to leave.
@@ -96,13 +93,13 @@ const hostsOf = ({ counted }: Case): string[] => answering(counted).flatMap(([, 
 function prepare(situation: Case, upgraded: string[], out: string[]): Step<Do>[] {
   const { wanted, counted, idle: down } = situation;
   const { due = nothingDue } = wanted;
-  const hosts = hostsOf(situation);
+  const hosts = hostsOf(situation.counted);
   const guests = answering(counted).filter(
     ([name, sight]) => wanted.members.includes(name) || hosts.includes(name) || holdsData(sight),
   );
   const bare = namesWhere(guests, ({ installed, unheld }, name) => !installed || !!unheld || upgraded.includes(name));
   const isEnrolled = ({ enrolled, hosts: known = [] }: (typeof guests)[number][1], name: string) =>
-    enrolled && known.includes(name) && !upgraded.includes(name);
+    enrolled && known.includes(name) && ![...upgraded, ...out].includes(name);
   return [
     ...idle("rebuild", down.toRebuild, due.rebuild),
     ...idle("resize", down.toResize, due.resize),
@@ -129,7 +126,7 @@ const returned = ({ staying }: Case): string[] => namesWhere(answering(staying),
 /** Creates the database. What a run that was cut has made of one is set aside: no client could log in to it. */
 function create(situation: Case): Step<Do>[] {
   const { members } = situation.wanted;
-  const hosts = hostsOf(situation);
+  const hosts = hostsOf(situation.counted);
   return [
     ...prepare(situation, outdatedOf(situation), returned(situation)),
     { do: "bootstrap", on: members },
@@ -175,16 +172,27 @@ function change(situation: Case, [teller, view]: [string, Up]): Step<Do>[] {
   );
   const lost = namesWhere(counted, (sight, name) => nodes.includes(name) && !holdsData(sight));
   const kSafety = view.kSafety?.is ?? (nodes.length < 3 ? 0 : 1);
+  // New nodes need a certificate with their addresses at once. Those that leave keep theirs as long as they serve.
+  const isAnyNew = joining.length + lost.length > 0;
+  const isAnyLeaving = nodes.some((name) => !wanted.members.includes(name));
+  const secure = together("secure", wanted.members.slice(0, 1)).map((step) => ({ ...step, ...told("passwords", counted) }));
   const steps = [
     ...bringUp(situation, nodes, out),
     ...oneByOne("join", lost).map((step) => ({ ...step, words: "gets all rows from its buddies" })),
     ...grow(situation, [teller, view], { joining, lost }),
+    ...secure.filter(() => isAnyNew || (!isAnyLeaving && isUnsecured(situation))),
     ...changeInTurn(situation, [...nodes, ...joining], kSafety),
     ...shrink(situation, [teller, view]),
+    ...secure.filter(() => !isAnyNew && isAnyLeaving),
   ];
   const isUntidy = answering(staying).some(([, { held }]) => held);
   return steps.length > 0 || isUntidy ? [...steps, { do: "verify", on: wanted.members }] : [];
 }
+
+const isUnsecured = ({ wanted, staying }: Case): boolean =>
+  ups(staying).some(
+    ([, { secured, authorities = only }]) => !secured || authorities.join() !== (wanted.authorities ?? only).join(),
+  );
 
 /** Prepares all hosts, and starts the nodes that are down. Another release comes to all at once. */
 function bringUp(situation: Case, nodes: string[], out: string[]): Step<Do>[] {
@@ -204,34 +212,30 @@ function bringUp(situation: Case, nodes: string[], out: string[]): Step<Do>[] {
 
 /** Adds the wanted nodes, and gives them their share of the rows. The licence comes first: it limits their number. */
 function grow(
-  { wanted, staying, counted }: Case,
+  { staying, counted }: Case,
   [teller, view]: [string, Up],
   { joining, lost }: Record<"joining" | "lost", string[]>,
 ): Step<Do>[] {
   const on = [teller];
   const isAnyNew = joining.length + lost.length > 0;
-  const authorities = (wanted.authorities ?? only).join();
-  const isDue = (sight: Up) => !sight.secured || (sight.authorities ?? only).join() !== authorities;
   const unfilled = namesWhere(
     answering(staying),
     ({ hasHadData }, name) => !hasHadData || joining.includes(name) || view.ephemeral.includes(name),
   );
   const isUntuned = ups(staying).some(([, { tuned }]) => !tuned);
   const tune: Step<Do> = { do: "tune", on, ...told("settings", counted) };
-  const secure: Step<Do> = { do: "secure", on, ...told("passwords", counted) };
   return [
     isUntuned && tune,
     ...oneByOne("join", joining),
     isAnyNew && { do: "tune" as const, on },
     ...together("rebalance", unfilled),
-    (isAnyNew || counted.length > staying.length || ups(staying).some(([, sight]) => isDue(sight))) && secure,
   ].filter((step) => step !== false);
 }
 
 /** Members that are no longer wanted hand over their rows, and leave. K-safety falls before that, and rises after it. */
 function shrink(situation: Case, [teller, view]: [string, Up]): Step<Do>[] {
   const { wanted, leaving } = situation;
-  const hosts = hostsOf(situation);
+  const hosts = hostsOf(situation.counted);
   const leavers = namesOf(leaving).filter((name) => name in view.nodes || hosts.includes(name));
   const { is = 0, wanted: to = is } = view.kSafety ?? {};
   const protect = (isDue: boolean, on: string): Step<Do>[] =>

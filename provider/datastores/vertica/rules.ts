@@ -11,16 +11,21 @@ import { namesOf, namesWhere } from "../../member/sight";
 import type { Situation } from "../../member/situation";
 import type { Wanted } from "../../planning/topology";
 import { isOlder } from "../../planning/versions";
-import { hops, nextAfter, seriesOf } from "./hops";
-import { answering, evidence, holdsData, isBegun, ups, type Sight, type Sights } from "./sight";
+import { nextAfter, seriesOf } from "./hops";
+import { answering, evidence, holdsData, isBegun, ups, type Prepared, type Sight, type Sights } from "./sight";
 
 export type Case = Situation<Sight> & { wanted: Wanted };
+
+/** What admintools.conf says on each member. That of one which left is as it was then. */
+const confsOf = (sights: Sights): Prepared[] => answering(sights).flatMap(([, sight]) => (sight.left ? [] : [sight]));
+
+export const hostsOf = (sights: Sights): string[] => confsOf(sights).flatMap(({ hosts = [] }) => hosts);
 
 /** The members that have a node of the database: as a node that is up says, else as admintools.conf or the volumes do. */
 export function nodesOf(sights: Sights): string[] {
   const [up] = ups(sights);
   if (up) return Object.keys(up[1].nodes);
-  const listed = answering(sights).flatMap(([, sight]) => sight.listed ?? []);
+  const listed = confsOf(sights).flatMap((conf) => conf.listed ?? []);
   return listed.length > 0 ? [...new Set(listed)] : namesWhere(sights, holdsData);
 }
 
@@ -36,7 +41,7 @@ export const isHeld = (sights: Sights): boolean =>
   ups(sights).length === 0 && answering(sights).some(([, { held }]) => held);
 
 const nobodyIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
-  const hosts = answering(counted).flatMap(([, sight]) => sight.hosts ?? []);
+  const hosts = hostsOf(counted);
   const names = forgotten.filter((name) => hosts.includes(name)).join(", ");
   return (
     names !== "" &&
@@ -99,7 +104,7 @@ const versionFollows: Rule<Case> = ({ wanted: { version }, counted }) => {
   if (!to || !from) return undefined;
   return new Refused(
     "data are opened by their own major version, or by the next one",
-    `they were opened by ${from}, and \`version\` is ${version}; ${hops}`,
+    `they were opened by ${from}, and \`version\` is ${version}`,
     isOlder(to, from)
       ? `set \`version\` and \`packages\` to a release of ${from}. What was there before comes back only from a backup, in a new cluster`
       : `set \`version\` and \`packages\` to a release of ${nextAfter(from)} first`,

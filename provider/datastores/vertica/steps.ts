@@ -2,6 +2,7 @@ import { setAside } from "../../member/data";
 import { mount } from "../../member/prepare";
 import { enrol } from "./enrol";
 import { gate } from "./gates";
+import { forgetHosts } from "./hosts";
 import { bootstrap, drain, join, leave, markAsMembers, protect, rebalance } from "./nodes";
 import { tune } from "./parameters";
 import { dataPath } from "./places";
@@ -11,8 +12,10 @@ import { secure } from "./secure";
 import { hold, rebuild, recover, resize, restart, start, wait } from "./start";
 
 const clean: Step = async (cluster, member) => {
+  const guest = await cluster.guest(member.name);
+  await forgetHosts(guest);
   await setAside(cluster, member, dataPath);
-  await makeRoom(await cluster.guest(member.name));
+  await makeRoom(guest);
 };
 
 const verify: Step = once(async (cluster, members) => {

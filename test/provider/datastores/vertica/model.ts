@@ -23,6 +23,9 @@ export function running(names: string[]): Seen {
   return Object.fromEntries(Object.entries(recall(names, {})).map(([name, sight]) => [name, { ...sight, kSafety }]));
 }
 
+/** Each sight anew. What is in it is shared: whoever changes that gives a member another. */
+export const copied = (seen: Seen): Seen => Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, { ...sight }]));
+
 const views = (seen: Seen): Up[] => ups(Object.entries(seen)).map(([, view]) => view);
 const hostsIn = (seen: Seen) => answering(Object.entries(seen));
 
@@ -83,7 +86,7 @@ function distribute(
   seen: Seen,
   change: (now: Required<Pick<Prepared, "hosts" | "listed">>) => Partial<Prepared>,
 ): void {
-  const all = hostsIn(seen).map(([, sight]) => sight);
+  const all = hostsIn(seen).flatMap(([, sight]) => (sight.left ? [] : [sight]));
   const { hosts = [], listed = [] } = all.find((each) => each.listed?.length) ?? all.find((each) => each.hosts) ?? {};
   const kept = hosts.length === 0 ? Object.keys(seen).filter((name) => holdsData(seen[name]!)) : [];
   const now = { hosts: [...hosts, ...kept], listed: [...listed, ...kept] };
@@ -171,7 +174,8 @@ const acts: Record<Do, Act> = {
   configure: set({ configured: true }),
   clean: each((seen, name) => {
     if (name in (views(seen)[0]?.nodes ?? {})) throw new Error(`${name} is a node: nothing is set aside`);
-    seen[name] = { is: "down", data: false, ...hostOf(seen[name]!), hasHadData: false, left: false };
+    const { hosts: _hosts, listed: _listed, ...host } = hostOf(seen[name]!);
+    seen[name] = { is: "down", data: false, ...host, hasHadData: false, left: false };
   }),
   enrol: (seen, on) => {
     distribute(seen, ({ hosts }) => ({ hosts: [...new Set([...hosts, ...on])] }));
@@ -215,7 +219,7 @@ const whole = ["enrol", "bootstrap", "recover", "rebalance", "drain"];
 
 /** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
 export function after(seen: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
-  const next = structuredClone(seen);
+  const next = copied(seen);
   const isWhole = whole.includes(step.do) || step.what === "all";
   acts[step.do as Do](next, isWhole ? step.on : on, step, wanted);
   return next;
@@ -225,7 +229,7 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
 export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
   const [first = ""] = step.on;
   const middle = (act: (next: Seen) => unknown, from = seen) => {
-    const next = structuredClone(from);
+    const next = copied(from);
     act(next);
     return next;
   };

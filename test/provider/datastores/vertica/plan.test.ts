@@ -1,0 +1,77 @@
+import { deepEqual, equal, match } from "node:assert/strict";
+import { vertica } from "../../../../provider/datastores/vertica";
+import { nextAfter } from "../../../../provider/datastores/vertica/hops";
+import { options } from "../../../../provider/datastores/vertica/options";
+import { lackOfRoom } from "../../../../provider/datastores/vertica/rules";
+import { answerOf, goldens } from "../../../support/plans";
+import { asking, happened } from "./happened";
+import { blank, named, running, safetyOf, type Seen } from "./model";
+
+describe("vertica plan", () => {
+  goldens(`${__dirname}/plans`, vertica, ({ want = [], without = [], seen = [], then = [] }) => {
+    const members = named(Number(want[0]) + without.length).filter((name) => !without.includes(name));
+    const there = seen[0] === "nothing" ? {} : running(named(Number(seen[0])));
+    const before: Seen = { ...Object.fromEntries(members.map((name) => [name, { ...blank }])), ...there };
+    return { members, seen: then.reduce(happened, asking(before, safetyOf(members.length))) };
+  });
+});
+
+const least = { version: "24.4.0-0", deb: "/vertica.deb", kSafety: 1 };
+
+describe("vertica: what a preview assumes", () => {
+  const members = named(3);
+  function previewed(change: object, passwords?: string): string[] {
+    const [was, wanted] = [options.parse(least), options.parse({ ...least, ...change })];
+    const seen = Object.entries(vertica.recall(members, {})).map(
+      ([name, sight]) => [name, vertica.outdated(sight, { members: false, options: { was, wanted }, passwords })] as const,
+    );
+    return answerOf(vertica, { members, version: wanted.version }, Object.fromEntries(seen));
+  }
+
+  it("is that nothing is to do where nothing changes", () => deepEqual(previewed({}), []));
+
+  it("names the parameters that change, and restarts that they may need", () =>
+    deepEqual(previewed({ memberConfiguration: { "db-2": { LockTimeout: 5 } } }).slice(0, 2), [
+      "tune db-1 (LockTimeout)",
+      "restart db-1 (only if a parameter waits for a restart)",
+    ]));
+
+  it("is no restart for another licence or password", () => {
+    deepEqual(previewed({ license: "a key" }), ["tune db-1", "verify db-1 db-2 db-3"]);
+    deepEqual(previewed({}, "new password"), ["secure db-1 (new password)", "verify db-1 db-2 db-3"]);
+  });
+
+  it("is an outage for another release", () => match(previewed({ version: "25.1.0-0" })[1]!, /^hold .*an outage/));
+
+  it("is that a tool which worked at the last look has ended", () =>
+    deepEqual(vertica.kept(happened(running(members), "db-1=busy")), vertica.kept(running(members))));
+});
+
+describe("vertica's options", () => {
+  const wrong = (change: object) => JSON.stringify(options.safeParse({ ...least, ...change }).error?.issues);
+
+  it("refuse Eon mode by name", () => match(wrong({ configuration: { DepotOperationsForQuery: "ALL" } }), /Eon mode/));
+  it("refuse what the package sets", () => match(wrong({ configuration: { EncryptSpreadComm: "" } }), /package itself/));
+  it("refuse a name that is a statement", () => match(wrong({ configuration: { "a = 1; DROP": 1 } }), /not the name/));
+  it("refuse a version that is no release", () => match(wrong({ version: "24.4" }), /such as \\"24\.4\.0-0/));
+  it("refuse a package that is nowhere", () => match(wrong({ deb: "vertica.deb" }), /path of a \.deb/));
+});
+
+describe("vertica's major versions", () => {
+  it("follow each other by quarters", () => deepEqual(["12.0", "24.3", "24.4"].map(nextAfter), ["23.3", "24.4", "25.1"]));
+});
+
+describe("room for Vertica's rows", () => {
+  const gib = 2 ** 30;
+  const withFree = (free: number) =>
+    lackOfRoom({
+      total: 600 * gib,
+      largest: 150 * gib,
+      members: Object.fromEntries(named(3).map((name, at) => [name, { held: 120 * gib, free: (at ? 999 : free) * gib }])),
+    });
+
+  it("is what a member gains, and twice its part of the largest table", () => {
+    equal(withFree(180), undefined);
+    match(withFree(179)!.message, /Seen: db-1 needs 180\.00 GiB, and has 179\.00 GiB free\. Way/);
+  });
+});
