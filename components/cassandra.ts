@@ -43,8 +43,7 @@ export interface CassandraClusterArgs extends ClusterArgs {
 
 /**
  * An Apache Cassandra cluster: rows are dealt to members, and copied to others in other racks. Members and clients use
- * TLS, and clients a password, from the first start. It is in work: not all changes were tried on servers yet, so keep no
- * data in it that must last.
+ * TLS, and clients a password, from the first start.
  *
  * @example
  * ```ts

@@ -1,5 +1,5 @@
 name: cassandra
-description: An Apache Cassandra cluster of three members, in work
+description: An Apache Cassandra cluster of three members
 runtime: nodejs
 config:
   privateKey:
