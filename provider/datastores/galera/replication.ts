@@ -1,4 +1,4 @@
-import { optionOf, unquoted } from "./spelling";
+import { optionOf, settingLine, unquoted } from "./spelling";
 
 /** An option of Galera's own, one of many in `wsrep_provider_options`. */
 interface Own {
@@ -127,14 +127,25 @@ function wrongAlone(text: string): string[] {
   });
 }
 
+type Setting = [name: string, value: string | number | boolean];
+
+/**
+ * Has the binary log synced at each commit, unless a person says otherwise. With that log MariaDB takes back at its next
+ * start what is not in it, and by its own default a power cut would cost commits that it has acknowledged.
+ */
+function withSyncedLog(settings: Setting[]): Setting[] {
+  const log = settings.findLast(([key]) => optionOf(key) === "log_bin");
+  const isOn = log !== undefined && !/^(loose[_-])?(skip|disable)/i.test(settingLine(...log));
+  return isOn && !settings.some(([key]) => optionOf(key) === "sync_binlog")
+    ? [["sync_binlog", 1], ...settings]
+    : settings;
+}
+
 /** A configuration without Galera's own options, and these by their names, as settings like others. */
-export function apart<Value>(configuration: Record<string, Value>): {
-  settings: [string, Value][];
-  parts: [string, string][];
-} {
+export function apart(configuration: Record<string, Setting[1]>): { settings: Setting[]; parts: [string, string][] } {
   const entries = Object.entries(configuration);
   return {
-    settings: entries.filter(([key]) => optionOf(key) !== container),
+    settings: withSyncedLog(entries.filter(([key]) => optionOf(key) !== container)),
     parts: entries.filter(([key]) => optionOf(key) === container).flatMap(([, value]) => partsOf(String(value))),
   };
 }

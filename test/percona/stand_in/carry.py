@@ -32,6 +32,7 @@ DEFAULTS = {
     "sql_mode": MODE,
     "log_bin": "binlog",
     "log_slave_updates": "1",
+    "sync_binlog": "1",
     "binlog_format": "ROW",
     "innodb_autoinc_lock_mode": "2",
     "event_scheduler": "ON",

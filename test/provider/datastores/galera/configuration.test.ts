@@ -39,6 +39,17 @@ describe("the options file of a Galera member", () => {
     equal(optionsText(alone({ max_connections: 5 }), member("db-1"), authority, next), next);
   });
 
+  it("syncs a binary log at each commit, unless there is none or a person says otherwise", () => {
+    const syncs = (configuration: Options["configuration"]) =>
+      optionsText(wantOf(["db-1"], { configuration }), member("db-1"), authority)
+        .match(/^sync.binlog.*/gm)
+        ?.join();
+    for (const log of [true, "", "own-name"]) match(syncs({ "log-bin": log })!, /^sync_binlog = "?1"?$/);
+    match(syncs({ log_bin: true, "sync-binlog": 100 })!, /^sync-binlog = "?100"?$/);
+    for (const none of [{}, { log_bin: false }, { skip_log_bin: "" }] as Options["configuration"][])
+      equal(syncs(none), undefined);
+  });
+
   it("names the group that others can join, once there are to be others", () => {
     const three = wantOf(["db-1", "db-2", "db-3"], {}, long);
     const before = former(optionsText(three, member("db-1"), authority), { [`"${groupOf(long)}"`]: `"${long}"` });

@@ -42,10 +42,11 @@ describe("Galera's settings on a real MariaDB", function () {
     deepEqual(await configure(first), []);
     await room.guest.run(makeData(room.guest, dataPath));
     match(await room.start("--wsrep-new-cluster"), /ready for connections/);
-    deepEqual(await has("innodb_page_size", "time_zone", "log_bin_basename"), [
+    deepEqual(await has("innodb_page_size", "time_zone", "log_bin_basename", "sync_binlog"), [
       "32768",
       "Europe/Berlin",
       `${dataPath}/mysqld-bin`,
+      "1",
     ]);
     await room.ask("SET long_query_time = 0; SELECT 'this was slow'");
     match(await room.guest.look(`cat ${log}/slow.log`), /this was slow/);
