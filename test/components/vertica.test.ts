@@ -15,7 +15,13 @@ async function inputsOf(type: string, args: object) {
 describe("VerticaCluster", () => {
   it("hands over its package, and opens the port of clients", async () => {
     const [{ options }] = await inputsOf("Cluster", {});
-    deepEqual(options, { version: "24.4.0-0", deb: "/opt/vertica.deb", kSafety: 1, configuration: {}, memberConfiguration: {} });
+    deepEqual(options, {
+      version: "24.4.0-0",
+      deb: "/opt/vertica.deb",
+      kSafety: 1,
+      configuration: {},
+      memberConfiguration: {},
+    });
     const rules = await inputsOf("SecGroupRule", { allowedCidrs: ["192.0.2.0/24"] });
     deepEqual(rules.flatMap(({ portRangeMin }) => portRangeMin ?? []).sort(), [22, 5433]);
   });

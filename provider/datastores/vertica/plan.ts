@@ -175,7 +175,10 @@ function change(situation: Case, [teller, view]: [string, Up]): Step<Do>[] {
   // New nodes need a certificate with their addresses at once. Those that leave keep theirs as long as they serve.
   const isAnyNew = joining.length + lost.length > 0;
   const isAnyLeaving = nodes.some((name) => !wanted.members.includes(name));
-  const secure = together("secure", wanted.members.slice(0, 1)).map((step) => ({ ...step, ...told("passwords", counted) }));
+  const secure = together("secure", wanted.members.slice(0, 1)).map((step) => ({
+    ...step,
+    ...told("passwords", counted),
+  }));
   const steps = [
     ...bringUp(situation, nodes, out),
     ...oneByOne("join", lost).map((step) => ({ ...step, words: "gets all rows from its buddies" })),

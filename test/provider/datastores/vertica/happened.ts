@@ -36,7 +36,8 @@ export function happened(before: Seen, word: string): Seen {
   const seen = copied(before);
   const [who = "", what = ""] = word.split("=");
   const [event = "", ...words] = what.split(":");
-  const names = who === "all" ? Object.keys(seen).filter((name) => (seen[name] as { installed?: boolean }).installed) : [who];
+  const names =
+    who === "all" ? Object.keys(seen).filter((name) => (seen[name] as { installed?: boolean }).installed) : [who];
   for (const name of names) events[event]!(seen, name, words);
   return seen;
 }

@@ -24,7 +24,8 @@ export function running(names: string[]): Seen {
 }
 
 /** Each sight anew. What is in it is shared: whoever changes that gives a member another. */
-export const copied = (seen: Seen): Seen => Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, { ...sight }]));
+export const copied = (seen: Seen): Seen =>
+  Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, { ...sight }]));
 
 const views = (seen: Seen): Up[] => ups(Object.entries(seen)).map(([, view]) => view);
 const hostsIn = (seen: Seen) => answering(Object.entries(seen));

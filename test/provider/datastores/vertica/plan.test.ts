@@ -23,7 +23,8 @@ describe("vertica: what a preview assumes", () => {
   function previewed(change: object, passwords?: string): string[] {
     const [was, wanted] = [options.parse(least), options.parse({ ...least, ...change })];
     const seen = Object.entries(vertica.recall(members, {})).map(
-      ([name, sight]) => [name, vertica.outdated(sight, { members: false, options: { was, wanted }, passwords })] as const,
+      ([name, sight]) =>
+        [name, vertica.outdated(sight, { members: false, options: { was, wanted }, passwords })] as const,
     );
     return answerOf(vertica, { members, version: wanted.version }, Object.fromEntries(seen));
   }
@@ -51,14 +52,16 @@ describe("vertica's options", () => {
   const wrong = (change: object) => JSON.stringify(options.safeParse({ ...least, ...change }).error?.issues);
 
   it("refuse Eon mode by name", () => match(wrong({ configuration: { DepotOperationsForQuery: "ALL" } }), /Eon mode/));
-  it("refuse what the package sets", () => match(wrong({ configuration: { EncryptSpreadComm: "" } }), /package itself/));
+  it("refuse what the package sets", () =>
+    match(wrong({ configuration: { EncryptSpreadComm: "" } }), /package itself/));
   it("refuse a name that is a statement", () => match(wrong({ configuration: { "a = 1; DROP": 1 } }), /not the name/));
   it("refuse a version that is no release", () => match(wrong({ version: "24.4" }), /such as \\"24\.4\.0-0/));
   it("refuse a package that is nowhere", () => match(wrong({ deb: "vertica.deb" }), /path of a \.deb/));
 });
 
 describe("vertica's major versions", () => {
-  it("follow each other by quarters", () => deepEqual(["12.0", "24.3", "24.4"].map(nextAfter), ["23.3", "24.4", "25.1"]));
+  it("follow each other by quarters", () =>
+    deepEqual(["12.0", "24.3", "24.4"].map(nextAfter), ["23.3", "24.4", "25.1"]));
 });
 
 describe("room for Vertica's rows", () => {
@@ -67,7 +70,9 @@ describe("room for Vertica's rows", () => {
     lackOfRoom({
       total: 600 * gib,
       largest: 150 * gib,
-      members: Object.fromEntries(named(3).map((name, at) => [name, { held: 120 * gib, free: (at ? 999 : free) * gib }])),
+      members: Object.fromEntries(
+        named(3).map((name, at) => [name, { held: 120 * gib, free: (at ? 999 : free) * gib }]),
+      ),
     });
 
   it("is what a member gains, and twice its part of the largest table", () => {
