@@ -66,7 +66,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
       await powerOn(trial.cluster.names);
       await trial.refresh();
       const said = await trial.refused(["up", "--yes", "--skip-preview"]);
-      match(said, /last good epoch of .* is \d+; warehouse-2 last wrote at 20\d\d-/);
+      match(said, /last good epoch of .* is \d+\./);
       const [, from = "", evidence = ""] = /recovery: \{ from: "(.*?)", evidence: "(.*?)" \}/.exec(said) ?? [];
       await trial.want({ recovery: { from, evidence: "000000000000" } });
       match(await trial.refused(["up", "--yes", "--skip-preview"]), /only by a person's decision/);

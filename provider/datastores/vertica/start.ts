@@ -9,7 +9,7 @@ import type { Member } from "../../planning/topology";
 import { sumOf } from "../../security/bundle";
 import { gate, nodesBy, refuseIfNeeded, runsOn, tellerOf } from "./gates";
 import { initiatorOf } from "./hosts";
-import { database, databasePath, noteOptions, type Vertica } from "./places";
+import { database, noteOptions, type Vertica } from "./places";
 import { once, type Step } from "./prepare";
 import { admintools, finish, patiently, stillSeconds, ToolFailed, toRest } from "./tools";
 
@@ -75,16 +75,12 @@ async function lastGoodEpoch(cluster: Vertica, members: Member[]) {
   const answer = await guest.run(sh`cd /; ${admintools("return_epoch", "-d", database)}`);
   const [, epoch] = /(\d+)\s*$/.exec(answer) ?? [];
   if (epoch === undefined) throw new Error(`\`admintools -t return_epoch\` on ${guest.name} names no epoch: ${answer}`);
-  const lastWrite = async ({ name }: Member) => {
-    const newest = sh`TZ=UTC find ${databasePath}/*_data -type f -size +0 -printf '%TY-%Tm-%TdT%TH:%TM:%.2TSZ\\n' | sort | tail -n 1`;
-    return `${name} last wrote at ${(await (await cluster.guest(name)).look(newest)).trim()}`;
-  };
   const names = members.map(({ name }) => name);
   return {
     epoch,
     from: names[0]!,
     evidence: sumOf([epoch, ...[...names].sort()].join(" ")).slice(0, 12),
-    words: `the last good epoch of ${names.join(", ")} is ${epoch}; ${(await Promise.all(members.map(lastWrite))).join(", ")}`,
+    words: `the last good epoch of ${names.join(", ")} is ${epoch}`,
   };
 }
 
