@@ -13,7 +13,7 @@ const port = 3306;
 export const GaleraVendor = {
   /** MariaDB and its own Galera library, from Debian's packages. */
   MariaDB: "mariadb",
-  /** Percona XtraDB Cluster, from Percona's own repository or `packages`. In work: keep no data in it that must last. */
+  /** Percona XtraDB Cluster, from Percona's own repository or `packages`. It was tested with a stand-in only. */
   Percona: "percona",
 } as const;
 export type GaleraVendor = (typeof GaleraVendor)[keyof typeof GaleraVendor];
