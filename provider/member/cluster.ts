@@ -30,3 +30,13 @@ export const otherGuests = (cluster: Cluster, name: string): Promise<Guest>[] =>
   everyone(cluster)
     .filter((other) => other !== name)
     .map(cluster.guest);
+
+/** For a step that is one act on several members: does it once, for all of them. */
+export const once =
+  <Options, Planned extends { on: string[] }>(
+    act: (cluster: Cluster<Options>, members: Member[], step: Planned) => Promise<void>,
+  ) =>
+  async (cluster: Cluster<Options>, { name }: Member, step: Planned): Promise<void> => {
+    const members = [...cluster.want.members, ...cluster.leaving].filter((each) => step.on.includes(each.name));
+    if (name === step.on[0]) await act(cluster, members, step);
+  };

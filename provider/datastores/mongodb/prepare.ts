@@ -19,14 +19,6 @@ import { programOf, softwareOf, vendors } from "./vendor";
 /** What is done on one member. */
 export type Step = (cluster: MongoDb, member: Member, step: Planned<Do>) => Promise<void>;
 
-/** For a step that is one act on several members: does it once, for all of them. */
-export const once =
-  (act: (cluster: MongoDb, members: Member[], step: Planned<Do>) => Promise<void>): Step =>
-  async (cluster, { name }, step) => {
-    const members = [...cluster.want.members, ...cluster.leaving].filter((each) => step.on.includes(each.name));
-    if (name === step.on[0]) await act(cluster, members, step);
-  };
-
 export const install: Step = async (cluster, member) => {
   const { options } = cluster.want;
   const { packages, ...own } = softwareOf(options, member.name);

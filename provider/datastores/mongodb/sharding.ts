@@ -1,9 +1,10 @@
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
+import { once } from "../../member/cluster";
 import { seedListOf } from "./configuration";
 import { gate, routerOf, stillSeconds } from "./gates";
 import { markAsMember } from "./join";
-import { once, type Step } from "./prepare";
+import type { Step } from "./prepare";
 import { ask, attempt, find, majority, succeeded, tell, type Command, type Found, type Reply } from "./shell";
 import { pauseNote, shardsIn, type ShardEntry } from "./catalog";
 import type { Sharding } from "./sight";

@@ -1,10 +1,11 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
+import { once } from "../../member/cluster";
 import type { Member } from "../../planning/topology";
 import { initiatorOf } from "./hosts";
 import { writeLicense } from "./parameters";
 import { dataPath, dba, debFile, enrolledFile, membersOf, type Vertica } from "./places";
-import { once, type Step } from "./prepare";
+import type { Step } from "./prepare";
 import { finish } from "./tools";
 
 /** The key by which the installer logs in to all hosts as root. It lives no longer than one call of it. */

@@ -15,7 +15,6 @@ import {
   dba,
   debFile,
   folder,
-  membersOf,
   noteOptions,
   optionsFile,
   optionsText,
@@ -26,14 +25,6 @@ import type { Do } from "./plan";
 
 /** What is done on one member. */
 export type Step = (cluster: Vertica, member: Member, step: Planned<Do>) => Promise<void>;
-
-/** For a step that is one act on several members: does it once, for all of them. */
-export const once =
-  (act: (cluster: Vertica, members: Member[], step: Planned<Do>) => Promise<void>): Step =>
-  async (cluster, { name }, step) => {
-    const members = membersOf(cluster).filter((each) => step.on.includes(each.name));
-    if (name === step.on[0]) await act(cluster, members, step);
-  };
 
 const aptSeconds = 1800;
 

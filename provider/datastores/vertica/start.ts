@@ -5,12 +5,13 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { traffic } from "../../guest/traffic";
 import { hold as holdVolume, release } from "../../guest/volume";
+import { once } from "../../member/cluster";
 import type { Member } from "../../planning/topology";
 import { sumOf } from "../../security/bundle";
 import { gate, nodesBy, refuseIfNeeded, runsOn, tellerOf } from "./gates";
 import { initiatorOf } from "./hosts";
 import { database, noteOptions, type Vertica } from "./places";
-import { once, type Step } from "./prepare";
+import type { Step } from "./prepare";
 import { admintools, finish, patiently, stillSeconds, ToolFailed, toRest } from "./tools";
 
 /** Readies members for a start by Vertica's tools, as their unit does at a boot. */

@@ -1,3 +1,4 @@
+import { once } from "../../member/cluster";
 import { setAside } from "../../member/data";
 import { mount } from "../../member/prepare";
 import { enrol } from "./enrol";
@@ -7,7 +8,7 @@ import { bootstrap, drain, join, leave, markAsMembers, protect, rebalance } from
 import { tune } from "./parameters";
 import { dataPath } from "./places";
 import type { Do } from "./plan";
-import { configure, fetch, install, makeRoom, once, type Step } from "./prepare";
+import { configure, fetch, install, makeRoom, type Step } from "./prepare";
 import { secure } from "./secure";
 import { hold, rebuild, recover, resize, restart, start, wait } from "./start";
 
