@@ -36,7 +36,7 @@ export interface VerticaClusterArgs extends BasicClusterArgs {
   // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types; what is no parameter's value is refused by name
   configuration?: Record<string, any>;
   /** By member name, parameters of its node alone. They count before those of the database. Default: none. */
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- as above
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types
   memberConfiguration?: Record<string, Record<string, any>>;
   /**
    * Password of the superuser `dbadmin`, over TLS: 8 to 100 printable ASCII characters. With another one the former ends
