@@ -10,8 +10,7 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
 
   /** Cuts one run in each of these steps, and lets the next run end. `first` is the place of the first in the life. */
   async function cutEach(steps: string[], first: number): Promise<void> {
-    for (const [index, step] of steps.entries())
-      await trial.cutAt([step], today.kind(step, first + index), today.after(first + index));
+    await trial.cutEach(steps, first);
     await trial.up();
   }
 

@@ -64,11 +64,15 @@ export const today: Cuts = {
   after: (place) => drawn(seed, 100 + place, [0, 200, 700, 2000]),
 };
 
-/** Pulumi was seen to stay, for ever, after it had said that its run failed. */
-const runMinutes = 40;
-
 /** Milliseconds into a step, or a wait for something that the step brings about. */
 export type Moment = number | (() => Promise<unknown>);
+
+interface Cut {
+  kind: Kind;
+  after: Moment;
+  /** When the run is killed in any case: Pulumi was seen to stay, for ever, after it had said that its run failed. */
+  runMinutes: number;
+}
 
 /**
  * Runs `pulumi up`, and cuts it `after` so long into the first of these steps, such as `join` or `join orders-5`,
@@ -76,7 +80,11 @@ export type Moment = number | (() => Promise<unknown>);
  * Says which step it was; nothing when the run came to its end. The engine's events tell of each step at once; what it
  * prints leaves out those that are short.
  */
-export async function upCutAt(stack: Stack, steps: string[], kind: Kind, after: Moment): Promise<string | undefined> {
+export async function upCutAt(
+  stack: Stack,
+  steps: string[],
+  { kind, after, runMinutes }: Cut,
+): Promise<string | undefined> {
   const events = join(stack.program, "..", "events.json");
   rmSync(events, { force: true });
   const held = stack.env.PROBE_HELD!;

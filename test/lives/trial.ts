@@ -11,7 +11,7 @@ import { stack, type Stack } from "../../demo/stack";
 import { connect } from "../../provider/guest/ssh";
 import { chapters, pass } from "../../tools/chapters";
 import { inOrder } from "../support/inOrder";
-import { upCutAt, type Kind, type Moment } from "./cuts";
+import { today, upCutAt, type Kind, type Moment } from "./cuts";
 import { mostASecond, Writer, type Database } from "./writer";
 
 const folder = `${devcloud}.trial`;
@@ -36,6 +36,8 @@ export interface Trying {
 /** A cluster on real guests: a stack of a program, its members as a person reaches them, a client that writes. */
 export abstract class Trial {
   stack!: Stack;
+  /** The longest that a run which is to be cut may take. */
+  protected readonly runMinutes: number = 18;
   /** When, in milliseconds; 0 until it has. */
   private begun = 0;
   private release: () => void = () => undefined;
@@ -176,7 +178,7 @@ export abstract class Trial {
    * Cuts the first of these steps that a run comes to, and returns which: none when runs that were cut had done them.
    */
   async cutAt(steps: string[], kind: Kind, after: Moment): Promise<string | undefined> {
-    const cut = await upCutAt(this.stack, steps, kind, after);
+    const cut = await upCutAt(this.stack, steps, { kind, after, runMinutes: this.runMinutes });
     const when = typeof after === "number" ? `after ${after} ms` : "once it had acted";
     console.log(`        ${cut ? `${cut}: ${kind}, ${when}` : `${steps[0]}: runs that were cut had done it`}`);
     return cut;
@@ -186,6 +188,12 @@ export abstract class Trial {
   async cutAndUp(step: string, kind: Kind, after: number): Promise<void> {
     await this.cutAt([step], kind, after);
     await this.up();
+  }
+
+  /** Cuts one run in each of these steps, as today's seed draws it. `first` is the place of the first in the life. */
+  async cutEach(steps: string[], first: number): Promise<void> {
+    for (const [index, step] of steps.entries())
+      await this.cutAt([step], today.kind(step, first + index), today.after(first + index));
   }
 
   /** A command of ours, of this stack. */

@@ -14,6 +14,8 @@ const untilAll = (holds: () => Promise<boolean>): Promise<void> => until("each m
 
 /** The cluster `events` of the program beside this file. */
 export class CassandraTrial extends Trial {
+  /** A run may repair all members before its step comes. */
+  protected override readonly runMinutes = 40;
   private writing: Client | undefined;
 
   constructor(suite: Mocha.Suite) {
