@@ -62,15 +62,11 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
 
   it("starts from its last good epoch after all lost power only by a person's decision", async () => {
     const outage = async () => {
-      await powerCut(trial.cluster.names);
-      await powerOn(trial.cluster.names);
-      await trial.refresh();
-      const said = await trial.refused(["up", "--yes", "--skip-preview"]);
-      match(said, /last good epoch of .* is \d+\./);
-      const [, from = "", evidence = ""] = /recovery: \{ from: "(.*?)", evidence: "(.*?)" \}/.exec(said) ?? [];
-      await trial.want({ recovery: { from, evidence: "000000000000" } });
+      const { said, recovery } = await trial.loseAllPower();
+      match(said, /last good epoch of .* is \d+, which ended at \d{4}-/);
+      await trial.want({ recovery: { ...recovery, evidence: "000000000000" } });
       match(await trial.refused(["up", "--yes", "--skip-preview"]), /only by a person's decision/);
-      await trial.want({ recovery: { from, evidence } });
+      await trial.want({ recovery });
       await trial.up();
       await trial.untilItWrites();
     };

@@ -105,6 +105,8 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     await b.run("kill $(cat /run/sshd.pid)");
     breaks("start-unclean", await a.try("at start_db -d db"));
     equal(await a.run("at return_epoch -d db"), epoch);
+    const noted = new RegExp(`^Last good epoch: 0x${Number(epoch).toString(16)} ended at '\\d{4}-[\\d: -]{14}\\+00'`);
+    match(await c.run("cat /data/db/*_catalog/Epoch.log"), noted);
     await a.run("at restart_db -d db -e last");
     equal(await a.sql(rows), upTo(610));
   });

@@ -1,13 +1,11 @@
-import { Refused } from "../../errors";
 import { eventually } from "../../eventually";
 import { take } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
-import { sh } from "../../guest/shell";
 import { traffic } from "../../guest/traffic";
 import { hold as holdVolume, release } from "../../guest/volume";
 import { once } from "../../member/cluster";
 import type { Member } from "../../planning/topology";
-import { sumOf } from "../../security/bundle";
+import { evidenceOf, lastGoodEpoch, undecided } from "./epoch";
 import { gate, nodesBy, refuseIfNeeded, runsOn, tellerOf } from "./gates";
 import { initiatorOf } from "./hosts";
 import { database, noteOptions, type Vertica } from "./places";
@@ -70,28 +68,6 @@ export async function startDatabase(cluster: Vertica, members: Member[]): Promis
   }
 }
 
-/** What a person decides on: the last good epoch that these members have together. `evidence` stands for all of it. */
-async function lastGoodEpoch(cluster: Vertica, members: Member[]) {
-  const { guest } = await initiatorOf(cluster);
-  const answer = await guest.run(sh`cd /; ${admintools("return_epoch", "-d", database)}`);
-  const [, epoch] = /(\d+)\s*$/.exec(answer) ?? [];
-  if (epoch === undefined) throw new Error(`\`admintools -t return_epoch\` on ${guest.name} names no epoch: ${answer}`);
-  const names = members.map(({ name }) => name);
-  return {
-    epoch,
-    from: names[0]!,
-    evidence: sumOf([epoch, ...[...names].sort()].join(" ")).slice(0, 12),
-    words: `the last good epoch of ${names.join(", ")} is ${epoch}`,
-  };
-}
-
-const undecided = ({ words, from, evidence }: Record<"words" | "from" | "evidence", string>): Refused =>
-  new Refused(
-    "a database that was not stopped in order starts from its last good epoch only by a person's decision on what is seen now",
-    words,
-    `bring back the volumes of all other nodes, if there are any: they may have later commits. To give up what was committed after that epoch: \`recovery: { from: "${from}", evidence: "${evidence}" }\``,
-  );
-
 export const start: Step = once(async (cluster, members, { what }) => {
   if (what !== "all") for (const member of members) await startNode(cluster, member);
   else if (!(await startDatabase(cluster, members))) throw undecided(await lastGoodEpoch(cluster, members));
@@ -100,8 +76,8 @@ export const start: Step = once(async (cluster, members, { what }) => {
 export const recover: Step = once(async (cluster, members) => {
   if (await startDatabase(cluster, members)) return;
   const seen = await lastGoodEpoch(cluster, members);
-  if (seen.evidence !== cluster.want.recovery?.evidence) throw undecided(seen);
-  const words = admintools("restart_db", "-d", database, "-e", seen.epoch, ...patiently);
+  if (evidenceOf(seen) !== cluster.want.recovery?.evidence) throw undecided(seen);
+  const words = admintools("restart_db", "-d", database, "-e", String(seen.epoch), ...patiently);
   await finish((await initiatorOf(cluster)).guest, `start the database from epoch ${seen.epoch}`, words);
 });
 

@@ -1,13 +1,15 @@
-import { deepEqual, equal } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { exec, servePackages } from "../../../devcloud";
+import { exec, powerCut, powerOn, servePackages } from "../../../devcloud";
+import { vsql } from "../../../provider/datastores/vertica/vsql";
 import { verticaPackages, type Release } from "../../vertica/packages";
 import { Trial, until, type Lost } from "../trial";
 import type { Database } from "../writer";
 import { Client, rowsOf, type Access } from "./client";
 
 const quiet = () => undefined;
+const rowsPerMib = 256;
 
 /** The cluster `warehouse` of the program beside this file, with the stand-in for Vertica. */
 export class VerticaTrial extends Trial {
@@ -60,6 +62,31 @@ export class VerticaTrial extends Trial {
     const { exitCode, all } = await this.cli("status");
     equal(exitCode, 0, all);
     await this.nothingToDo();
+  }
+
+  /** Commits so many MiB of rows to a new table. The stand-in takes four seconds to move one. */
+  async loadBallast(mib: number): Promise<void> {
+    const rows = Array.from({ length: mib * rowsPerMib }, (_, id) => `${id}|${"x".repeat(4096)}\n`).join("");
+    const script = `CREATE TABLE ballast (id int, filler varchar(5000)) SEGMENTED BY HASH(id) ALL NODES;
+COPY ballast FROM STDIN ABORT ON ERROR;\n${rows}\\.\n`;
+    await this.cluster.guest(this.cluster.names[0]!).look(`cd /; ${vsql.join(" ")}`, script);
+  }
+
+  /** The table of `loadBallast` has each of its rows once. */
+  async hasBallast(mib: number): Promise<void> {
+    const counts = ["count(*)", "count(DISTINCT id)"].map((count) => this.column(`SELECT ${count} FROM ballast`));
+    deepEqual((await Promise.all(counts)).flat().map(Number), [mib * rowsPerMib, mib * rowsPerMib]);
+  }
+
+  /** Cuts the power of all members. Returns what the next run says, and the decision that it prints. */
+  async loseAllPower(): Promise<{ said: string; recovery: { from: string; evidence: string } }> {
+    await powerCut(this.cluster.names);
+    await powerOn(this.cluster.names);
+    await this.refresh();
+    const said = await this.refused(["up", "--yes", "--skip-preview"]);
+    const [, from, evidence] = /recovery: \{ from: "(.*?)", evidence: "(.*?)" \}/.exec(said) ?? [];
+    ok(from && evidence, said);
+    return { said, recovery: { from, evidence } };
   }
 
   /** Deletes a member's server and its volume, as a cloud loses them, and has the stack see that. */

@@ -93,6 +93,7 @@ class Node:
             catalogs.save(self.folder, catalog)
             self.store.follow(catalog)
             self.catalog = catalog
+            self.note_epoch()
             self.started_with = self.started_with or catalog
             self.newcomers = {name: heard for name, heard in list(self.newcomers.items()) if name not in catalog["up"]}
             self.state = "SHUTDOWN" if catalog["clean"] else "UP"
@@ -102,6 +103,18 @@ class Node:
             if generation != self.promised:
                 raise Lost(self.name)
             self.store.commit(epoch, closed, rows)
+            self.note_epoch()
+
+    def note_epoch(self) -> None:
+        """Writes Epoch.log, once there was a commit. It is for people: the node itself goes by its store."""
+        for epoch, closed in self.store.epochs(self.store.epoch):
+            ended = time.strftime("%F %T+00", time.gmtime(closed))
+            places.write(
+                Path(self.folder) / "Epoch.log",
+                f"Last good epoch: {epoch:#x} ended at '{ended}'\n"
+                f"Last good catalog version: {self.catalog['version']:#x}\n"
+                f"K-safety: {self.catalog['k']}\n",
+            )
 
     def stage(self, layout: int, rows: list[Row]) -> None:
         with self.writing():
