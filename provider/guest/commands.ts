@@ -5,6 +5,7 @@ import { Readable, type Writable } from "node:stream";
 import type { NodeSSH } from "node-ssh";
 import type { ClientChannel } from "ssh2";
 import { CommandFailed, reason } from "../errors";
+import { Dialogue, tooLate, type Outcome } from "./dialogue";
 import { pieces } from "./feed";
 import type { Guest } from "./guest";
 import { onlyUnder } from "./lease";
@@ -14,6 +15,8 @@ import { sh } from "./shell";
 /** Seconds that one command may take. What may take longer runs in a unit on the guest, and runs ask for its state. */
 const lookSeconds = 60;
 const runSeconds = 900;
+/** Seconds for which a command that keeps running gets new questions: it may grow with each. */
+const keptSeconds = 300;
 /** Seconds that a command whose time is over is still waited for. Then the connection to its guest is cut. */
 const graceSeconds = 30;
 
@@ -96,34 +99,61 @@ export const printOver =
     if (code !== 0) throw failed(stderr);
   };
 
+/** The line that runs a script as root for at most so many seconds. Bash would else read a start-up file, which may print. */
+const asRoot = (session: Session, seconds: number, script: string): string =>
+  sh`${[...become(session), "timeout", String(seconds), "/bin/bash", "--norc", "-euo", "pipefail", "-c", script]}`;
+
+/** Runs a script to its end. */
+async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: number): Promise<Outcome> {
+  // `timeout` ends what hangs on the guest, but not what waits there for a disk that does not answer.
+  let hangs = false;
+  const late = setTimeout(
+    () => {
+      hangs = true;
+      ssh.connection?.destroy();
+    },
+    (seconds + graceSeconds) * 1000,
+  );
+  const outcome = await ssh
+    .execCommand(line, { stdin, noTrim: true })
+    .catch((error) => ({ code: null, stdout: "", stderr: reason(error) }))
+    .finally(() => clearTimeout(late));
+  return hangs ? { ...outcome, stderr: `${outcome.stderr}\n${lateWords(seconds)}` } : outcome;
+}
+
+const lateWords = (seconds: number): string => `it did not end within ${seconds} s`;
+
+/** Asks commands that keep running. One that is busy, or old, is started once more. */
+function dialoguesOver(ssh: NodeSSH, session: Session): (command: string, line: string) => Promise<Outcome> {
+  const idle = new Map<string, Dialogue>();
+  return async (command, line) => {
+    const kept = idle.get(command);
+    idle.delete(command);
+    if (kept && Date.now() - kept.began > keptSeconds * 1000) kept.end();
+    const dialogue = kept && !kept.hasEnded ? kept : new Dialogue(ssh, asRoot(session, runSeconds, command));
+    const outcome = await dialogue.ask(line, lookSeconds);
+    idle.get(command)?.end();
+    idle.set(command, dialogue);
+    return outcome;
+  };
+}
+
 export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
   const redact = (text: string) => redacted(session, text);
-  const execute = async (seconds: number, command: string, stdin = "", shown = command) => {
-    // Bash takes a connection for a remote shell's, and would read its start-up file, which may print.
-    // `timeout` ends what hangs on the guest, but not what waits there for a disk that does not answer.
-    let hangs = false;
-    const late = setTimeout(
-      () => {
-        hangs = true;
-        ssh.connection?.destroy();
-      },
-      (seconds + graceSeconds) * 1000,
-    );
-    const script = onlyWhole(stdin) + command;
-    const shell = ["timeout", String(seconds), "/bin/bash", "--norc", "-euo", "pipefail", "-c", script];
-    const { code, stdout, stderr } = await ssh
-      .execCommand(sh`${[...become(session), ...shell]}`, { stdin, noTrim: true })
-      .catch((error) => ({ code: null, stdout: "", stderr: reason(error) }))
-      .finally(() => clearTimeout(late));
-    const why = code === 124 || hangs ? `${stderr}\nit did not end within ${seconds} s` : stderr;
+  const outputOf = ({ code, stdout, stderr }: Outcome, shown: string, seconds: number) => {
+    const why = code === tooLate ? `${stderr}\n${lateWords(seconds)}` : stderr;
     if (code !== 0) throw new CommandFailed(name, redact(shown), code, redact(why));
     return stdout;
   };
+  const execute = async (seconds: number, command: string, stdin = "", shown = command) =>
+    outputOf(await runOnce(ssh, asRoot(session, seconds, onlyWhole(stdin) + command), stdin, seconds), shown, seconds);
+  const ask = dialoguesOver(ssh, session);
   const run = (command: string, stdin?: string) =>
     execute(runSeconds, `${onlyUnder(session.run)}\n${command}`, stdin, command);
   return {
     name,
-    look: (command, stdin) => execute(lookSeconds, command, stdin),
+    look: async (command, stdin = "", { keep } = { keep: false }) =>
+      keep ? outputOf(await ask(command, stdin), command, lookSeconds) : execute(lookSeconds, command, stdin),
     run,
     async write(path, content, { mode = "0644", owner = "root:root" } = {}) {
       // A power cut must find the old file or the new one: renamed before its content is on the disk, it would be

@@ -26,6 +26,43 @@ describe("ssh", () => {
     return it;
   };
 
+  describe("commands that are kept", () => {
+    const keep = { keep: true };
+    const counting = `n=0; while read -r line; do [ "$line" != fail ] || { echo s3cr3t >&2; exit 3; }; echo "$((n += 1)) $line"; done`;
+
+    it("answer one look after another from one process, and looks at the same time from several", async () => {
+      const it = await guest();
+      equal(await it.look(counting, "ä\n", keep), "1 ä\n");
+      equal(await it.look(counting, "b\n", keep), "2 b\n");
+      deepEqual(await Promise.all(["c\n", "d\n"].map((line) => it.look(counting, line, keep))), ["3 c\n", "1 d\n"]);
+    });
+
+    it("fail like others, without secrets, and start again for the next look", async () => {
+      const it = await guest();
+      await rejects(it.look(counting, "fail\n", keep), /exit code 3\): \[secret\]/);
+      equal(await it.look(counting, "a\n", keep), "1 a\n");
+    });
+
+    it("give no look the answer to another", async () => {
+      const it = await guest();
+      const twice = `while read -r line; do printf '%s\\n' "$line" unasked; done`;
+      equal(await it.look(twice, "a\n", keep), "a\n");
+      await sleep(200);
+      equal(await it.look(twice, "b\n", keep), "b\n");
+    });
+
+    it("end with their connection, and fail after it", async () => {
+      const { guest: it, close } = await at.reach();
+      const command = `${counting} # touch ${at.box.folder}/never`;
+      await it.look(command, "a\n", keep);
+      ok(await leftIn(at.box.folder));
+      close();
+      for (let tries = 0; tries < 50 && (await leftIn(at.box.folder)); tries++) await sleep(100);
+      equal(await leftIn(at.box.folder), false);
+      await rejects(it.look(command, "b\n", keep), /the connection was lost/);
+    });
+  });
+
   describe("commands", () => {
     it("give back their output as it was, blanks, many bytes and all", async () => {
       const it = await guest();
