@@ -11,8 +11,8 @@ const isOfCluster = ({ name }: Guest): boolean => roleOf(name) === "config";
 
 /** Whether the users of a replica set have the passwords that they are to have. */
 export async function isSecured({ passwords }: MongoDb, primary: Guest): Promise<boolean> {
-  if (isOfCluster(primary) && !(await letsIn(primary, asOwnUser(primary.name)))) return false;
-  return letsIn(primary, asAdministrator(primary.name, passwords[0]));
+  if (isOfCluster(primary) && !(await letsIn(primary, asOwnUser))) return false;
+  return letsIn(primary, asAdministrator(passwords[0]));
 }
 
 /** Makes the users of a replica set, or gives them their passwords. */

@@ -9,6 +9,7 @@ import { nameOf, type MongoDb } from "./configuration";
 import { serverOf } from "./observe";
 import { hasAllData, ownLagIn, primaryHostIn, type Told } from "./replication";
 import { groupOf, hasVolume } from "./roles";
+import { logIn } from "./scripts";
 import { asAdministrator, mongosh } from "./shell";
 import { softwareOf } from "./vendor";
 
@@ -48,5 +49,5 @@ function wrongIn(cluster: MongoDb, name: string, told: Told): string | undefined
 /** What the shell prints of an expression, logged in to a member as its administrator. */
 export function command({ passwords }: MongoDb, guest: Guest, words: string[]): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval 'load("/dev/stdin")' --eval ${words.join(" ")}`;
-  return guest.run(`${mongosh} ${shell}`, asAdministrator(guest.name, passwords[0]));
+  return guest.run(`${mongosh} ${shell}`, logIn(guest.name, asAdministrator(passwords[0])));
 }

@@ -1,7 +1,8 @@
+import { CommandFailed } from "../../errors";
 import type { Guest } from "../../guest/guest";
-import { authorityFile, keyFile } from "./configuration";
-import { ports } from "./machine";
-import { hasVolume, roleOf } from "./roles";
+import { sh } from "../../guest/shell";
+import { hasVolume } from "./roles";
+import { answering, type Login } from "./scripts";
 
 /** A command as MongoDB's manual has it, in extended JSON. `$db` is its database, by default `admin`. */
 export type Command = Record<string, unknown> & { $db?: string };
@@ -21,61 +22,59 @@ export interface Found<Document> extends Reply {
 /** Seconds after which a server that hangs is not waited for. A look at a guest ends after 60. */
 const patience = { look: 50, run: 150 };
 
-/** The shell, which leaves no log and no history. It opens its input by name, which takes a pipe. */
-export const mongosh = `set -o pipefail; home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; cat | HOME=$home`;
+/** The words before the shell, by which it leaves no log and no history. It opens its input by name, which takes a pipe. */
+export const mongosh = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
 
-/** A script's line that connects `db` to the server of this guest. `login` is an expression for `user:password`. */
-function connection(member: string, login?: string, source = "admin"): string {
-  const options = `directConnection=true&tls=true&tlsCAFile=${authorityFile}&serverSelectionTimeoutMS=20000`;
-  const place = `127.0.0.1:${ports[roleOf(member)]}/?${options}`;
-  const url = login ? `"mongodb://" + ${login} + "@${place}&authSource=${source}"` : `"mongodb://${place}"`;
-  return `db = new Mongo(${url}).getDB("admin");`;
-}
-
-/** The provider's own user on the config servers. Its password is what the key file has. */
+/** The provider's own user on the config servers. */
 export const ownUser = "datastores";
+export const asOwnUser: Login = { user: ownUser, source: "admin" };
 
-const withKey = (user: string): string => `"${user}:" + fs.readFileSync("${keyFile}", "utf8").trim()`;
-
-/** A script's line that logs in as the provider's own user. */
-export const asOwnUser = (member: string): string => connection(member, withKey(ownUser));
+/** The administrator of people. */
+export const asAdministrator = (password: string): Login => ({ user: "admin", password, source: "admin" });
 
 /**
  * Logs in as members do to each other: that works before there is any user, and whatever people did to users. A router
  * lets nobody in that way.
  */
-const asProvider = (member: string): string =>
-  hasVolume(member) ? connection(member, withKey("__system"), "local") : asOwnUser(member);
+const asProvider = (member: string): Login => (hasVolume(member) ? { user: "__system", source: "local" } : asOwnUser);
 
-/** A script's line that logs in as the administrator of people. */
-export const asAdministrator = (member: string, password: string): string =>
-  connection(member, JSON.stringify(`admin:${encodeURIComponent(password)}`));
-
-/** A script that prints the reply to each command on a line. */
-const scriptOf = (login: string, commands: Command[]): string => `${login}
-for (const { $db, ...command } of EJSON.parse(${JSON.stringify(JSON.stringify(commands))})) {
-  try { print(EJSON.stringify(db.getSiblingDB($db ?? "admin").runCommand(command))); }
-  catch (error) { print(JSON.stringify({ ok: 0, codeName: error.codeName, errmsg: error.message })); }
+/** A line of input for `answering`. */
+export interface Request {
+  login?: Login;
+  commands: Command[];
+  /** Logs in once more: a connection stays open when its password changes. */
+  anew?: true;
 }
-`;
+
+/** What the shell prints of a request. A shell needs a second to start, so one is kept for all looks of a run. */
+async function printed(guest: Guest, way: "look" | "run", request: Request): Promise<string> {
+  const shell = sh`mongosh --quiet --norc --nodb --eval ${answering(guest.name)}`;
+  const line = `${JSON.stringify({ ...request, milliseconds: patience[way] * 1000 })}\n`;
+  if (way === "run") return guest.run(`${mongosh} timeout ${patience.run} ${shell} 2>&1 || true`, line);
+  return guest.look(`${mongosh} ${shell}`, line, { keep: true }).catch((error) => {
+    if (!(error instanceof CommandFailed) || error.code === null) throw error;
+    return error.stderr;
+  });
+}
 
 /** Has the shell log in and send commands. If it cannot log in, each reply says why. */
-async function send(guest: Guest, way: "look" | "run", login: string, commands: Command[]): Promise<Reply[]> {
-  const shell = `${mongosh} timeout ${patience[way]} mongosh --quiet --norc --nodb --file /dev/stdin 2>&1 || true`;
-  const lines = (await guest[way](shell, scriptOf(login, commands))).split("\n").filter(Boolean);
-  const replies = lines.filter((line) => line.startsWith("{")).map((line) => JSON.parse(line) as Reply);
-  const errmsg = lines.find((line) => !line.startsWith("{")) ?? `no answer within ${patience[way]} s`;
-  return commands.map((_, index) => replies[index] ?? { ok: 0, errmsg });
+async function send(guest: Guest, way: "look" | "run", request: Request): Promise<Reply[]> {
+  const text = await printed(guest, way, request);
+  const lines = text.split("\n").filter(Boolean);
+  const answer = lines.find((line) => line.startsWith("[{"));
+  const replies = answer ? (JSON.parse(answer) as Reply[]) : [];
+  const unanswered = { ok: 0, errmsg: replies.at(-1)?.errmsg ?? lines[0] ?? `no answer within ${patience[way]} s` };
+  return request.commands.map((_, index) => replies[index] ?? unanswered);
 }
 
-/** The replies of a member's server to commands that change nothing. Ask for all at once: a shell starts in a second. */
+/** The replies of a member's server to commands that change nothing. */
 export async function ask<Replies extends Reply[]>(guest: Guest, ...commands: Command[]): Promise<Replies> {
-  return (await send(guest, "look", asProvider(guest.name), commands)) as Replies;
+  return (await send(guest, "look", { login: asProvider(guest.name), commands })) as Replies;
 }
 
 /** The reply to a command that changes something, also if the server refuses it. */
 export async function attempt<Answer extends Reply>(guest: Guest, command: Command): Promise<Answer> {
-  return (await send(guest, "run", asProvider(guest.name), [command]))[0] as Answer;
+  return (await send(guest, "run", { login: asProvider(guest.name), commands: [command] }))[0] as Answer;
 }
 
 /** Has a server do a command. Throws if it does not. */
@@ -95,14 +94,12 @@ export function succeeded<Answer extends Reply>(guest: Guest, command: Command, 
 
 const ping = { ping: 1 };
 
-const pingAfter = async (guest: Guest, login: string): Promise<Reply> => (await send(guest, "look", login, [ping]))[0]!;
-
 /** What a server answers to somebody who does not log in. */
-export const knock = (guest: Guest): Promise<Reply> => pingAfter(guest, connection(guest.name));
+export const knock = async (guest: Guest): Promise<Reply> => (await send(guest, "look", { commands: [ping] }))[0]!;
 
 /** Whether a server accepts a login. Throws where it does not say. */
-export async function letsIn(guest: Guest, login: string): Promise<boolean> {
-  const reply = await pingAfter(guest, login);
+export async function letsIn(guest: Guest, login: Login): Promise<boolean> {
+  const reply = (await send(guest, "look", { login, commands: [ping], anew: true }))[0]!;
   return !reply.errmsg?.includes("Authentication failed") && succeeded(guest, ping, reply).ok === 1;
 }
 

@@ -1,17 +1,13 @@
 import { hostOf, type MongoDb } from "../../../../provider/datastores/mongodb/configuration";
 import { options } from "../../../../provider/datastores/mongodb/options";
 import type { Entry } from "../../../../provider/datastores/mongodb/replication";
-import type { Command } from "../../../../provider/datastores/mongodb/shell";
+import type { Command, Request } from "../../../../provider/datastores/mongodb/shell";
 import { cluster, member } from "../../../support/cluster";
 
 export const shard = ["db-1-1", "db-1-2", "db-1-3"];
 
 const states = { primary: 1, secondary: 2, syncing: 5 };
 type State = keyof typeof states | "down";
-
-/** The commands in a script for the shell. */
-const commandsIn = (script: string): Command[] =>
-  JSON.parse(JSON.parse(/EJSON\.parse\((".*")\)\) \{/.exec(script)![1]!));
 
 /**
  * A shard of three voters for steps to be tried on. A member that is started syncs until it was asked twice. `refused`
@@ -60,9 +56,7 @@ export function servers(first: Record<string, State>, refused: Record<string, st
 
   function answer(name: string, command: string, input = ""): string {
     if (command.includes("mongosh"))
-      return commandsIn(input)
-        .map((each) => `${JSON.stringify({ ok: 1, ...replyTo(name, each) })}\n`)
-        .join("");
+      return JSON.stringify((JSON.parse(input) as Request).commands.map((each) => ({ ok: 1, ...replyTo(name, each) })));
     const [, act] = /systemctl (start|stop)/.exec(command) ?? [];
     if (act) {
       now[name] = act === "start" ? "syncing" : "down";

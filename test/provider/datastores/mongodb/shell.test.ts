@@ -12,11 +12,11 @@ describe("mongodb: the shell", () => {
   it("answers each command with why it could not log in", async () => {
     const errmsg = "MongoNetworkError: connect ECONNREFUSED 127.0.0.1:27018";
     const failed = { ok: 0, errmsg };
-    deepEqual(await ask(guestThatPrints(`${errmsg}\n`).guest, { ping: 1 }, { hello: 1 }), [failed, failed]);
+    deepEqual(await ask(guestThatPrints(JSON.stringify([failed])).guest, { ping: 1 }, { hello: 1 }), [failed, failed]);
   });
 
   it("takes no write for done that most members lack, and shows its password nowhere", async () => {
-    const { guest, commands } = guestThatPrints('{"ok":1,"writeConcernError":{"errmsg":"timed out"}}\n');
+    const { guest, commands } = guestThatPrints('[{"ok":1,"writeConcernError":{"errmsg":"timed out"}}]\n');
     await rejects(
       tell(guest, { createUser: "admin", pwd: "a-secret" }),
       ({ message }: Error) => message.includes("createUser with: timed out") && !message.includes("a-secret"),
@@ -25,7 +25,7 @@ describe("mongodb: the shell", () => {
   });
 
   it("takes no silence for a wrong password, or for a cluster without shards", async () => {
-    await rejects(letsIn(guestThatPrints("").guest, asOwnUser("db-1-1")), /no answer within/);
+    await rejects(letsIn(guestThatPrints("").guest, asOwnUser), /no answer within/);
     const silent = { ok: 0, errmsg: "not now" };
     await rejects(async () => shardingIn([silent, silent, silent]), /does not say which shards there are: not now/);
   });

@@ -1,0 +1,61 @@
+import { authorityFile, keyFile } from "./configuration";
+import { ports } from "./machine";
+import { roleOf } from "./roles";
+
+/** Who logs in. Without `password` it is what the key file has. `source` is the database of the user. */
+export interface Login {
+  user: string;
+  password?: string;
+  source: string;
+}
+
+/** A function for the shell that connects to the server of this guest. */
+const connectOn = (member: string): string => `function connectAs(login, milliseconds) {
+  const { user, password = fs.readFileSync("${keyFile}", "utf8").trim(), source } = login ?? { password: "" };
+  const [before, after] = login ? [user + ":" + encodeURIComponent(password) + "@", "&authSource=" + source] : ["", ""];
+  const options = "directConnection=true&serverMonitoringMode=poll&tls=true&tlsCAFile=${authorityFile}&serverSelectionTimeoutMS=20000&socketTimeoutMS=";
+  return new Mongo("mongodb://" + before + "127.0.0.1:${ports[roleOf(member)]}/?" + options + milliseconds + after);
+}`;
+
+/** A script that connects the shell's `db`, and waits for answers without end. */
+export const logIn = (member: string, login: Login): string =>
+  `${connectOn(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
+
+/** A script that answers each request with a line of replies. Where the server cannot be reached, they end with the reason. */
+export const answering = (member: string): string => `${connectOn(member)}
+const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536);
+function nextLine() {
+  let line = Buffer.alloc(0);
+  while (line.at(-1) !== 10) {
+    const length = fs.readSync(input, buffer);
+    if (length === 0) return undefined;
+    line = Buffer.concat([line, buffer.subarray(0, length)]);
+  }
+  return line.toString();
+}
+const failure = (error) => ({ ok: 0, codeName: error.codeName, errmsg: error.message });
+const open = new Map();
+function repliesTo(request) {
+  const key = JSON.stringify(request.login), wasOpen = open.has(key), replies = [];
+  try {
+    if (!wasOpen) open.set(key, connectAs(request.login, request.milliseconds));
+    for (const { $db = "admin", ...command } of request.commands) {
+      try { replies.push(open.get(key).getDB($db).runCommand(command)); }
+      catch (error) { if (error.codeName === undefined) throw error; replies.push(failure(error)); }
+    }
+  } catch (error) {
+    close(key);
+    // The server may have restarted since the last request.
+    return wasOpen && !/timed out/.test(error.message) ? repliesTo(request) : [...replies, failure(error)];
+  }
+  return replies;
+}
+function close(key) {
+  try { open.get(key)?.close(); } catch {}
+  open.delete(key);
+}
+for (let line = nextLine(); line; line = nextLine()) {
+  const request = EJSON.parse(line);
+  if (request.anew) close(JSON.stringify(request.login));
+  print(EJSON.stringify(repliesTo(request)));
+}`;
