@@ -36,6 +36,9 @@ describe("a MongoDB cluster on real guests", function () {
       const things = Array.from({ length: ballast }, () => ({ filler: randomBytes(100 * 1024) }));
       await driver.db("ballast").collection("things").insertMany(things);
     });
+    // Else the chunks could not come back within 15 minutes.
+    for (const name of ["catalog-1-1", "catalog-1-2", "catalog-1-3"])
+      await trial.said(name, "db.adminCommand({ setParameter: 1, orphanCleanupDelaySecs: 5 })");
     await trial.want({ shards: 2 });
     match((await trial.previewed()).join("; "), /initiate catalog-2-1; join catalog-2-2; join catalog-2-3; add /);
     await trial.during("grow 1 to 2 shards", () => trial.up());
