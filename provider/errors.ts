@@ -28,6 +28,9 @@ export class CommandFailed extends Error {
   }
 }
 
+/** Whether a command failed for its connection. A run does not dial again, so no wait mends that. */
+export const isConnectionLost = (error: unknown): boolean => error instanceof CommandFailed && error.code === null;
+
 /** A wait met its deadline. */
 export class TimedOut extends Error {
   override name = "TimedOut";

@@ -1,4 +1,4 @@
-import { reason } from "../../errors";
+import { isConnectionLost, reason } from "../../errors";
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
@@ -32,7 +32,7 @@ export async function toldByAll(cluster: MongoDb, members: string[]): Promise<Ma
       const unit = await stateOf(guest, unitOf(name));
       return unit === "active" ? await toldOn(guest) : { status: { ok: 0, errmsg: `MongoDB is ${unit}` } };
     } catch (error) {
-      return { status: { ok: 0, errmsg: reason(error) } };
+      return { status: { ok: 0, errmsg: reason(error) }, ...(isConnectionLost(error) && { isCutOff: true }) };
     }
   };
   return new Map(await Promise.all(members.map(async (name) => [name, await told(name)] as const)));
@@ -91,6 +91,8 @@ export async function gate(cluster: MongoDb, member: string): Promise<void> {
     const primary = [...all.values()].find(({ state, config }) => state === "primary" && config);
     if (!primary) return `no primary: ${[...all].map(([name, told]) => wordsOf(name, told)).join("; ")}`;
     const voters = primary.config!.members.filter(({ votes }) => votes > 0).map(({ host }) => nameOf(cluster, host));
+    const cutOff = voters.map((name) => all.get(name)).find((told) => told?.isCutOff);
+    if (cutOff) throw new Error(`${cutOff.status.errmsg}. Run \`pulumi up\` again`);
     const complaints = voters.flatMap((name) => wrongWith(name, all.get(name), primary));
     return complaints.length === 0 || complaints.join("; ");
   });

@@ -44,6 +44,8 @@ export interface Told {
   state?: View["state"];
   status: Status;
   config?: Config;
+  /** The run has lost its connection to the guest. */
+  isCutOff?: true;
 }
 
 export const aboutSet: Command[] = [{ replSetGetStatus: 1 }, { replSetGetConfig: 1 }];

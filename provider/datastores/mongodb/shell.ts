@@ -1,4 +1,4 @@
-import { CommandFailed } from "../../errors";
+import { CommandFailed, isConnectionLost } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { hasVolume } from "./roles";
@@ -52,7 +52,7 @@ async function printed(guest: Guest, way: "look" | "run", request: Request): Pro
   const line = `${JSON.stringify({ ...request, milliseconds: patience[way] * 1000 })}\n`;
   if (way === "run") return guest.run(`${mongosh} timeout ${patience.run} ${shell} 2>&1 || true`, line);
   return guest.look(`${mongosh} ${shell}`, line, { keep: true }).catch((error) => {
-    if (!(error instanceof CommandFailed) || error.code === null) throw error;
+    if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return error.stderr;
   });
 }

@@ -1,4 +1,4 @@
-import { Refused, reason } from "../../errors";
+import { isConnectionLost, Refused, reason } from "../../errors";
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { membersOf, nameOf, type Vertica } from "./places";
@@ -54,6 +54,7 @@ export async function gate(cluster: Vertica): Promise<void> {
       const seen = Object.entries(await nodesBy(cluster, await cluster.guest(name)));
       return seen.flatMap(([other, { state }]) => (state === "UP" ? [] : [`${name} sees ${other} as ${state}`]));
     } catch (error) {
+      if (isConnectionLost(error)) throw error;
       return [reason(error)];
     }
   };

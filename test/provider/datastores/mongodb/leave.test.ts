@@ -1,5 +1,6 @@
 import { deepEqual, rejects } from "node:assert/strict";
 import { leave } from "../../../../provider/datastores/mongodb/leave";
+import { CommandFailed } from "../../../../provider/errors";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { servers } from "./servers";
@@ -24,6 +25,14 @@ describe("mongodb: a primary that leaves", () => {
     const shard = servers(whole, { replSetStepDown: "ExceededTimeLimit" });
     await rejects(primaryLeaves(shard), /another to take over from db-1-1/);
     deepEqual(shard.done, []);
+  });
+
+  it("stays, and does not wait, once the connection to another voter is lost", async () => {
+    const { set, done } = servers(whole);
+    const look = (command: string) => Promise.reject(new CommandFailed("db-1-3", command, null, "Not connected"));
+    const guest = async (name: string) => ({ ...(await set.guest(name)), ...(name === "db-1-3" && { look }) });
+    await rejects(primaryLeaves({ set: { ...set, guest }, done }), { name: "Error", message: /connection was lost/ });
+    deepEqual(done, []);
   });
 
   it("stays while another voter is down", async () => {
