@@ -31,11 +31,12 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await trial.isWell();
   });
 
-  it("shrinks by two members, its primary among them, though a leave is cut", async () => {
+  it("shrinks by a router and two members, its primary among them, though a leave is cut", async () => {
     const stay = ["catalog-1-3", "catalog-1-4", "catalog-1-5"];
-    await trial.want({ membersPerShard: 3, without: ["catalog-1-1", "catalog-1-2"] });
+    await trial.want({ membersPerShard: 3, routers: 1, without: ["catalog-1-1", "catalog-1-2"] });
     await trial.during("shrink 5 to 3, cut", () => cutEach(["leave"], 11), { within: 120 });
     deepEqual(await membersOfShard(), stay);
+    deepEqual((await trial.outputs<{ endpoints: string[] }>()).endpoints.length, 1);
     await trial.isWell();
   });
 
@@ -43,6 +44,17 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await trial.want({ configuration: JSON.stringify({ config: { "net.maxIncomingConnections": 500 } }) });
     await trial.during("a setting, cut", () => cutEach(["pause", "restart", "resume"], 12), { within: 120 });
     deepEqual(await trial.said("catalog-router-1", "sh.getBalancerState()"), "true");
+    await trial.isWell();
+  });
+
+  it("gets another password, though that is cut", async () => {
+    await trial.want({ password: "another password" });
+    const change = async () => {
+      await cutEach(["secure"], 17);
+      await trial.changeOver();
+      await trial.untilItWrites();
+    };
+    await trial.during("another password, cut", change, { within: 300 });
     await trial.isWell();
   });
 
