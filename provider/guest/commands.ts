@@ -123,17 +123,20 @@ async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: numbe
 
 const lateWords = (seconds: number): string => `it did not end within ${seconds} s`;
 
-/** Asks commands that keep running. One that is busy, or old, is started once more. */
+/** Asks commands that keep running, one question after another. One that has ended, or is old, is started again. */
 function dialoguesOver(ssh: NodeSSH, session: Session): (command: string, line: string) => Promise<Outcome> {
-  const idle = new Map<string, Dialogue>();
-  return async (command, line) => {
-    const kept = idle.get(command);
-    idle.delete(command);
-    if (kept && Date.now() - kept.began > keptSeconds * 1000) kept.end();
-    const dialogue = kept && !kept.hasEnded ? kept : new Dialogue(ssh, asRoot(session, runSeconds, command));
-    const outcome = await dialogue.ask(line, lookSeconds);
-    idle.get(command)?.end();
-    idle.set(command, dialogue);
+  const kept = new Map<string, Dialogue>();
+  let last: Promise<unknown> = Promise.resolve();
+  const ask = (command: string, line: string) => {
+    let dialogue = kept.get(command);
+    if (dialogue && Date.now() - dialogue.began > keptSeconds * 1000) dialogue.end();
+    if (!dialogue || dialogue.hasEnded) dialogue = new Dialogue(ssh, asRoot(session, runSeconds, command));
+    kept.set(command, dialogue);
+    return dialogue.ask(line, lookSeconds);
+  };
+  return (command, line) => {
+    const outcome = last.then(() => ask(command, line));
+    last = outcome;
     return outcome;
   };
 }

@@ -21,9 +21,8 @@ const connectOn = (member: string): string => `function connectAs(login, millise
 export const logIn = (member: string, login: Login): string =>
   `${connectOn(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
 
-/** A script that answers each request with a line of replies. Where the server cannot be reached, they end with the reason. */
-export const answering = (member: string): string => `${connectOn(member)}
-const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536);
+/** The body of a function that answers each request with a line of replies. */
+const serve = `const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536), open = new Map();
 function nextLine() {
   let line = Buffer.alloc(0);
   while (line.at(-1) !== 10) {
@@ -34,28 +33,34 @@ function nextLine() {
   return line.toString();
 }
 const failure = (error) => ({ ok: 0, codeName: error.codeName, errmsg: error.message });
-const open = new Map();
-function repliesTo(request) {
+async function repliesTo(request) {
   const key = JSON.stringify(request.login), wasOpen = open.has(key), replies = [];
   try {
-    if (!wasOpen) open.set(key, connectAs(request.login, request.milliseconds));
+    if (!wasOpen) open.set(key, await connectAs(request.login, request.milliseconds));
     for (const { $db = "admin", ...command } of request.commands) {
-      try { replies.push(open.get(key).getDB($db).runCommand(command)); }
+      try { replies.push(await open.get(key).getDB($db).runCommand(command)); }
       catch (error) { if (error.codeName === undefined) throw error; replies.push(failure(error)); }
     }
   } catch (error) {
-    close(key);
+    await close(key);
     // The server may have restarted since the last request.
     return wasOpen && !/timed out/.test(error.message) ? repliesTo(request) : [...replies, failure(error)];
   }
   return replies;
 }
-function close(key) {
-  try { open.get(key)?.close(); } catch {}
+async function close(key) {
+  try { await open.get(key)?.close(); } catch {}
   open.delete(key);
 }
 for (let line = nextLine(); line; line = nextLine()) {
   const request = EJSON.parse(line);
-  if (request.anew) close(JSON.stringify(request.login));
-  print(EJSON.stringify(repliesTo(request)));
+  if (request.anew) await close(JSON.stringify(request.login));
+  await print(EJSON.stringify(await repliesTo(request)));
 }`;
+
+/**
+ * A script that answers each request with a line of replies. Where the server cannot be reached, they end with the reason.
+ * It is handed to `Function`: the shell rewrites all other code before it runs it, which takes a second for this much.
+ */
+export const answering = (member: string): string =>
+  `Function(${JSON.stringify(`return (async () => { ${connectOn(member)}\n${serve} })()`)})()`;

@@ -30,11 +30,11 @@ describe("ssh", () => {
     const keep = { keep: true };
     const counting = `n=0; while read -r line; do [ "$line" != fail ] || { echo s3cr3t >&2; exit 3; }; echo "$((n += 1)) $line"; done`;
 
-    it("answer one look after another from one process, and looks at the same time from several", async () => {
+    it("answer all looks from one process, also those that come at the same time", async () => {
       const it = await guest();
       equal(await it.look(counting, "ä\n", keep), "1 ä\n");
       equal(await it.look(counting, "b\n", keep), "2 b\n");
-      deepEqual(await Promise.all(["c\n", "d\n"].map((line) => it.look(counting, line, keep))), ["3 c\n", "1 d\n"]);
+      deepEqual(await Promise.all(["c\n", "d\n"].map((line) => it.look(counting, line, keep))), ["3 c\n", "4 d\n"]);
     });
 
     it("fail like others, without secrets, and start again for the next look", async () => {
