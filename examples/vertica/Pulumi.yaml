@@ -1,5 +1,5 @@
 name: vertica
-description: A Vertica database on three members, in work
+description: A Vertica database on three members
 runtime: nodejs
 config:
   privateKey:
