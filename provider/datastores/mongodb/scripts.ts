@@ -62,5 +62,7 @@ for (let line = nextLine(); line; line = nextLine()) {
  * A script that answers each request with a line of replies. Where the server cannot be reached, they end with the reason.
  * It is handed to `Function`: the shell rewrites all other code before it runs it, which takes a second for this much.
  */
-export const answering = (member: string): string =>
-  `Function(${JSON.stringify(`return (async () => { ${connectOn(member)}\n${serve} })()`)})()`;
+export function answering(member: string): string {
+  const body = `return (async () => { ${connectOn(member)}\n${serve} })()`;
+  return `Function(${JSON.stringify(body)})()`;
+}
