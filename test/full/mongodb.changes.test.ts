@@ -6,6 +6,7 @@ import { MongoDbTrial } from "../lives/mongodb/trial";
 const image = "debian-12-again";
 const features =
   "db.adminCommand({ getParameter: 1, featureCompatibilityVersion: 1 }).featureCompatibilityVersion.version";
+const storedFeatures = 'db.system.version.findOne({ _id: "featureCompatibilityVersion" }).version';
 
 describe("a MongoDB cluster that is changed, on real guests", function () {
   const trial = new MongoDbTrial(this, "7.0");
@@ -76,7 +77,8 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     match((await trial.previewed()).at(-2)!, /^commit .*there is no way back to 7\.0/);
     await trial.during("7.0 to 8.0, killed", async () => {
       await trial.cutAt(["rebuild catalog-1-\\d"], "kill -9 of the CLI", 15_000);
-      equal(await trial.said("catalog-config-1", features), "7.0");
+      // The state lacks the new host keys of the config servers until a run ends. A router reads from them.
+      equal(await trial.said("catalog-router-1", storedFeatures), "7.0");
       await trial.up();
     });
     for (const name of trial.cluster.names) ok((await trial.said(name, "db.version()")).startsWith("8.0."), name);
