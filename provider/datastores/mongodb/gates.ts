@@ -45,7 +45,7 @@ export interface Primary {
   told: Told;
 }
 
-/** The member that a run last found to be the primary of each replica set. It is asked first: each question starts a shell. */
+/** The member that a run last found to be the primary of each replica set. It is asked before the others. */
 const lastPrimaries = new WeakMap<MongoDb["want"], Map<string, string>>();
 
 /** The primary among those that answered. Who was primary and has not heard of another has an older term. */
