@@ -45,9 +45,6 @@ export interface Primary {
   told: Told;
 }
 
-/** The member that a run last found to be the primary of each replica set. It is asked before the others. */
-const lastPrimaries = new WeakMap<MongoDb["want"], Map<string, string>>();
-
 /** The primary among those that answered. Who was primary and has not heard of another has an older term. */
 const primaryAmong = (all: Map<string, Told>): [string, Told] | undefined =>
   [...all]
@@ -57,23 +54,15 @@ const primaryAmong = (all: Map<string, Told>): [string, Told] | undefined =>
 /** Waits until the replica set of a member has a primary. */
 export async function primaryOf(cluster: MongoDb, member: string): Promise<Primary> {
   const { say } = await cluster.guest(member);
-  const set = groupOf(member);
-  const known = lastPrimaries.get(cluster.want) ?? new Map<string, string>();
-  lastPrimaries.set(cluster.want, known);
-  let found = primaryAmong(await toldByAll(cluster, known.has(set) ? [known.get(set)!] : []));
-  if (!found || !reachesAll(found[1]))
-    await eventually(`${set} to have a primary`, { seconds: gateSeconds, every: 2000, say }, async () => {
-      const all = await toldByAll(cluster, setOf(cluster, member));
-      found = primaryAmong(all);
-      return found !== undefined || [...all].map(([name, told]) => wordsOf(name, told)).join("; ");
-    });
+  let found: [string, Told] | undefined;
+  await eventually(`${groupOf(member)} to have a primary`, { seconds: gateSeconds, every: 2000, say }, async () => {
+    const all = await toldByAll(cluster, setOf(cluster, member));
+    found = primaryAmong(all);
+    return found !== undefined || [...all].map(([name, told]) => wordsOf(name, told)).join("; ");
+  });
   const [name, told] = found!;
-  known.set(set, name);
   return { guest: await cluster.guest(name), config: told.config!, told };
 }
-
-/** Whether all members of its set answer a primary. Those that do not may have elected another. */
-const reachesAll = ({ status }: Told): boolean => (status.members ?? []).every(({ health }) => health === 1);
 
 export const wordsOf = (name: string, { state, status }: Told): string =>
   state === undefined ? `${name} does not answer: ${status.errmsg}` : `${name} is ${state}`;
