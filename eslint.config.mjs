@@ -46,6 +46,7 @@ const words = [
   "evidence",
   "hops",
   "lockout",
+  "membership",
   "memory",
   "options",
   "origin",

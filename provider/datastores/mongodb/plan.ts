@@ -1,16 +1,17 @@
 import { outlookOf, prepareMembers, type Outlook as OutlookOf } from "../../member/outlook";
-import { namesOf, namesWhere, type Sights as SightsOf } from "../../member/sight";
+import { namesWhere, type Sights as SightsOf } from "../../member/sight";
 import { situationOf, type Situation } from "../../member/situation";
-import { abreast, announced, oneByOne, restartsOfSilent, together, told, type Step } from "../../planning/step";
+import { announced, restartsOfSilent, together, told, type Step } from "../../planning/step";
 import { rest } from "../../planning/stopping";
 import type { Wanted } from "../../planning/topology";
 import { chosenBy, hasLostMajority, ledBy } from "./decision";
 import { hops } from "./hops";
+import { addShards, cleanReturned, fillSets, letLeave } from "./membership";
 import { underNew } from "./memory";
 import { balance, changeInTurn } from "./restarts";
 import { groupOf, hasVolume, roleOf, type Role } from "./roles";
 import { unsafe, unsound } from "./rules";
-import { entriesIn, isRetired, setsOf, shardingOf, votersIn, type ReplicaSet } from "./sets";
+import { entriesIn, setsOf, shardingOf, type ReplicaSet } from "./sets";
 import {
   evidence,
   returns,
@@ -232,91 +233,6 @@ const secureSets = ({ sets, counted }: Outlook): Step<"secure">[] =>
     "secure",
     sets.flatMap(({ primary, sights }) => (primary && ups(sights).some(isUnsecured) ? [primary[0]] : [])),
   ).map((step) => ({ ...step, ...told("passwords", counted) }));
-
-/** Sets aside what members took along when they left. A shard that was out of the cluster first stops for that. */
-function cleanReturned({ sets, sharding, staying }: Outlook): Step<"leave" | "clean">[] {
-  const retired = sets.filter((set) => isRetired(set, sharding)).flatMap((set) => set.staying);
-  const running = namesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
-  const left = namesWhere(staying, (sight) => sight.is === "down" && sight.left);
-  return [
-    ...together("leave", running).map((step) => ({ ...step, what: "shard", words: "they join anew" })),
-    ...together("clean", [...running, ...left]),
-  ];
-}
-
-/**
- * Brings all wanted members into their replica sets: one of each shard at a time, for a set changes one vote at a time,
- * and who gives its data to two has twice the work. The config servers come first.
- */
-function fillSets({ sets, sharding }: Outlook): Step<Do>[] {
-  const queueOf = (set: ReplicaSet) => fillSet(isRetired(set, sharding) ? { ...set, primary: undefined } : set);
-  const [config, shards] = [false, true].map((isShard) => sets.filter((set) => set.isShard === isShard).map(queueOf));
-  return [config!, shards!].flatMap((queues) => abreast(queues, Infinity, []));
-}
-
-/** Rounds in which a replica set is begun or mended, and grows. */
-function fillSet(set: ReplicaSet): Step<Do>[][] {
-  const { isShard, primary, sights, staying } = set;
-  const voters = votersIn(set);
-  const known = entriesIn(set);
-  const missing = staying.filter((name) => !voters.includes(name));
-  if (!primary) {
-    const [first, ...others] = missing;
-    return [
-      ...together<Do>(isShard ? "initiate" : "bootstrap", first ? [first] : []),
-      ...oneByOne<Do>("join", others),
-    ].map((step) => [step]);
-  }
-  const alive = namesWhere(sights, ({ is }) => is === "up");
-  const dead = known.filter((name) => !staying.includes(name) && !alive.includes(name));
-  const lost = missing.filter((name) => known.includes(name));
-  return [
-    ...dead.map((name) => ({ do: "remove" as const, on: [primary[0]], what: name, words: `${name} is gone for good` })),
-    ...oneByOne("join", lost).map((step) => ({ ...step, words: "gets all data from the others" })),
-    ...oneByOne(
-      "join",
-      missing.filter((name) => !lost.includes(name)),
-    ),
-  ].map((step) => [step]);
-}
-
-/** Adds shards to the cluster, and keeps those that were on their way out of it: no volume says then that it left. */
-const addShards = ({ sets, sharding }: Outlook): Step<"add">[] =>
-  sets
-    .filter(({ name, isShard, staying }) => isShard && staying.length > 0 && sharding?.shards[name] !== "serves")
-    .map(({ name, staying }) => ({
-      do: "add",
-      on: staying,
-      what: name,
-      words: sharding?.shards[name] === "drains" ? `shard ${name} stays` : `shard ${name}`,
-    }));
-
-/** Members that are no longer wanted leave: of a replica set in turn, its primary last; a shard once others have its data. */
-function letLeave({ sets, sharding, leaving }: Outlook): Step<"drain" | "leave">[] {
-  const running = namesWhere(leaving, ({ is }) => is === "up");
-  const primaries = sets.flatMap(({ primary }) => primary?.[0] ?? []);
-  const shards = sets.filter(({ staying }) => staying.length === 0);
-  const isAlone = (name: string) => !shards.some((set) => set.name === groupOf(name));
-  const alone = running.filter(isAlone);
-  return [
-    ...oneByOne("leave", [
-      ...alone.filter((name) => !primaries.includes(name)),
-      ...alone.filter((name) => primaries.includes(name)),
-    ]),
-    ...shards.flatMap(({ name, sights }) => {
-      const on = namesOf(ups(sights));
-      const drains = sharding !== undefined && name in sharding.shards;
-      return [
-        ...together("drain", drains ? on : []).map((step) => ({
-          ...step,
-          what: name,
-          words: "their data go to the other shards",
-        })),
-        ...together("leave", on).map((step) => ({ ...step, what: "shard" })),
-      ];
-    }),
-  ];
-}
 
 /**
  * Whether data do not use the features of a version yet, as a config server says: a new shard has older ones until it is

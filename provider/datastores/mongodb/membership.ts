@@ -1,0 +1,102 @@
+import { namesOf, namesWhere } from "../../member/sight";
+import { abreast, oneByOne, together, type Step } from "../../planning/step";
+import { groupOf } from "./roles";
+import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
+import { ups, type Sharding, type Sights } from "./sight";
+
+/** Who is in which replica set, which shards the cluster has, and who is wanted. */
+interface Membership {
+  sets: ReplicaSet[];
+  /** Undefined before there are config servers. */
+  sharding?: Sharding;
+  staying: Sights;
+  leaving: Sights;
+}
+
+/** The steps that bring the wanted members into a replica set. */
+type Filling = "bootstrap" | "initiate" | "remove" | "join";
+
+/** Sets aside what members took along when they left. A shard that was out of the cluster first stops for that. */
+export function cleanReturned({ sets, sharding, staying }: Membership): Step<"leave" | "clean">[] {
+  const retired = sets.filter((set) => isRetired(set, sharding)).flatMap((set) => set.staying);
+  const running = namesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
+  const left = namesWhere(staying, (sight) => sight.is === "down" && sight.left);
+  return [
+    ...together("leave", running).map((step) => ({ ...step, what: "shard", words: "they join anew" })),
+    ...together("clean", [...running, ...left]),
+  ];
+}
+
+/**
+ * Brings all wanted members into their replica sets: one of each shard at a time, for a set changes one vote at a time,
+ * and who gives its data to two has twice the work. The config servers come first.
+ */
+export function fillSets({ sets, sharding }: Membership): Step<Filling>[] {
+  const queueOf = (set: ReplicaSet) => fillSet(isRetired(set, sharding) ? { ...set, primary: undefined } : set);
+  const [config, shards] = [false, true].map((isShard) => sets.filter((set) => set.isShard === isShard).map(queueOf));
+  return [config!, shards!].flatMap((queues) => abreast(queues, Infinity, []));
+}
+
+/** Rounds in which a replica set is begun or mended, and grows. */
+function fillSet(set: ReplicaSet): Step<Filling>[][] {
+  const { isShard, primary, sights, staying } = set;
+  const voters = votersIn(set);
+  const known = entriesIn(set);
+  const missing = staying.filter((name) => !voters.includes(name));
+  if (!primary) {
+    const [first, ...others] = missing;
+    return [
+      ...together<Filling>(isShard ? "initiate" : "bootstrap", first ? [first] : []),
+      ...oneByOne<Filling>("join", others),
+    ].map((step) => [step]);
+  }
+  const alive = namesWhere(sights, ({ is }) => is === "up");
+  const dead = known.filter((name) => !staying.includes(name) && !alive.includes(name));
+  const lost = missing.filter((name) => known.includes(name));
+  return [
+    ...dead.map((name) => ({ do: "remove" as const, on: [primary[0]], what: name, words: `${name} is gone for good` })),
+    ...oneByOne("join", lost).map((step) => ({ ...step, words: "gets all data from the others" })),
+    ...oneByOne(
+      "join",
+      missing.filter((name) => !lost.includes(name)),
+    ),
+  ].map((step) => [step]);
+}
+
+/** Adds shards to the cluster, and keeps those that were on their way out of it: no volume says then that it left. */
+export const addShards = ({ sets, sharding }: Membership): Step<"add">[] =>
+  sets
+    .filter(({ name, isShard, staying }) => isShard && staying.length > 0 && sharding?.shards[name] !== "serves")
+    .map(({ name, staying }) => ({
+      do: "add",
+      on: staying,
+      what: name,
+      words: sharding?.shards[name] === "drains" ? `shard ${name} stays` : `shard ${name}`,
+    }));
+
+/** Members that are no longer wanted leave: of a replica set in turn, its primary last; a shard once others have its data. */
+export function letLeave({ sets, sharding, leaving }: Membership): Step<"drain" | "leave">[] {
+  const running = namesWhere(leaving, ({ is }) => is === "up");
+  const primaries = sets.flatMap(({ primary }) => primary?.[0] ?? []);
+  const shards = sets.filter(({ staying }) => staying.length === 0);
+  const isAlone = (name: string) => !shards.some((set) => set.name === groupOf(name));
+  const alone = running.filter(isAlone);
+  return [
+    ...oneByOne("leave", [
+      ...alone.filter((name) => !primaries.includes(name)),
+      ...alone.filter((name) => primaries.includes(name)),
+    ]),
+    ...shards.flatMap(({ name, sights }) => {
+      const on = namesOf(ups(sights));
+      const drains = sharding !== undefined && name in sharding.shards;
+      return [
+        ...together("drain", drains ? on : []).map((step) => ({
+          ...step,
+          what: name,
+          words: "their data go to the other shards",
+        })),
+        ...together("leave", on).map((step) => ({ ...step, what: "shard" })),
+      ];
+    }),
+  ];
+}
