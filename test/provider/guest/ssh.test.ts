@@ -51,6 +51,16 @@ describe("ssh", () => {
       equal(await it.look(twice, "b\n", keep), "b\n");
     });
 
+    it("give up on an answer after a minute, and start again for the next look", async () => {
+      const it = await guest();
+      const slow = `while read -r line; do [ "$line" != slow ] || sleep 2; echo "$line"; done`;
+      await rejects(
+        fast(() => it.look(slow, "slow\n", keep)),
+        /it did not end within 60 s$/,
+      );
+      equal(await it.look(slow, "a\n", keep), "a\n");
+    });
+
     it("end with their connection, and fail after it", async () => {
       const { guest: it, close } = await at.reach();
       const command = `${counting} # touch ${at.box.folder}/never`;
