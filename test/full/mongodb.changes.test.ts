@@ -34,7 +34,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     await trial.during("a router, larger volumes", () => trial.up());
     await trial.changeOver();
     equal((await trial.outputs<{ endpoints: string[] }>()).endpoints.length, 2);
-    deepEqual([await gibOn("catalog-config-2"), await gibOn("catalog-1-2")], [3, 4]);
+    deepEqual([await gibOn("catalog-config-2"), await gibOn("catalog-1-2")], [3, 8]);
     await trial.isWell();
   });
 
@@ -79,7 +79,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
       await trial.cutAt(["rebuild catalog-1-\\d"], "kill -9 of the CLI", 15_000);
       // The state lacks the new host keys of the config servers until a run ends. A router reads from them.
       equal(await trial.said("catalog-router-1", storedFeatures), "7.0");
-      await trial.up();
+      await trial.cutAndUp("commit", "kill -9 of the CLI", 2000);
     });
     for (const name of trial.cluster.names) ok((await trial.said(name, "db.version()")).startsWith("8.0."), name);
     equal(await trial.said("catalog-1-1", features), "8.0");

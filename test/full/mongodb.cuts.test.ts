@@ -3,6 +3,8 @@ import { today } from "../lives/cuts";
 import { MongoDbTrial } from "../lives/mongodb/trial";
 
 const creation = ["install", "mount", "configure", "bootstrap", "join", "initiate", "start", "add", "verify"];
+/** The first of them began the replica set, and is its primary unless a cut has changed that. */
+const leaving = ["catalog-1-1", "catalog-1-2"];
 
 describe("a MongoDB cluster on real guests, each step cut", function () {
   const trial = new MongoDbTrial(this);
@@ -31,10 +33,27 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await trial.isWell();
   });
 
-  it("shrinks by a router and two members, its primary among them, though a leave is cut", async () => {
+  it("takes back a shrink after two members have left, though a leave and a clean are cut", async () => {
+    const thereAndBack = async () => {
+      await trial.want({ membersPerShard: 3, without: leaving });
+      await trial.cutEach(["leave"], 11);
+      await trial.cutAt(["verify"], "kill -9 of the CLI", 0);
+      await trial.want({ membersPerShard: 5, without: [] });
+      await cutEach(["clean"], 18);
+    };
+    await trial.during("shrink 5 to 3 taken back, cut", thereAndBack, { within: 120 });
+    deepEqual(await trial.said("catalog-1-3", "rs.conf().members.filter(({ votes }) => votes > 0).length"), "5");
+    await trial.isWell();
+  });
+
+  it("shrinks by a router, a member that runs and one that is gone, though its removal is cut", async () => {
     const stay = ["catalog-1-3", "catalog-1-4", "catalog-1-5"];
-    await trial.want({ membersPerShard: 3, routers: 1, without: ["catalog-1-1", "catalog-1-2"] });
-    await trial.during("shrink 5 to 3, cut", () => cutEach(["leave"], 11), { within: 120 });
+    const shrink = async () => {
+      await trial.lose("catalog-1-2");
+      await trial.want({ membersPerShard: 3, routers: 1, without: leaving, forget: ["catalog-1-2"] });
+      await cutEach(["remove"], 19);
+    };
+    await trial.during("shrink 5 to 3, one gone, cut", shrink, { within: 120 });
     deepEqual(await membersOfShard(), stay);
     deepEqual((await trial.outputs<{ endpoints: string[] }>()).endpoints.length, 1);
     await trial.isWell();

@@ -5,14 +5,25 @@ import { driverOf, type Access } from "../lives/mongodb/client";
 import { MongoDbTrial } from "../lives/mongodb/trial";
 import { until } from "../lives/trial";
 
-/** Documents of 100 KiB: enough for several chunks of 1 MiB. */
-const ballast = 300;
+const mib = 2 ** 20;
+/** A GiB in documents of 1 MiB, and one nearly as large as MongoDB allows. */
+const ballast = [...Array<number>(1024).fill(mib), 15 * mib];
 
 describe("a MongoDB cluster on real guests", function () {
   const trial = new MongoDbTrial(this);
   const count = (namespace: string, filter = {}) => {
     const [database, collection] = namespace.split(".");
     return trial.asClient((driver) => driver.db(database).collection(collection!).countDocuments(filter));
+  };
+  const hasBallast = async () => {
+    const sizes = [{ $project: { size: { $binarySize: "$filler" } } }, { $sort: { _id: 1 } }];
+    const found = await trial.asClient((driver) =>
+      driver.db("ballast").collection("things").aggregate(sizes).toArray(),
+    );
+    deepEqual(
+      found.map(({ size }) => size as number),
+      ballast,
+    );
   };
 
   it("is created, and lets in its administrator alone", async () => {
@@ -32,9 +43,9 @@ describe("a MongoDB cluster on real guests", function () {
   it("grows by a shard, which gets chunks", async () => {
     await trial.asClient(async (driver) => {
       await driver.db("admin").command({ shardCollection: "ballast.things", key: { _id: 1 } });
-      await driver.db("admin").command({ configureCollectionBalancing: "ballast.things", chunkSize: 4 });
-      const things = Array.from({ length: ballast }, () => ({ filler: randomBytes(100 * 1024) }));
-      await driver.db("ballast").collection("things").insertMany(things);
+      await driver.db("admin").command({ configureCollectionBalancing: "ballast.things", chunkSize: 64 });
+      const things = driver.db("ballast").collection<{ _id: number; filler: Buffer }>("things");
+      for (const [_id, size] of ballast.entries()) await things.insertOne({ _id, filler: randomBytes(size) });
     });
     // Else the chunks could not come back within 15 minutes.
     for (const name of ["catalog-1-1", "catalog-1-2", "catalog-1-3"])
@@ -47,15 +58,42 @@ describe("a MongoDB cluster on real guests", function () {
     await trial.nothingToDo();
   });
 
+  it("keeps that shard while it has a jumbo chunk, which a person then moves", async () => {
+    const chunk = await trial.asClient(async (driver) => {
+      const { uuid } = (await driver
+        .db("config")
+        .collection("collections")
+        .findOne({ _id: "ballast.things" as never }))!;
+      // The balancer marks a chunk this way when it can neither move nor split it.
+      const chunks = driver.db("config").collection("chunks");
+      return (await chunks.findOneAndUpdate({ uuid, shard: "catalog-2" }, { $set: { jumbo: true } }))!;
+    });
+    await trial.want({ shards: 1 });
+    match(await trial.refused(["up", "--yes", "--skip-preview"]), /catalog-2 has 1 jumbo chunks.*forceJumbo: true/s);
+    equal((await trial.servers()).filter((name) => name.startsWith("catalog-2")).length, 3);
+    const move = {
+      moveRange: "ballast.things",
+      min: chunk.min,
+      max: chunk.max,
+      toShard: "catalog-1",
+      forceJumbo: true,
+    };
+    await until(
+      "the chunk to move",
+      () => trial.asClient(async (driver) => !!(await driver.db("admin").command(move))),
+      300,
+    );
+  });
+
   it("shrinks by that shard, with its chunks and a database of its own, though the run is killed", async () => {
     await trial.asClient(async (driver) => {
       await driver.db("admin").command({ enableSharding: "second", primaryShard: "catalog-2" });
       await driver.db("second").collection("things").insertOne({ name: "a lamp" });
     });
-    await trial.want({ shards: 1 });
     await trial.during("shrink 2 to 1, killed", () => trial.cutAndUp("drain", "kill -9 of the CLI", 20_000));
     await trial.hasShards(["catalog-1"]);
-    deepEqual([await count("ballast.things"), await count("second.things")], [ballast, 1]);
+    await hasBallast();
+    equal(await count("second.things"), 1);
     ok(!(await trial.servers()).some((name) => name.startsWith("catalog-2")));
     await trial.nothingToDo();
   });
@@ -80,7 +118,7 @@ describe("a MongoDB cluster on real guests", function () {
     await trial.isWell();
   });
 
-  it("goes on without most of a shard only by a person's decision", async () => {
+  it("goes on without most of a shard only by a person's decision, though the run is killed", async () => {
     const recover = async () => {
       // Else a write may be on the two lost members alone.
       await powerCut(["catalog-router-1"]);
@@ -91,12 +129,12 @@ describe("a MongoDB cluster on real guests", function () {
       equal(from, "catalog-1-3");
       await trial.want({ recovery: { from, evidence } });
       match((await trial.previewed()).join("; "), /^recover catalog-1-3 .*join catalog-1-1 .*join catalog-1-2 /);
-      await trial.up();
+      await trial.cutAndUp("recover", "kill -9 of the CLI", 2000);
       await trial.untilItWrites();
     };
-    await trial.during("two of three lost, decided", recover, { within: 1200 });
+    await trial.during("two of three lost, decided, killed", recover, { within: 1200 });
     await trial.isWell();
-    equal(await count("ballast.things"), ballast);
+    await hasBallast();
   });
 
   it("has all that was acknowledged after all lost power at once, without a run", async () => {
@@ -106,6 +144,7 @@ describe("a MongoDB cluster on real guests", function () {
       await trial.untilItWrites();
     };
     await trial.during("power lost on all", outage, { within: 600 });
+    await hasBallast();
   });
 
   it("stops, and starts again with a new key where a person has deleted the former", async () => {
