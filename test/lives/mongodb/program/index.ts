@@ -9,6 +9,9 @@ import {
 } from "pulumi-openstack-datastores";
 
 const config = new pulumi.Config();
+const configuration = config.getObject<MongoDbConfigurationArgs>("configuration");
+/** The diagnostic data of all members together would take a sixth of a core from the tests. */
+const thrifty = { "setParameter.diagnosticDataCollectionEnabled": false };
 
 const catalog = new MongoDbCluster("catalog", {
   shards: config.getNumber("shards") ?? 1,
@@ -25,7 +28,11 @@ const catalog = new MongoDbCluster("catalog", {
   network: "private",
   volume: { size: 8, keep: false },
   volumes: { config: { size: config.getNumber("configVolumeSize") ?? 2 } },
-  configuration: config.getObject<MongoDbConfigurationArgs>("configuration"),
+  configuration: {
+    config: { ...thrifty, ...configuration?.config },
+    shard: { ...thrifty, ...configuration?.shard },
+    router: { ...thrifty, ...configuration?.router },
+  },
   packages: config.getObject<PackagesArgs>("packages"),
   authorities: config.getObject<string[]>("authorities"),
   state: config.get("state") as State | undefined,
