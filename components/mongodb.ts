@@ -87,7 +87,7 @@ export interface MongoDbClusterArgs extends ClusterArgs {
 
 /**
  * A sharded MongoDB cluster: config servers, shards that are replica sets, and routers for clients. Members and clients
- * use TLS and log in from the first start. It is in work: keep no data in it that must last.
+ * use TLS and log in from the first start.
  *
  * @example
  * ```ts

@@ -1,5 +1,5 @@
 name: mongodb
-description: A sharded MongoDB cluster, in work
+description: A sharded MongoDB cluster
 runtime: nodejs
 config:
   privateKey:
