@@ -16,7 +16,6 @@ const thrifty = { "setParameter.diagnosticDataCollectionEnabled": false };
 const catalog = new MongoDbCluster("catalog", {
   shards: config.getNumber("shards") ?? 1,
   membersPerShard: config.getNumber("membersPerShard"),
-  configServers: config.getNumber("configServers"),
   routers: config.getNumber("routers") ?? 1,
   without: config.getObject<string[]>("without"),
   forget: config.getObject<string[]>("forget"),
