@@ -23,8 +23,6 @@ async function ownPackages(version: Major): Promise<{ source: string; key: strin
 
 /** The cluster `catalog` of the program beside this file. */
 export class MongoDbTrial extends Trial {
-  /** One run may rebuild all servers, one after another. */
-  protected override readonly runMinutes = 30;
   private writing: Client | undefined;
 
   constructor(suite: Mocha.Suite, version: Major = "8.0") {
