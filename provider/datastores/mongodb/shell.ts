@@ -25,8 +25,8 @@ const patience = { look: 50, run: 150 };
 /** The words before the shell, by which it leaves no log and no history. It opens its input by name, which takes a pipe. */
 export const mongosh = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
 
-/** Lets the shell go before the server's threads. Beside one that moves data it may else need a minute to start. */
-const goFirst = "renice --priority -10 $$ >/dev/null 2>&1 || true;";
+/** Gives the shell a higher CPU priority than the server, so that it starts in time on a busy member. */
+const raisePriority = "renice --priority -10 $$ >/dev/null 2>&1 || true;";
 
 /** The provider's own user on the config servers. */
 export const ownUser = "datastores";
@@ -53,8 +53,9 @@ export interface Request {
 async function printed(guest: Guest, way: "look" | "run", request: Request): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval ${answering(guest.name)}`;
   const line = `${JSON.stringify({ ...request, milliseconds: patience[way] * 1000 })}\n`;
-  if (way === "run") return guest.run(`${goFirst} ${mongosh} timeout ${patience.run} ${shell} 2>&1 || true`, line);
-  return guest.look(`${goFirst} ${mongosh} ${shell}`, line, { keep: true }).catch((error) => {
+  if (way === "run")
+    return guest.run(`${raisePriority} ${mongosh} timeout ${patience.run} ${shell} 2>&1 || true`, line);
+  return guest.look(`${raisePriority} ${mongosh} ${shell}`, line, { keep: true }).catch((error) => {
     if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return error.stderr;
   });
