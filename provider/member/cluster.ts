@@ -2,6 +2,14 @@ import type { Authority } from "../document/inputs";
 import type { Guest } from "../guest/guest";
 import { names, type Due, type Member, type Topology } from "../planning/topology";
 
+/** The progress of a run's rollout. It outlives a call of `reconcile`, which is repeated after a dropped connection. */
+export interface RolloutProgress {
+  /** The members that a canary defers to the next run. Decided once per run, before anything changes. */
+  keptBack?: string[];
+  /** Whether the run has taken a member out of service, so that `pauseSeconds` applies before the next one. */
+  hasBegun?: boolean;
+}
+
 /** A running reconciliation: what is wanted, what it is secured with, and a way to reach each guest. */
 export interface Cluster<Options = unknown> {
   want: Topology<Options>;
@@ -12,6 +20,7 @@ export interface Cluster<Options = unknown> {
   authority: Authority;
   /** Only a look for people: it waits for nothing, and starts nothing that could tell more. */
   glance?: boolean;
+  rollout?: RolloutProgress;
   guest(name: string): Promise<Guest>;
   /** What members' servers are to be given, as the cloud tells. */
   due?(): Promise<Due>;

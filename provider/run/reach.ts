@@ -55,6 +55,7 @@ export function reach(of: Inputs, { leaving, pins, former = [], seconds, say }: 
     },
     passwords: passwordsOf(of),
     authority: of.authority,
+    rollout: {},
     guest: guests.reach,
   };
   return { guests, cluster };

@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import { only, rotates } from "../security/authorities";
 import type { Datastore } from "../datastores/datastore";
-import type { Cluster } from "../member/cluster";
+import type { Cluster, RolloutProgress } from "../member/cluster";
 import { unreachable } from "../member/memory";
 import type { MemberSight } from "../member/sight";
 import { reason, Refused, StepFailed } from "../errors";
@@ -60,12 +60,12 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
   say: Say,
 ): Promise<Record<string, S>> {
   const wanted = wantedOf(cluster.want);
-  const pause = pauseBetween(cluster.want.rollout?.pauseSeconds ?? 0);
+  const { rollout = {} } = cluster;
+  const pause = pauseBetween(cluster.want, rollout);
   let isLookedAt = false;
-  let back: string[] | undefined;
   for (let round = 1; ; round++) {
     const [seen, due = nothingDue] = await Promise.all([observe(datastore, cluster), cluster.due?.()]);
-    back ??= keptBackBy(cluster.want, seen, due);
+    const back = (rollout.keptBack ??= keptBackBy(cluster.want, seen, due));
     const plan = datastore.plan({ ...wanted, due: dueWithout(back, due) }, without(back, seen));
     refuseUnannounced(plan, forecast);
     if (plan.length === 0) {
@@ -115,15 +115,15 @@ function refuseToGoOn(left: Step<string>[]): void {
 }
 
 /** Makes a function that waits before each step that takes members away, but for the first of a run. */
-function pauseBetween(seconds: number) {
-  let isFirst = true;
+function pauseBetween(want: Topology<unknown>, rollout: RolloutProgress) {
+  const seconds = want.rollout?.pauseSeconds ?? 0;
   return async (step: Step<string>, say: Say): Promise<void> => {
     if (!takesAway(step)) return;
-    if (!isFirst && seconds > 0) {
+    if (rollout.hasBegun && seconds > 0) {
       say(`waits ${seconds} s, as rollout.pauseSeconds says`);
       await sleep(seconds * 1000);
     }
-    isFirst = false;
+    rollout.hasBegun = true;
   };
 }
 
