@@ -37,7 +37,7 @@ async function run({ members, privateKey, steps }) {
   const held = await lease(all, cluster.run, "bench");
   mark("lease");
   const plan = (want, seen) => galera.plan(want, seen).filter((step) => steps.includes(step.do));
-  await reconcile({ ...galera, plan }, cluster, [], (line) => {
+  await reconcile({ ...galera, plan }, cluster, { steps: [], resuming: false }, (line) => {
     const [, step] = /^step \d+\/\d+ (\w+) .*: done in /.exec(line) ?? [];
     if (step) mark(step);
     else if (line.startsWith("step 1/")) mark("look and preflight");

@@ -6,7 +6,7 @@ import { reason } from "./errors";
 import type { Member } from "./planning/topology";
 import { check as checkDocument } from "./preview/check";
 import { needsNoGuest, noteRefresh, refuse } from "./preview/diff";
-import { forecast } from "./preview/forecast";
+import { forecast, stepsOfCreation } from "./preview/forecast";
 import { converge } from "./run/converge";
 import { look } from "./run/refresh";
 import { tellOfKeptVolumes } from "./run/volumes";
@@ -47,9 +47,7 @@ export function check(olds: Raw | undefined, news: Raw): Promise<dynamic.CheckRe
 }
 
 export async function create(news: Raw): Promise<dynamic.CreateResult> {
-  // The steps that `check` announced.
-  const announced = Object.values((news as Pick<Inputs, "plan">).plan).flat();
-  const outs = await converge(news, announced);
+  const outs = await converge(news, { steps: stepsOfCreation(news as Document), resuming: false });
   noteCertificate(news as Partial<Inputs>);
   return { id: (news as Document).owner.cluster, outs };
 }
@@ -64,7 +62,7 @@ export async function update(_id: string, olds: Outputs, news: Raw): Promise<dyn
         ...news,
       }),
     };
-  return { outs: await converge(news, forecast(olds, news as Document).lines, olds) };
+  return { outs: await converge(news, { steps: forecast(olds, news as Document).steps, resuming: false }, olds) };
 }
 
 /**

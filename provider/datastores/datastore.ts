@@ -7,6 +7,7 @@ import type { Software } from "../planning/versions";
 import type { Cluster } from "../member/cluster";
 import type { Doubt } from "../member/known";
 import type { MemberSight } from "../member/sight";
+import type { ApprovalRules } from "../planning/approval";
 import type { Step } from "../planning/step";
 import type { Member, Wanted } from "../planning/topology";
 
@@ -104,6 +105,8 @@ export interface Datastore<Options, Seen extends MemberSight, Do extends string>
    * Pure: the ordered steps from what is seen, also of members that are to leave, to what is wanted. Throws `Refused`.
    */
   plan(want: Wanted, seen: Record<string, Seen>): Step<Do>[];
+  /** For every step, whether a run may perform it although the preview did not list it. */
+  approval: ApprovalRules<Do>;
   /**
    * What is done on a member, by the word that the plan has for it. A run may have been cut in the middle: what is done
    * already is left as it is.

@@ -101,26 +101,3 @@ export const describe = (plan: Step[]): string[] =>
     const remark = words === undefined ? undefined : `(${words})`;
     return [act, ...on, target, remark].filter((part) => part !== undefined).join(" ");
   });
-
-/** Acts that no run may do unless its preview announced them. */
-const grave = ["bootstrap", "recover", "clean", "leave", "restart", "resize", "rebuild", "hold", "commit"];
-
-/**
- * The lines of `plan` that the forecast did not announce and that are too grave to do unannounced. A step on nobody
- * announces the same on anybody, and is announced by it; a resize or a rebuild announces a restart.
- */
-export function surprises(plan: Step[], forecast: string[]): string[] {
-  const announced = new Set(
-    forecast.flatMap((line) => {
-      const [what = "", ...on] = line.replace(/ to .*/, "").split(" ");
-      const acts = what === "resize" || what === "rebuild" ? [what, "restart"] : [what];
-      return acts.flatMap((act) =>
-        on.length === 0 ? [act, `${act} anybody`] : [act, ...on.map((name) => `${act} ${name}`)],
-      );
-    }),
-  );
-  return plan
-    .filter((step) => grave.includes(step.do) && step.what !== "idle" && !announced.has(`${step.do} anybody`))
-    .flatMap((step) => (step.on.length === 0 ? [step.do] : step.on.map((name) => `${step.do} ${name}`)))
-    .filter((act) => !announced.has(act));
-}

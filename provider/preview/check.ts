@@ -1,18 +1,16 @@
 import { randomBytes } from "node:crypto";
 import type { dynamic } from "@pulumi/pulumi";
-import { byName } from "../datastores";
 import { changed, unknownMembers, type Document, type Raw } from "../document/changes";
 import type { Authority, Inputs } from "../document/inputs";
 import { moves, oneByOne, type Placed } from "../document/moves";
 import { failure, isUnknown, secret } from "../document/unknowns";
 import { describe } from "../planning/step";
-import { names } from "../planning/topology";
 import { only } from "../security/authorities";
 import { each, ofThese } from "../security/bundle";
 import { newAuthority } from "../security/certificates";
 import type { Passwords } from "../security/passwords";
 import { doubtful } from "./doubts";
-import { forecast } from "./forecast";
+import { forecast, stepsOfCreation } from "./forecast";
 import { tooEarly, unmoved, wrongBefore, wrongChange } from "./refusals";
 import { titleOf } from "./title";
 import { argument, print } from "./words";
@@ -77,20 +75,10 @@ async function authorityOf(before: Raw | undefined, { owner, authorities = only 
 function planOf(olds: Raw | undefined, news: Raw): Inputs["plan"] {
   if (unknownMembers(news)) return {};
   const wanted = news as Document;
-  if (!olds) return planOfNew(wanted);
+  if (!olds) return { [`create ${wanted.members.length} members`]: describe(stepsOfCreation(wanted)) };
   const keys = changed(olds, news);
   if (keys.length === 0) return olds.plan as Inputs["plan"];
   const was = olds as Document & Passwords;
   const { lines } = forecast({ ...was, known: was.members, seen: {}, unreached: [] }, wanted);
   return { [titleOf(was, wanted, keys)]: lines };
-}
-
-function planOfNew(wanted: Document): Inputs["plan"] {
-  const members = names(wanted);
-  const { plan, blank } = byName(wanted.datastore);
-  const steps = plan(
-    { members, authorities: wanted.authorities },
-    Object.fromEntries(members.map((name) => [name, blank])),
-  );
-  return { [`create ${members.length} members`]: describe(steps) };
 }

@@ -8,7 +8,7 @@ import type { Inputs, Outputs } from "../document/inputs";
 import { admission, changesKey, dismissal } from "../security/keys";
 import { dueOf, givenBefore } from "../cloud/machines";
 import type { Passwords } from "../security/passwords";
-import { describe } from "../planning/step";
+import { describe, type Step } from "../planning/step";
 import { dueWithout, isWell, keptBack, takesAway, without } from "../planning/rollout";
 import { names } from "../planning/topology";
 import { sightsIn, unreachable } from "../member/memory";
@@ -22,6 +22,9 @@ export const madeAgain = (before: Inputs["members"], { members }: Pick<Document,
     .map(({ name }) => name);
 
 export interface Forecast {
+  /** The steps that the run may perform. */
+  steps: Step[];
+  /** The text that the preview prints. */
   lines: string[];
   refused?: Refused;
 }
@@ -57,9 +60,16 @@ export function forecast(olds: Last, news: Document): Forecast {
   const replace = news.replace?.filter((name) => again.includes(name)) ?? [];
   const change = { olds, news, was, wanted, again, replace };
 
-  const { lines, refused } = withForgotten(change);
-  if (refused || !changesKey(olds, news)) return { lines, refused };
-  return { lines: [admission([...new Set([...wanted, ...was])]), ...lines, dismissal(wanted)] };
+  const { steps, lines, refused } = withForgotten(change);
+  if (refused || !changesKey(olds, news)) return { steps, lines, refused };
+  return { steps, lines: [admission([...new Set([...wanted, ...was])]), ...lines, dismissal(wanted)] };
+}
+
+/** Returns the steps that create a cluster on new servers. */
+export function stepsOfCreation(wanted: Document): Step[] {
+  const members = names(wanted);
+  const { plan, blank } = byName(wanted.datastore);
+  return plan({ members, authorities: wanted.authorities }, Object.fromEntries(members.map((name) => [name, blank])));
 }
 
 /**
@@ -73,10 +83,13 @@ function withForgotten(change: Change): Forecast {
   if (asSeen.refused) return forgotten.length > 0 ? planned(change, forgotten) : asSeen;
   const unreached = forgotten.filter((name) => olds.unreached.includes(name));
   if (unreached.length === 0) return asSeen;
-  const { lines, refused } = planned(change, unreached);
+  const { steps, lines, refused } = planned(change, unreached);
   if (refused || lines.every((line) => asSeen.lines.includes(line))) return asSeen;
   const otherwise = asSeen.lines.filter((line) => !lines.includes(line));
-  return { lines: [...lines, ...otherwise.map((line) => `${line} (only if ${unreached.join(", ")} answers again)`)] };
+  return {
+    steps: [...steps, ...asSeen.steps],
+    lines: [...lines, ...otherwise.map((line) => `${line} (only if ${unreached.join(", ")} answers again)`)],
+  };
 }
 
 /** The steps, where those of `gone` are never seen again. */
@@ -85,9 +98,9 @@ function planned(change: Change, gone: string[]): Forecast {
   const seen = expected(change, gone, last);
   try {
     refuseLostVolumes(change);
-    return { lines: linesOf(change, afterLoss(change, last, seen)) };
+    return stepsOf(change, afterLoss(change, last, seen));
   } catch (error) {
-    if (error instanceof Refused) return { lines: [error.message], refused: error };
+    if (error instanceof Refused) return { steps: [], lines: [error.message], refused: error };
     throw error;
   }
 }
@@ -167,8 +180,8 @@ function afterLoss(
   return { ...Object.fromEntries(expectedSights), ...bereft?.(others, lost) };
 }
 
-/** The plan in words. Where a canary goes first, only its steps, and who is to follow. */
-function linesOf({ olds, news, wanted, replace }: Change, seen: Record<string, MemberSight>): string[] {
+/** Plans the change. If a canary goes first, returns only its steps and names the members that follow. */
+function stepsOf({ olds, news, wanted, replace }: Change, seen: Record<string, MemberSight>): Forecast {
   const { plan } = byName(news.datastore);
   const due = dueOf(wanted, givenBefore(news.members, olds), news.servers);
   const want = {
@@ -183,13 +196,13 @@ function linesOf({ olds, news, wanted, replace }: Change, seen: Record<string, M
     ...(hasUnknown(news.options) ? {} : softwareOf(news.options)),
   };
   const steps = plan(want, seen);
-  if (!news.rollout?.canary) return describe(steps);
+  if (!news.rollout?.canary) return { steps, lines: describe(steps) };
   const back = rotates(news.authorities ?? only, seen) ? [] : keptBack(wanted, seen, due);
   if (back.length > 0) {
     const first = plan({ ...want, due: dueWithout(back, due) }, without(back, seen));
-    return [...describe(first), `canary: the next run changes ${back.join(" ")}`];
+    return { steps: first, lines: [...describe(first), `canary: the next run changes ${back.join(" ")}`] };
   }
   const isImpossible = steps.some(takesAway) && !isWell(wanted, seen);
   const remark = isImpossible && "canary: none, for members come, go or are not well";
-  return [...describe(steps), remark].filter((line) => line !== false);
+  return { steps, lines: [...describe(steps), remark].filter((line) => line !== false) };
 }

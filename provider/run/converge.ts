@@ -3,6 +3,7 @@ import type { Raw } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import type { Guest } from "../guest/guest";
 import { lease, type Held } from "../guest/lease";
+import type { Approved } from "../planning/approval";
 import { names, type Member } from "../planning/topology";
 import { Admission } from "./admission";
 import { endWithEngine } from "./engine";
@@ -16,12 +17,12 @@ import { tellOfKeptVolumes } from "./volumes";
  * Brings a cluster to what is wanted. Create and update are one: both look first, for neither the call's name nor an
  * empty state proves that nothing exists.
  */
-export async function converge(raw: Raw, announced: string[], olds?: Outputs): Promise<Raw> {
+export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Promise<Raw> {
   endWithEngine();
   const run = runOf(raw, olds);
   await refuseSecondCluster({ members: run.news.members, known: olds?.known }, run.cloud);
   try {
-    return await changeAlone(run, announced);
+    return await changeAlone(run, approved);
   } catch (error) {
     throw await failureOf(run, error);
   } finally {
@@ -30,7 +31,7 @@ export async function converge(raw: Raw, announced: string[], olds?: Outputs): P
 }
 
 /** Changes a cluster while no other run can. Returns its outputs. */
-async function changeAlone(run: Run, announced: string[]): Promise<Raw> {
+async function changeAlone(run: Run, approved: Approved): Promise<Raw> {
   const { news, leaving, guests, cluster, machines } = run;
   for (const [name, keys] of Object.entries(await machines.keysOfCutRebuilds())) guests.renew(name, keys);
   // A member that cannot be reached holds no lease: the planner sees it so, and says what that means.
@@ -41,7 +42,7 @@ async function changeAlone(run: Run, announced: string[]): Promise<Raw> {
   const [title = ""] = Object.keys(news.plan);
   const held = await lease(reached, cluster.run, `${news.owner.project}/${news.owner.stack}: ${title}`);
   try {
-    return await change(run, { announced, held, reached });
+    return await change(run, { approved, held, reached });
   } finally {
     await held.release();
   }
@@ -49,15 +50,15 @@ async function changeAlone(run: Run, announced: string[]): Promise<Raw> {
 
 /** What a run knows once it holds a cluster. */
 interface Hold {
-  /** The steps that the preview announced. */
-  announced: string[];
+  /** The steps that the preview listed. */
+  approved: Approved;
   held: Held;
   /** The guests that hold the lease. */
   reached: Guest[];
 }
 
 /** Lets the present key in, does all steps, and takes former keys out. Returns the cluster's outputs. */
-async function change(run: Run, { announced, held, reached }: Hold): Promise<Raw> {
+async function change(run: Run, { approved, held, reached }: Hold): Promise<Raw> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
    * Has Nova do something with a member's server. Its guest ends, and another comes, which shows the host keys of the
@@ -76,7 +77,7 @@ async function change(run: Run, { announced, held, reached }: Hold): Promise<Raw
   const isReached = ({ name }: Member) => reached.some((guest) => guest.name === name);
   await keys.admit([...news.members, ...leaving].filter(isReached));
   const sayOfCluster = (line: string) => console.log(`[${news.owner.cluster}] ${line}`);
-  const seen = await reconcile(datastore, { ...cluster, ...acts }, announced, sayOfCluster);
+  const seen = await reconcile(datastore, { ...cluster, ...acts }, approved, sayOfCluster);
   await keys.dismiss(news.members);
   tellOfKeptVolumes(news.owner.cluster, leaving);
   return outputsOf(run, "ready", news.members, { seen: datastore.kept(seen), unreached: [] });

@@ -7,7 +7,8 @@ import type { MemberSight } from "../member/sight";
 import { reason, Refused, StepFailed } from "../errors";
 import { softwareOf } from "../planning/versions";
 import { isAskedToEnd } from "../interruption";
-import { describe, surprises, type Step } from "../planning/step";
+import { unapprovedSteps, type ApprovalRules, type Approved } from "../planning/approval";
+import { describe, type Step } from "../planning/step";
 import { preflight } from "./preflight";
 import { dueWithout, keptBack, takesAway, without } from "../planning/rollout";
 import { names, nothingDue, type Due, type Member, type Topology, type Wanted } from "../planning/topology";
@@ -51,12 +52,12 @@ export const wantedOf = ({
 
 /**
  * Looks, plans, acts, until there is nothing left to do: the only loop. Some plans end where more can be seen than
- * before. New machines are looked at before the first act. What the preview announced is in `forecast`.
+ * before. New machines are looked at before the first act. `approved` holds the steps that the preview listed.
  */
 export async function reconcile<O, S extends MemberSight, Do extends string>(
   datastore: Datastore<O, S, Do>,
   cluster: Cluster<O>,
-  forecast: string[],
+  approved: Approved,
   say: Say,
 ): Promise<Record<string, S>> {
   const wanted = wantedOf(cluster.want);
@@ -67,7 +68,7 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
     const [seen, due = nothingDue] = await Promise.all([observe(datastore, cluster), cluster.due?.()]);
     const back = (rollout.keptBack ??= keptBackBy(cluster.want, seen, due));
     const plan = datastore.plan({ ...wanted, due: dueWithout(back, due) }, without(back, seen));
-    refuseUnannounced(plan, forecast);
+    refuseUnapproved(plan, approved, datastore.approval);
     if (plan.length === 0) {
       if (back.length > 0) say(`the canary is well; the next \`pulumi up\` changes ${back.join(", ")}`);
       return seen;
@@ -96,12 +97,14 @@ const keptBackBy = (
   due: Due,
 ): string[] => (rollout?.canary && !rotates(authorities, seen) ? keptBack(names({ members }), seen, due) : []);
 
-/** Refuses a plan with a grave step that the preview did not announce. */
-function refuseUnannounced(plan: Step<string>[], forecast: string[]): void {
-  if (surprises(plan, forecast).length === 0) return;
+/** Refuses a plan with a step that needs approval and that the preview did not list. */
+function refuseUnapproved(plan: Step[], approved: Approved, rules: ApprovalRules): void {
+  const unapproved = unapprovedSteps(plan, approved, rules);
+  if (unapproved.length === 0) return;
+  const [listed, needed] = [approved.steps, plan].map((steps) => describe(steps).join("; "));
   throw new Refused(
-    "nothing grave is done that the preview did not announce",
-    `the preview said [${forecast.join("; ") || "nothing"}], what is seen now calls for [${describe(plan).join("; ")}]`,
+    `cannot run steps that the preview did not list: ${describe(unapproved).join("; ")}`,
+    `the preview listed [${listed || "nothing"}], but the members now need [${needed}]`,
     "run `pulumi refresh`, read the preview again, then `pulumi up`",
   );
 }

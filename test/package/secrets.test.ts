@@ -43,7 +43,7 @@ describe("a state", function () {
       // The pretended guests of another run know nothing of the first.
       await rejects(
         state(`${password}: "${second}", formerPasswords: ["${third}", "${first}"]`),
-        /nothing grave is done that the preview did not announce/,
+        /cannot run steps that the preview did not list/,
       );
       const kept = await stateOf(made);
       holdsNone(kept);

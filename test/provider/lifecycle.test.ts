@@ -172,7 +172,7 @@ describe("lifecycle", () => {
   it("the plan of an earlier change announces nothing for that update", async () => {
     fleet.seen = seenAs("blank");
     const { reasons } = await failure(lifecycle.update("orders", ready, news));
-    ok(reasons[0]!.startsWith("refused: nothing grave is done that the preview did not announce"), reasons[0]);
+    ok(reasons[0]!.startsWith("refused: cannot run steps that the preview did not list"), reasons[0]);
     deepEqual(fleet.done, []);
   });
 

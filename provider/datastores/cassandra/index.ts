@@ -1,4 +1,5 @@
 import { datastore } from "../datastore";
+import { approval } from "./approval";
 import { outdated } from "./change";
 import { doubts } from "./doubts";
 import { needs, newcomers } from "./machine";
@@ -30,5 +31,6 @@ export const cassandra = datastore<Options, Sight, Do>({
   newcomers,
   needs,
   plan,
+  approval,
   steps,
 });

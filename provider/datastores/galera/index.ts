@@ -1,4 +1,5 @@
 import { datastore } from "../datastore";
+import { approval } from "./approval";
 import { outdated } from "./change";
 import { doubts } from "./doubts";
 import { observe } from "./observe";
@@ -33,6 +34,7 @@ export const galera = datastore<Options, Sight, Do>({
   needs,
   report: (cluster, member) => report(served(cluster), member),
   plan,
+  approval,
   recall,
   stopped,
   blank,

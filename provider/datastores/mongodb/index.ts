@@ -1,4 +1,5 @@
 import { datastore } from "../datastore";
+import { approval } from "./approval";
 import { outdated } from "./change";
 import { needs, newcomers } from "./machine";
 import { bereft, blank, kept, recall, stopped, underNew } from "./memory";
@@ -29,5 +30,6 @@ export const mongodb = datastore<Options, Sight, Do>({
   newcomers,
   needs,
   plan,
+  approval,
   steps,
 });

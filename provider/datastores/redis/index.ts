@@ -1,4 +1,5 @@
 import { datastore } from "../datastore";
+import { approval } from "./approval";
 import { outdated } from "./change";
 import { command } from "./client";
 import { doubts } from "./doubts";
@@ -23,6 +24,7 @@ export const redis = datastore<Options, Sight, Do>({
   needs,
   report,
   plan,
+  approval,
   recall,
   stopped,
   blank,

@@ -129,7 +129,7 @@ describe("a cluster that is stopped", () => {
     fleet.seen = { ...all(members, "synced/2"), "orders-2": sight("whole:9,held", 3) };
     await rejects(
       update("orders", stored(held, stopped) as never, stopped as never),
-      /nothing grave is done that the preview did not announce/,
+      /cannot run steps that the preview did not list/,
     );
     deepEqual(fleet.done, []);
   });

@@ -7,9 +7,11 @@ import type { Hidden, Prepared } from "../../../provider/member/sight";
 import { needs } from "../../../provider/datastores/galera/machine";
 import { options, type Options } from "../../../provider/datastores/galera/options";
 import { StepFailed } from "../../../provider/errors";
+import { disruptive, unrestricted } from "../../../provider/planning/approval";
 import { oneByOne, together, type Step } from "../../../provider/planning/step";
 import { observe, reconcile } from "../../../provider/run/reconcile";
 import { cluster } from "../../support/cluster";
+import { parseSteps } from "../../support/steps";
 
 type Do = "prepare" | "clean" | "join" | "leave";
 type Word = "new" | "prepared" | "in" | "gone" | `unreachable: ${string}`;
@@ -87,6 +89,7 @@ function memory(start: Record<string, Word>) {
       join: act("join", "in"),
       leave: act("leave", "gone"),
     },
+    approval: { prepare: unrestricted, join: unrestricted, clean: disruptive, leave: disruptive },
     password: "rootPassword",
     doubts: () => [],
     stopped: () => ({}),
@@ -105,7 +108,7 @@ const looks = members.map((name) => `look at ${name}`);
 describe("reconcile", () => {
   const said: string[] = [];
   const run = async (it: Datastore<Options, Sight, Do>, forecast: string[] = [], on = three) =>
-    wordsOf(await reconcile(it, on, forecast, (line) => said.push(line)));
+    wordsOf(await reconcile(it, on, { steps: parseSteps(...forecast), resuming: false }, (line) => said.push(line)));
   beforeEach(() => {
     said.length = 0;
   });
@@ -188,7 +191,7 @@ describe("reconcile", () => {
       equal(name, "Refused");
       match(
         message,
-        /the preview said \[clean db-1; join db-2\], what is seen now calls for \[clean db-2; prepare db-3; join db-2; join db-3\]/,
+        /did not list: clean db-2\. Seen: the preview listed \[clean db-1; join db-2\], but the members now need \[clean db-2; prepare db-3; join db-2; join db-3\]/,
       );
       match(message, /Way forward: run `pulumi refresh`/);
       return true;
@@ -211,7 +214,7 @@ describe("reconcile", () => {
 
   it("lets nobody leave unannounced", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "in", "db-4": "in" });
-    await rejects(run(it, ["leave db-3"], four), /calls for \[leave db-4\]/);
+    await rejects(run(it, ["leave db-3"], four), /now need \[leave db-4\]/);
     deepEqual(log, [...looks, "look at db-4"]);
   });
 
@@ -259,7 +262,7 @@ describe("reconcile", () => {
       it.beforeEnd = async () => {
         seen["db-1"] = "unreachable: cut";
       };
-      await rejects(run(it), { name: "Refused", message: /calls for \[clean db-1; join db-1\]/ });
+      await rejects(run(it), { name: "Refused", message: /now need \[clean db-1; join db-1\]/ });
       deepEqual(
         log.filter((line) => line.startsWith("clean")),
         [],

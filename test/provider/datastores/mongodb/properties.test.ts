@@ -4,7 +4,9 @@ import { plan } from "../../../../provider/datastores/mongodb/plan";
 import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
 import { serves, ups } from "../../../../provider/datastores/mongodb/sight";
 import { Refused } from "../../../../provider/errors";
-import { describe as lines, surprises, type Step } from "../../../../provider/planning/step";
+import { approval } from "../../../../provider/datastores/mongodb/approval";
+import { unapprovedSteps } from "../../../../provider/planning/approval";
+import { describe as lines, type Step } from "../../../../provider/planning/step";
 import type { Wanted } from "../../../../provider/planning/topology";
 import { during } from "./cuts";
 import { happened } from "./happened";
@@ -98,10 +100,14 @@ describe("mongodb plan, where more is seen only later", () => {
         const dark = Object.keys(cut)
           .filter((_, index) => (who >> index) % 2 === 0)
           .reduce((now, name) => happened(now, `${name}=down`), cut);
-        const forecast = lines(plan({ members }, dark));
+        const forecast = plan({ members }, dark);
         let now = dark;
         for (let steps = plan({ members }, now); steps.length > 0; steps = plan({ members }, now)) {
-          deepEqual(surprises(steps, forecast), [], forecast.join("; "));
+          deepEqual(
+            unapprovedSteps(steps, { steps: forecast, resuming: false }, approval),
+            [],
+            lines(forecast).join("; "),
+          );
           now = done(steps).reduce((each, step) => after(each, step, members), now);
         }
       }),

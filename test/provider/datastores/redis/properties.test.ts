@@ -4,7 +4,9 @@ import { kept, recall } from "../../../../provider/datastores/redis/memory";
 import { plan, type Do } from "../../../../provider/datastores/redis/plan";
 import { shardOf, type Sight } from "../../../../provider/datastores/redis/sight";
 import { Refused } from "../../../../provider/errors";
-import { describe as lines, surprises, type Step } from "../../../../provider/planning/step";
+import { approval } from "../../../../provider/datastores/redis/approval";
+import { unapprovedSteps } from "../../../../provider/planning/approval";
+import { describe as lines, type Step } from "../../../../provider/planning/step";
 import { under } from "../../../support/cluster";
 import { changes, isWell, sizes } from "./changes";
 import { after, blank, during, isCovered, named, outage, running, silence, ups, type Seen } from "./model";
@@ -211,7 +213,11 @@ describe("redis plan", () => {
           const now = planned(members, outage(before, away));
           if (!forecast || !now) return;
           compared++;
-          deepEqual(surprises(now, lines(forecast)), [], `${lines(forecast).join("; ")} | ${lines(now).join("; ")}`);
+          deepEqual(
+            unapprovedSteps(now, { steps: forecast, resuming: false }, approval),
+            [],
+            `${lines(forecast).join("; ")} | ${lines(now).join("; ")}`,
+          );
         },
       ),
       { numRuns },
@@ -249,7 +255,11 @@ describe("redis plan", () => {
           const now = planned(members, there);
           if (!forecast || !now) return;
           compared++;
-          deepEqual(surprises(now, lines(forecast)), [], `${lines(forecast).join("; ")} | ${lines(now).join("; ")}`);
+          deepEqual(
+            unapprovedSteps(now, { steps: forecast, resuming: false }, approval),
+            [],
+            `${lines(forecast).join("; ")} | ${lines(now).join("; ")}`,
+          );
         },
       ),
       { numRuns },

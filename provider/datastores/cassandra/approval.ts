@@ -1,0 +1,14 @@
+import { commonRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
+import type { Do } from "./plan";
+
+/** Which steps a run may perform only if its preview listed them. */
+export const approval: ApprovalRules<Do> = {
+  ...commonRules,
+  // A member starts on its own data, as it does at a boot.
+  start: unrestricted,
+  repair: unrestricted,
+  // `nodetool cleanup` drops only the rows of ranges that the member no longer owns.
+  tidy: unrestricted,
+  upgrade: unrestricted,
+  remove: { ...disruptive, coveredBy: ["leave"], affects: "what" },
+};

@@ -1,0 +1,19 @@
+import { commonRules, disruptive, irreversible, unrestricted, type ApprovalRules } from "../../planning/approval";
+import type { Do } from "./plan";
+
+/** Which steps a run may perform only if its preview listed them. */
+export const approval: ApprovalRules<Do> = {
+  ...commonRules,
+  // A member starts on its own data, as it does at a boot.
+  start: unrestricted,
+  // The planner initiates only a shard that the cluster does not have.
+  initiate: unrestricted,
+  add: unrestricted,
+  pause: unrestricted,
+  resume: unrestricted,
+  remove: { ...disruptive, coveredBy: ["leave"], affects: "what" },
+  drain: { ...disruptive, coveredBy: ["leave"] },
+  // A forced reconfiguration gives up the writes that only the lost members had.
+  recover: irreversible,
+  commit: irreversible,
+};

@@ -1,0 +1,19 @@
+import { commonRules, disruptive, irreversible, unrestricted, type ApprovalRules } from "../../planning/approval";
+import type { Do } from "./plan";
+
+/** Which steps a run may perform only if its preview listed them. */
+export const approval: ApprovalRules<Do> = {
+  ...commonRules,
+  wait: unrestricted,
+  fetch: unrestricted,
+  enrol: unrestricted,
+  // Nodes start on their own data and give up no commit.
+  start: unrestricted,
+  tune: unrestricted,
+  rebalance: unrestricted,
+  // The K-safety follows from the arguments alone.
+  protect: unrestricted,
+  drain: { ...disruptive, coveredBy: ["leave"] },
+  // Starting from the last good epoch gives up the commits after it.
+  recover: irreversible,
+};
