@@ -3,7 +3,9 @@ import { Cluster } from "../provider";
 import { documentOf } from "./document";
 import { createMembers } from "./members";
 import { skipMissing, trustedBy } from "./outputs";
+import { createSafeguards } from "./safeguards";
 import type { ClusterSpec, CommonArgs } from "./spec";
+import { lastOf } from "./state";
 import { mermaid } from "./topology";
 import { withShortTraces } from "./traces";
 
@@ -21,12 +23,14 @@ export const sealed = <Args extends CommonArgs>(args: Args): Args => ({
 export function createCluster(spec: ClusterSpec) {
   const { component, name, places, port } = spec;
   const document = documentOf(spec);
-  const { members, placed, servers, rules, serverGroupIds, securityGroupId } = withShortTraces(() =>
-    createMembers(spec, document),
+  const before = lastOf(component, spec.resource, name);
+  const { members, resources, placed, servers, rules, serverGroupIds, securityGroupId } = withShortTraces(() =>
+    createMembers(spec, document, before),
   );
+  const journal = withShortTraces(() => createSafeguards(spec, { ...document, members, servers }, resources, before));
   const cluster = new Cluster(
     name,
-    { ...document, members, places: placed, servers },
+    { ...document, members, places: placed, servers, journal },
     // The rules go after the cluster: a destroy that its protection refuses must not cut the members' network.
     { parent: component, dependsOn: rules },
   );

@@ -1,5 +1,6 @@
 import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
+import type { Before } from "../provider";
 import { Locality, type ClusterArgs, type VolumeArgs } from "./arguments";
 import { networkId } from "./cloud";
 import { createSecurityGroup } from "./firewall";
@@ -13,7 +14,7 @@ import type { ClusterSpec, Document, Place } from "./spec";
  * Registers the servers of a cluster and all that belongs to them. A member's port and volume outlive its server, so
  * that it keeps its address and its data.
  */
-export function createMembers(spec: ClusterSpec, document: Document) {
+export function createMembers(spec: ClusterSpec, document: Document, before: Promise<Before>) {
   const { name, component: parent, places, args, port } = spec;
   const { flavor, image, network, availabilityZones, memberOverrides, locality = Locality.SoftAntiAffinity } = args;
   const publicKey = publicKeyOf(name, args.access.privateKey);
@@ -23,7 +24,7 @@ export function createMembers(spec: ClusterSpec, document: Document) {
   const keyPairName = keyPairNameOf(name);
   const grouped = groupsOf(places);
 
-  const requirements = createRequirements(spec, document, { servers, grouped, keyPairName, publicKey });
+  const requirements = createRequirements(spec, document, { servers, grouped, keyPairName, publicKey, before });
   // Nothing is made before it is known that all of it can be.
   const options = { parent, dependsOn: requirements };
   const serverGroups = Object.keys(grouped).map((group) => createServerGroup(group, locality, options));
@@ -39,7 +40,8 @@ export function createMembers(spec: ClusterSpec, document: Document) {
     return createMember(place, { args, parent, options, securityGroup, keyPair, serverGroup });
   });
   return {
-    members: created.map(({ place: _, ...member }) => member),
+    members: created.map(({ place: _, resources: __, ...member }) => member),
+    resources: created.map(({ name: member, resources }) => ({ name: member, resources })),
     placed: Object.fromEntries(created.map(({ name: member, place }) => [member, place])),
     servers,
     rules,
@@ -106,14 +108,16 @@ function createMember(place: Place, surroundings: Surroundings) {
   const ports = createPorts(name, surroundings);
   const volume = hasNoVolume ? undefined : createVolume(place, surroundings);
   const server = createServer(name, surroundings, { zone, ports, volume });
+  const attachment = volume && attach(name, server, volume, parent);
   return {
     name,
+    resources: [attachment ?? server],
     address: ports[0]!.allFixedIps.apply(
       skipMissing((addresses) => addresses.find((address) => !address.includes(":"))!),
     ),
     server: server.id,
     // Taken from the attachment, not from the volume: so the cluster is made once the disk is there.
-    volume: volume ? attach(name, server, volume, parent).volumeId : "",
+    volume: attachment?.volumeId ?? "",
     place: {
       asked: { zone, volumeType: volumeArgsOf(place, args).type },
       has: { zone: server.availabilityZone, volumeType: volume?.volumeType },

@@ -1,8 +1,7 @@
 import * as pulumi from "@pulumi/pulumi";
-import { Requirements } from "../provider";
+import { Requirements, type Before } from "../provider";
 import { factsOf } from "./cloud";
 import type { ClusterSpec, Document } from "./spec";
-import { lastOf } from "./state";
 
 /** What a cluster's servers are to be, and what they share. */
 export interface Planned {
@@ -11,17 +10,18 @@ export interface Planned {
   grouped: Record<string, string[]>;
   keyPairName: string;
   publicKey: pulumi.Output<string>;
+  /** The cluster in the last state of the stack. */
+  before: Promise<Before>;
 }
 
 /**
  * Registers what has to be right before any other resource of the cluster is made or changed: all others wait for it.
  */
 export function createRequirements(spec: ClusterSpec, document: Document, planned: Planned): Requirements {
-  const { name, resource, component: parent, places, args, late } = spec;
-  const { servers, grouped, keyPairName, publicKey } = planned;
+  const { name, component: parent, places, args, late } = spec;
+  const { servers, grouped, keyPairName, publicKey, before } = planned;
   const members = places.map((place) => place.name);
   const replace = args.replace?.length ? args.replace : undefined;
-  const before = lastOf(parent, resource, name);
   return new Requirements(
     name,
     {

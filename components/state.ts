@@ -19,6 +19,8 @@ interface Stored {
 type State = Record<string, Stored>;
 
 const clusterType = "pulumi-nodejs:dynamic/datastores:Cluster";
+const journalType = "pulumi-nodejs:dynamic/datastores:Journal";
+const attachmentType = "openstack:compute/volumeAttach:VolumeAttach";
 const serverType = "openstack:compute/instance:Instance";
 const volumeType = "openstack:blockstorage/volume:Volume";
 
@@ -46,7 +48,18 @@ export async function lastOf(component: pulumi.ComponentResource, resource: stri
       }),
     ...(dropped !== undefined && { dropped }),
     ...machinesOf(state, cluster),
+    ...journalOf(state, urns, name),
   };
+}
+
+/** Returns the journal of the cluster `name`. Without one, returns the members whose volumes are attached. */
+function journalOf(state: State, components: string[], name: string): Pick<Before, "journal" | "attached"> {
+  const childrenOfType = (type: string) =>
+    Object.keys(state).filter((urn) => components.some((each) => typesIn(urn) === `${typesIn(each)}$${type}`));
+  const journal = childrenOfType(journalType).find((urn) => nameIn(urn) === name);
+  if (journal !== undefined) return { journal: state[journal]!.outputs };
+  const attached = childrenOfType(attachmentType).map(nameIn);
+  return attached.length > 0 ? { attached } : {};
 }
 
 /** Which of a cluster's servers and volumes the stack has. */

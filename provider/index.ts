@@ -18,6 +18,19 @@ const provider: pulumi.dynamic.ResourceProvider = {
   delete: (id, props) => require("pulumi-openstack-datastores/provider").remove(id, props),
 };
 
+const journalProvider: pulumi.dynamic.ResourceProvider = {
+  check: (olds, news) => require("pulumi-openstack-datastores/provider").checkJournal(olds, news),
+  create: (inputs) => require("pulumi-openstack-datastores/provider").createJournal(inputs),
+  update: (id, olds, news) => require("pulumi-openstack-datastores/provider").updateJournal(id, olds, news),
+  delete: (id, props) => require("pulumi-openstack-datastores/provider").removeJournal(id, props),
+};
+
+const guardProvider: pulumi.dynamic.ResourceProvider = {
+  create: (inputs) => require("pulumi-openstack-datastores/provider").createGuard(inputs),
+  update: (id, olds, news) => require("pulumi-openstack-datastores/provider").updateGuard(id, olds, news),
+  delete: (id, props) => require("pulumi-openstack-datastores/provider").removeGuard(id, props),
+};
+
 /** What the cloud says of what a cluster asks of it. What is absent was not told: then nothing is said of it. */
 export interface Facts {
   /** By name. Memory in MiB, disk in GiB. */
@@ -54,6 +67,10 @@ export interface Before {
   servers: Record<string, string>;
   /** The ids of the cluster's volumes that the stack has. */
   volumes: string[];
+  /** The outputs of the cluster's journal. */
+  journal?: pulumi.Inputs;
+  /** Only while the cluster has no journal: the members whose volumes the stack has attached. */
+  attached?: string[];
 }
 
 /** What is asked of the cloud for a cluster. */
@@ -121,6 +138,48 @@ export interface ClusterArgs {
   /** The entry of clouds.yaml by which Nova is asked; else what the environment names. */
   cloud?: pulumi.Input<string>;
   deletionProtection: pulumi.Input<boolean>;
+  /** The outputs of the cluster's journal. The cluster stores only the parts that it needs. */
+  journal?: pulumi.Inputs;
+}
+
+export interface JournalArgs {
+  /** Identifies the cluster in its stack, as `DATASTORE/NAME`. */
+  cluster: string;
+  /** The arguments that the cluster is about to get. */
+  document: ClusterArgs;
+  /** Read, and not stored. */
+  before: pulumi.Input<Before>;
+}
+
+/** Records the arguments of a run before the cluster changes any member, so that the next run knows of a killed one. */
+export class Journal extends pulumi.dynamic.Resource {
+  declare readonly revision: pulumi.Output<number>;
+  declare readonly current: pulumi.Output<object>;
+  declare readonly earlier: pulumi.Output<object[]>;
+
+  constructor(name: string, args: JournalArgs, opts?: pulumi.CustomResourceOptions) {
+    super(
+      journalProvider,
+      name,
+      { ...args, revision: undefined, current: undefined, earlier: undefined },
+      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["current", "earlier"] }),
+      "datastores",
+      "Journal",
+    );
+  }
+}
+
+export interface MemberGuardArgs {
+  /** Identifies the cluster in its stack, as `DATASTORE/NAME`. */
+  cluster: string;
+  member: string;
+}
+
+/** Keeps Pulumi from deleting a member's server and volume until the cluster no longer needs them. */
+export class MemberGuard extends pulumi.dynamic.Resource {
+  constructor(name: string, args: MemberGuardArgs, opts?: pulumi.CustomResourceOptions) {
+    super(guardProvider, name, { ...args }, opts, "datastores", "MemberGuard");
+  }
 }
 
 /** The running database: its members joined into one cluster. */

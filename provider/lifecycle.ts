@@ -1,17 +1,22 @@
 import type { dynamic } from "@pulumi/pulumi";
 import { changed, type Document, type Raw } from "./document/changes";
 import { outputs, parse, type Inputs, type Outputs } from "./document/inputs";
+import { afterInterruption, interruptedRuns } from "./document/journal";
 import { plain } from "./document/unknowns";
 import { reason } from "./errors";
+import { keepAllMembers, releaseAllMembers, releaseOtherMembers } from "./guards";
+import type { Approved } from "./planning/approval";
 import type { Member } from "./planning/topology";
 import { check as checkDocument } from "./preview/check";
-import { needsNoGuest, noteRefresh, refuse } from "./preview/diff";
-import { forecast, stepsOfCreation } from "./preview/forecast";
+import { diff as diffDocument, needsNoGuest, noteRefresh, refuse } from "./preview/diff";
+import { forecast } from "./preview/forecast";
+import { stepsOfCreation } from "./preview/storedPlan";
 import { converge } from "./run/converge";
 import { look } from "./run/refresh";
 import { tellOfKeptVolumes } from "./run/volumes";
 
-export { diff } from "./preview/diff";
+export { createGuard, removeGuard, removeJournal, updateGuard } from "./guards";
+export { check as checkJournal, create as createJournal, update as updateJournal } from "./preview/journal";
 export {
   check as checkRequirements,
   create as createRequirements,
@@ -43,27 +48,47 @@ function isFormerCopy({ members, authority }: Partial<Outputs>): boolean {
 
 export function check(olds: Raw | undefined, news: Raw): Promise<dynamic.CheckResult> {
   noteCertificate((olds ?? {}) as Partial<Inputs>);
+  keepAllMembers(news as Document);
   return checkDocument(olds, news);
 }
 
+export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynamic.DiffResult> {
+  const result = await diffDocument(id, olds, news);
+  // A run may have been killed after the cluster released a member and before Pulumi deleted its server.
+  if (interruptedRuns(olds, news).length === 0) releaseOtherMembers(olds);
+  return result;
+}
+
 export async function create(news: Raw): Promise<dynamic.CreateResult> {
-  const outs = await converge(news, { steps: stepsOfCreation(news as Document), resuming: false });
+  const resuming = interruptedRuns(undefined, news).length > 0;
+  const outs = await converge(news, { steps: stepsOfCreation(news as Document), resuming });
   noteCertificate(news as Partial<Inputs>);
+  releaseOtherMembers(outs as Outputs);
   return { id: (news as Document).owner.cluster, outs };
 }
 
 export async function update(_id: string, olds: Outputs, news: Raw): Promise<dynamic.UpdateResult> {
-  if (needsNoGuest(olds, news, changed(olds, news)))
-    return {
-      outs: plain({
-        ...olds,
-        login: undefined,
-        ...Object.fromEntries(changed(olds, news).map((key) => [key, undefined])),
-        ...news,
-      }),
-    };
-  return { outs: await converge(news, { steps: forecast(olds, news as Document).steps, resuming: false }, olds) };
+  const outs = needsNoGuest(olds, news, changed(olds, news))
+    ? storeArguments(olds, news)
+    : await converge(news, approvedSteps(olds, news), olds);
+  releaseOtherMembers(outs as Outputs);
+  return { outs };
 }
+
+const approvedSteps = (olds: Outputs, news: Raw): Approved => ({
+  steps: forecast(olds, news as Document).steps,
+  resuming: interruptedRuns(olds, news).length > 0,
+});
+
+/** Returns the outputs of an update that changes no member. They keep what the journal knows of interrupted runs. */
+const storeArguments = (olds: Outputs, news: Raw): Raw =>
+  plain({
+    ...afterInterruption(olds, interruptedRuns(olds, news), (news as Document).members),
+    login: undefined,
+    ...Object.fromEntries(changed(olds, news).map((key) => [key, undefined])),
+    ...news,
+    unfinished: undefined,
+  });
 
 /**
  * Serves `pulumi refresh`: what is seen now. It never throws, and a guest that cannot be reached changes
@@ -82,10 +107,12 @@ export async function read(id: string, props: Outputs): Promise<dynamic.ReadResu
 /** Needs no guest: the servers go with it, and draining member after member would only take time. */
 export async function remove(_id: string, props: Outputs): Promise<void> {
   if (isFormerCopy(props)) return;
+  keepAllMembers(props);
   if (props.deletionProtection)
     refuse(
       `${props.owner.cluster} is protected from deletion: set deletionProtection to false, run \`pulumi up\`, then destroy. ` +
         `If its resource was only given another name, give that \`aliases: [{ name: "${props.owner.cluster}" }]\``,
     );
+  releaseAllMembers(props);
   tellOfKeptVolumes(props.owner.cluster, props.known);
 }

@@ -17,11 +17,12 @@ export type Document = Pick<
   | "state"
   | "servers"
   | "formerPasswords"
+  | "unfinished"
 > &
   Partial<Pick<Inputs, "rootPassword">>;
 
 /** Made or kept by `check`, or what the OpenStack provider is told: not part of what the user asked of the cluster. */
-const made = ["plan", "authority", "login", "__provider"];
+const made = ["plan", "authority", "login", "revision", "unfinished", "__provider"];
 export const unchanged = (olds: Raw, news: Raw, key: string): boolean => isDeepStrictEqual(olds[key], news[key]);
 const given = (raw: Raw): string[] =>
   Object.keys(raw).filter((key) => raw[key] !== undefined && key in inputs.shape && !made.includes(key));

@@ -38,6 +38,26 @@ const formerPasswords = z
   .array(password, { error: "must be a list of passwords" })
   .max(3, { error: "must be 3 passwords at most: end those that no client needs any more" });
 
+/** Checked loosely: the cluster may have refused these arguments after the journal recorded them. */
+const journalEntry = z.object({
+  revision: z.number(),
+  arguments: z.object({
+    members: z.array(member),
+    options: z.record(z.string(), z.unknown()),
+    servers: z.record(z.string(), z.unknown()),
+    privateKey: z.string(),
+    rootPassword: z.string().optional(),
+    formerPasswords: z.array(z.string()).optional(),
+    authorities: z.array(z.string()).optional(),
+    state: z.enum(["running", "stopped"]).optional(),
+    maintenance: z.boolean().optional(),
+    forget: z.array(z.string()).optional(),
+    replace: z.array(z.string()).optional(),
+    recovery: z.object({ from: z.string(), evidence: z.string() }).optional(),
+  }),
+});
+export type JournalEntry = z.infer<typeof journalEntry>;
+
 /** What passes the door: made by a component, completed by `check`. Lax on top, for the engine adds keys of its own. */
 export const inputs = z.object({
   datastore: z.string(),
@@ -77,6 +97,10 @@ export const inputs = z.object({
   cloud: z.string().optional(),
   /** What the OpenStack provider of the cluster's servers is told of a login, but for secrets. */
   login: z.record(z.string(), z.unknown()).optional(),
+  /** The journal's revision for this run. In the outputs, that of the last run that returned. Older states have none. */
+  revision: z.number().optional(),
+  /** Earlier runs that may have been interrupted. They are not stored in the outputs. */
+  unfinished: z.array(journalEntry).optional(),
   plan,
 });
 export type Inputs = z.infer<typeof inputs>;

@@ -5,7 +5,9 @@ import { forbiddenChange, needsNoGuest, refusedByPlan, wasRefreshed } from "./di
 import { forecast } from "./forecast";
 import type { Before } from "../index";
 import type { Outputs } from "../document/inputs";
+import { entriesAfter, entriesOf, interruptedRuns, type Journal } from "../document/journal";
 import { plain } from "../document/unknowns";
+import { volumeOf } from "../document/volumes";
 
 /** What is asked for, as far as it is known before the cluster's first resource is registered. */
 interface Asked {
@@ -30,8 +32,36 @@ export async function refusedChange(before: Before, asked: Asked, document: Raw)
   const [wrong] = olds.status === "ready" ? await wrongChange(olds, news) : [];
   if (wrong) return `${wrong.property}: ${wrong.reason}`;
   const keys = changed(olds, news);
+  const forbidden = forbiddenChange(olds, news, keys) ?? replacedAfterInterruption(olds, news, asked);
+  return forbidden ?? (wasRefreshed(olds.owner.cluster) ? undefined : unsafeChange(olds, news, keys));
+}
+
+/** Refuses a new name in `replace` after an interrupted run. Pulumi deletes that server before any member is observed. */
+function replacedAfterInterruption(olds: Outputs, news: Raw, { replace = [] }: Asked): string | undefined {
+  const runs = interruptedRuns(olds, news);
+  const added = replace.filter((name) => !runs.at(-1)?.replace?.includes(name));
+  if (runs.length === 0 || added.length === 0) return undefined;
   return (
-    forbiddenChange(olds, news, keys) ?? (wasRefreshed(olds.owner.cluster) ? undefined : unsafeChange(olds, news, keys))
+    `replace: cannot replace ${added.join(", ")}, because the last run was interrupted and the state of the other ` +
+    "members is unknown. Run `pulumi up` without this change first"
+  );
+}
+
+/**
+ * Refuses to drop members that a release without a journal may have added in a killed run. They have no guards, and
+ * the cluster does not know them. `registered` are the members of the last run that began.
+ */
+export function unguardedMembers(before: Before, registered: Partial<Asked>, asked: Asked): string | undefined {
+  const { known } = (before.cluster ?? {}) as Partial<Outputs>;
+  const { members = [], servers = {} } = registered;
+  if (known === undefined || before.attached === undefined) return undefined;
+  const added = members.filter((name) => volumeOf(servers, name).size !== 0 && !known.some((old) => old.name === name));
+  const dropped = added.filter((name) => !asked.members.includes(name));
+  // The cluster's update begins only when all volumes are attached.
+  if (dropped.length === 0 || !added.every((name) => before.attached!.includes(name))) return undefined;
+  return (
+    `members: cannot delete ${dropped.join(", ")}, because an interrupted run may have moved data there. ` +
+    "Run `pulumi up` with the arguments of that run first, then remove the members"
   );
 }
 
@@ -92,7 +122,7 @@ function otherServers({ servers }: Before, { owner, members }: Outputs): string 
 }
 
 /** The document that the cluster will be handed. Of a server or a volume that is still to be made nothing is known. */
-function documentOf({ servers, volumes }: Before, olds: Outputs, asked: Asked, document: Raw): Raw {
+function documentOf({ servers, volumes, journal }: Before, olds: Outputs, asked: Asked, document: Raw): Raw {
   const { unknownValue: unknown } = runtime;
   const again = (asked.replace ?? []).filter((name) => !olds.replace?.includes(name));
   const members = asked.members.map((name) => {
@@ -110,5 +140,6 @@ function documentOf({ servers, volumes }: Before, olds: Outputs, asked: Asked, d
     rootPassword: document.rootPassword ?? olds.rootPassword,
     members,
     servers: asked.servers,
+    unfinished: journal && entriesAfter(olds.revision, entriesOf(journal as Journal)),
   });
 }

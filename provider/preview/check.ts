@@ -2,16 +2,17 @@ import { randomBytes } from "node:crypto";
 import type { dynamic } from "@pulumi/pulumi";
 import { changed, unknownMembers, type Document, type Raw } from "../document/changes";
 import type { Authority, Inputs } from "../document/inputs";
+import { interruptedRuns, withArguments } from "../document/journal";
 import { moves, oneByOne, type Placed } from "../document/moves";
-import { failure, isUnknown, secret } from "../document/unknowns";
+import { failure, isUnknown, plain, secret } from "../document/unknowns";
 import { describe } from "../planning/step";
 import { only } from "../security/authorities";
 import { each, ofThese } from "../security/bundle";
 import { newAuthority } from "../security/certificates";
-import type { Passwords } from "../security/passwords";
 import { doubtful } from "./doubts";
-import { forecast, stepsOfCreation } from "./forecast";
+import { inputsFromJournal, unrecordedChange, type JournalView } from "./journal";
 import { tooEarly, unmoved, wrongBefore, wrongChange } from "./refusals";
+import { planFromState, stepsOfCreation } from "./storedPlan";
 import { titleOf } from "./title";
 import { argument, print } from "./words";
 
@@ -21,7 +22,7 @@ import { argument, print } from "./words";
  */
 export async function check(
   olds: Raw | undefined,
-  { places, ...asked }: Raw & { places?: Record<string, Placed> },
+  { places, journal = {}, ...asked }: Raw & { places?: Record<string, Placed>; journal?: JournalView },
 ): Promise<dynamic.CheckResult> {
   const before = formerOf(olds);
   const news = before ? { ...asked, owner: ownerOf(before as Document, asked as Document) } : asked;
@@ -30,12 +31,13 @@ export async function check(
     say([`${argument(news, property)} ${reason}; this cluster has it already and goes on`]);
 
   const rootPassword = news.rootPassword ?? before?.rootPassword ?? randomBytes(18).toString("base64url");
-  const wanted = { ...news, rootPassword };
+  const { revision, unfinished } = inputsFromJournal(before, journal);
+  const wanted = { ...news, rootPassword, ...plain({ revision, unfinished }) };
   const due = dueMoves(places);
   const problems = await wrongChange(before, wanted);
-  problems.push(...(before ? unmoved(before, news, due) : tooEarly(news)));
+  problems.push(...(before ? unmoved(before, news, due) : tooEarly(news)), ...unrecordedChange(journal, news));
   const complete = (authority: unknown, plan: Inputs["plan"]) => ({
-    inputs: { ...news, rootPassword: secret(rootPassword), authority: secret(authority), plan },
+    inputs: { ...wanted, ...secretsOf({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
     failures: problems.map(failure),
   });
   // A change that is refused makes no authority.
@@ -48,6 +50,9 @@ export async function check(
   if (!before) say([...doubtful(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
+
+const secretsOf = (values: Raw): Raw =>
+  Object.fromEntries(Object.entries(values).map(([key, value]) => [key, secret(value)]));
 
 /** The document that a cluster had; undefined for a new one, of which Pulumi may hand over an empty object. */
 const formerOf = (olds: Raw | undefined): Raw | undefined =>
@@ -76,9 +81,15 @@ function planOf(olds: Raw | undefined, news: Raw): Inputs["plan"] {
   if (unknownMembers(news)) return {};
   const wanted = news as Document;
   if (!olds) return { [`create ${wanted.members.length} members`]: describe(stepsOfCreation(wanted)) };
-  const keys = changed(olds, news);
+  const was = startingPoint(olds as Inputs, news);
+  const keys = changed(was, news);
   if (keys.length === 0) return olds.plan as Inputs["plan"];
-  const was = olds as Document & Passwords;
-  const { lines } = forecast({ ...was, known: was.members, seen: {}, unreached: [] }, wanted);
+  const { lines } = planFromState({ ...was, known: was.members, seen: {}, unreached: [] }, wanted);
   return { [titleOf(was, wanted, keys)]: lines };
+}
+
+/** The arguments from which a change starts: the previous ones, or those of an interrupted run that this one reverts. */
+function startingPoint(olds: Inputs, news: Raw): Inputs {
+  const interrupted = interruptedRuns(olds, news).at(-1);
+  return interrupted && changed(olds, news).length === 0 ? withArguments(olds, interrupted) : olds;
 }

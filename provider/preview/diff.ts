@@ -7,6 +7,7 @@ import { doubtful } from "./doubts";
 import type { Refused } from "../errors";
 import { forecast } from "./forecast";
 import { optionsOf, type Outputs } from "../document/inputs";
+import { interruptedRuns } from "../document/journal";
 import { differing, hasUnknown, isUnknown } from "../document/unknowns";
 
 /** What may change of a cluster in maintenance. */
@@ -26,8 +27,10 @@ const besideGuests = ["deletionProtection", "rollout", "resource"];
  * may be just what was wrong.
  */
 export function needsNoGuest(olds: Outputs, news: Raw, keys: string[]): boolean {
+  if (news.maintenance === true) return true;
+  if (interruptedRuns(olds, news).length > 0) return false;
   const allowed = olds.status === "ready" ? [...besideGuests, "access", "cloud"] : besideGuests;
-  return news.maintenance === true || (keys.length > 0 && keys.every((key) => allowed.includes(key)));
+  return keys.length > 0 && keys.every((key) => allowed.includes(key));
 }
 
 /**
@@ -55,7 +58,7 @@ export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynami
   const isUntouched = needsNoGuest(olds, news, keys);
   if (refused && !ofRefresh && !isUntouched) refuse(refusedByPlan(cluster, refused));
   const steps = isUntouched && !refused ? lines.map((line) => `left for the next run: ${line}`) : lines;
-  print(olds, [...unfinished(olds), ...doubtful(news, olds), ...steps, ...unknownYet(olds, news)]);
+  print(olds, [...unfinished(olds, news), ...doubtful(news, olds), ...steps, ...unknownYet(olds, news)]);
   return news.maintenance === true ? {} : changesOf(olds, news, { keys, lines });
 }
 
@@ -69,7 +72,10 @@ function changesOf(olds: Outputs, news: Raw, { keys, lines }: { keys: string[]; 
 }
 
 /** Says that the last run failed, and why: that may end the next run too, unless it was mended. */
-function unfinished({ status, failure = [] }: Outputs): string[] {
+function unfinished(olds: Outputs, news: Raw): string[] {
+  if (interruptedRuns(olds, news).length > 0)
+    return ["the last run was interrupted; this one observes the members first, so it may need other steps than these"];
+  const { status, failure = [] } = olds;
   if (status === "ready") return [];
   const why = failure.length === 0 ? "" : `: ${failure.join("; ").replace(/\s*\n\s*/g, " ")}`;
   return [`the last run did not end${why}; this one goes on from what it then sees`];

@@ -6,7 +6,7 @@ import { volumeArgument, volumeOf } from "../document/volumes";
 import { failure, hasUnknown } from "../document/unknowns";
 import type { Before, Facts } from "../index";
 import type { Asked, Wrong } from "./asked";
-import { keepsItsName, madeAnew, refusedChange } from "./before";
+import { keepsItsName, madeAnew, refusedChange, unguardedMembers } from "./before";
 import { memoryOf } from "./memory";
 import { exceeded } from "./quota";
 import { unreachableNova, wrongArguments } from "./refusals";
@@ -26,7 +26,8 @@ interface News extends Asked {
  */
 export async function check(olds: Partial<Asked> | undefined, news: News): Promise<dynamic.CheckResult> {
   const { document: _, facts: __, late: ___, before, ...asked } = news;
-  const refusal = before && (otherCluster(olds, asked, before) ?? madeAnew(before));
+  const refusal =
+    before && (otherCluster(olds, asked, before) ?? madeAnew(before) ?? unguardedMembers(before, olds ?? {}, asked));
   if (refusal !== undefined) return refused(asked, refusal);
   const wrong = await wrongWith(olds, news, asked);
   if (wrong.length > 0) return { inputs: asked, failures: wrong.map(failure) };

@@ -4,7 +4,7 @@ import { flavorOf, imageOf, rebuilt, resized } from "../document/servers";
 import { newSizeOf } from "../document/volumes";
 import { names } from "../planning/topology";
 import { changesKey } from "../security/keys";
-import { madeAgain } from "./forecast";
+import { madeAgain } from "./storedPlan";
 import { argumentsOf } from "./words";
 
 interface Change {

@@ -33,6 +33,7 @@ export async function outputsOf(run: Run, status: Outputs["status"], known: Memb
   const { raw, news, olds, former, guests, cloud, machines } = run;
   return plain({
     ...raw,
+    unfinished: undefined,
     stateVersion: 1,
     status,
     known,

@@ -5,6 +5,7 @@ import { byName } from "../datastores";
 import type { AnyDatastore } from "../datastores/datastore";
 import type { Raw } from "../document/changes";
 import { inputs, parse, type Inputs, type Outputs } from "../document/inputs";
+import { afterInterruption, interruptedRuns, possibleMembers } from "../document/journal";
 import type { Guests } from "../guest/guests";
 import type { Cluster } from "../member/cluster";
 import { leavers, type Member } from "../planning/topology";
@@ -28,10 +29,14 @@ export interface Run {
   machines: Machines;
 }
 
-export function runOf(raw: Raw, olds?: Outputs): Run {
+export function runOf(raw: Raw, stored?: Outputs): Run {
   const news = parse(inputs, raw, "cluster");
-  const leaving = leavers(news, olds?.known ?? []);
-  const former = formerKeys(news.access.privateKey, olds);
+  const runs = interruptedRuns(stored, news);
+  const olds = stored && afterInterruption(stored, runs, news.members);
+  // A creation that was killed has stored nothing, so only the journal knows its members and its key.
+  const leaving = leavers(news, olds?.known ?? possibleMembers([], runs, news.members));
+  const keysOfRuns = { access: news.access, formerKeys: runs.map(({ privateKey }) => privateKey) };
+  const former = formerKeys(news.access.privateKey, olds ?? keysOfRuns);
   const cloud = cloudWhenAsked(news);
   const { guests, cluster } = reach(news, { leaving, pins: olds?.pins ?? {}, former, say: console.log });
   const machines = new Machines(news.members, news.servers, givenBefore(news.members, olds), cloud);

@@ -277,8 +277,10 @@ describe("GaleraCluster", () => {
   });
 
   it("hands one document to the provider", () => {
-    const { __provider, places, ...document } = inputs(least, "Cluster")[0];
+    const { __provider, places, journal, ...document } = inputs(least, "Cluster")[0];
     ok(__provider);
+    ok(journal);
+    deepEqual(inputs(least, "Journal")[0].document, document);
     deepEqual(Object.keys(places), ["orders-1", "orders-2", "orders-3"]);
     deepEqual(document, {
       datastore: "galera",

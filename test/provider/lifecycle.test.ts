@@ -196,7 +196,7 @@ describe("lifecycle", () => {
     fleet.seen = { ...seenAs("whole:81"), "orders-2": sight("whole:95", 3) };
     const { reasons, properties } = await failure(lifecycle.update("orders", ready, news));
     ok(
-      reasons[0]!.includes("what is seen now calls for [recover orders-2; ") && reasons[0]!.includes("pulumi refresh"),
+      reasons[0]!.includes("the members now need [recover orders-2; ") && reasons[0]!.includes("pulumi refresh"),
       reasons[0],
     );
     deepEqual(fleet.done, []);

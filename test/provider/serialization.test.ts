@@ -9,7 +9,7 @@ import { program } from "../components/program";
 
 const root = dirname(dirname(__dirname));
 /** The texts that a program puts into the state, by the module it gets the resources from. */
-const textsOf = async (door: typeof import("../../provider")): Promise<{ cluster: string; requirements: string }> => {
+const textsOf = async (door: typeof import("../../provider")): Promise<Record<string, string>> => {
   const { registered } = await program(() => {
     const document = {
       datastore: "galera",
@@ -19,6 +19,12 @@ const textsOf = async (door: typeof import("../../provider")): Promise<{ cluster
       deletionProtection: true,
     };
     new door.Cluster("orders", { ...document, members: [], servers: {} });
+    new door.MemberGuard("orders-1", { cluster: "galera/orders", member: "orders-1" });
+    new door.Journal("orders", {
+      cluster: "galera/orders",
+      document: { ...document, members: [], servers: {} },
+      before: { resource: "orders", servers: {}, volumes: [] },
+    });
     new door.Requirements("orders", {
       cluster: "orders",
       members: [],
@@ -30,28 +36,31 @@ const textsOf = async (door: typeof import("../../provider")): Promise<{ cluster
   });
   const text = (name: string) =>
     registered.find(({ type }) => type === `pulumi-nodejs:dynamic/datastores:${name}`)!.inputs.__provider;
-  return { cluster: text("Cluster"), requirements: text("Requirements") };
+  return {
+    cluster: text("Cluster"),
+    requirements: text("Requirements"),
+    journal: text("Journal"),
+    guard: text("MemberGuard"),
+  };
 };
 
 describe("the provider that goes into the state", () => {
-  let [text, textOfRequirements] = ["", ""];
+  let texts: Record<string, string> = {};
   before(async () => {
-    ({ cluster: text, requirements: textOfRequirements } = await textsOf(await import("../../provider")));
+    texts = await textsOf(await import("../../provider"));
   });
 
   it("is this text: another is a change of every cluster that there is", () => {
-    golden(join(__dirname, "serialized.txt"), text);
-    golden(join(__dirname, "serialized.requirements.txt"), textOfRequirements);
+    golden(join(__dirname, "serialized.txt"), texts.cluster!);
+    for (const name of ["requirements", "journal", "guard"])
+      golden(join(__dirname, `serialized.${name}.txt`), texts[name]!);
   });
 
   it("is the same from the package as it is published", async () =>
-    deepEqual(await textsOf(await import(join(root, "dist/provider"))), {
-      cluster: text,
-      requirements: textOfRequirements,
-    }));
+    deepEqual(await textsOf(await import(join(root, "dist/provider"))), texts));
 
   it("is a name, not a program: short, one bare require, no path of a machine", () => {
-    for (const each of [text, textOfRequirements]) {
+    for (const each of Object.values(texts)) {
       ok(each.length < 2_000, `${each.length} characters`);
       deepEqual([...new Set(each.match(/require\(.*?\)/g))], ['require("pulumi-openstack-datastores/provider")']);
       for (const foreign of [root, "node_modules", "/home", "/root", "file:", "dist"])
@@ -77,7 +86,7 @@ describe("the provider that goes into the state", () => {
         const provider = require(${JSON.stringify(require.resolve("require-from-string"))})(process.env.TEXT).handler();
         (async () => JSON.stringify(${what}))().then((answer) => console.log(answer));`,
         ],
-        { cwd: project, env: { TEXT: text } },
+        { cwd: project, env: { TEXT: texts.cluster } },
       );
       return JSON.parse(stdout.split("\n").at(-1)!);
     };

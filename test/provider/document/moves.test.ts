@@ -218,13 +218,10 @@ describe("a Redis member whose volume is made again, too", () => {
     ["a primary that Pulumi itself was told to make again", "sessions-1-1", []],
   ] as const)
     it(`joins anew, be it ${role}`, () =>
-      deepEqual(planned(name, ran, { replace: [...replace] }), {
-        refused: undefined,
-        lines: [
-          ...["install", "mount", "configure", "start", "join"].map((step) => `${step} ${name}`),
-          `verify ${names.join(" ")}`,
-        ],
-      }));
+      deepEqual(planned(name, ran, { replace: [...replace] }).lines, [
+        ...["install", "mount", "configure", "start", "join"].map((step) => `${step} ${name}`),
+        `verify ${names.join(" ")}`,
+      ]));
 
   it("is refused while its shard's other member has not all of its data: it would take the keys along", () => {
     const behind = { ...ran, "sessions-1-2": { ...ran["sessions-1-2"], linked: false } } as typeof ran;

@@ -1,5 +1,6 @@
 import { equal, match } from "node:assert/strict";
-import { refusedChange } from "../../../provider/preview/before";
+import { runArgumentsOf } from "../../../provider/document/journal";
+import { refusedChange, unguardedMembers } from "../../../provider/preview/before";
 import { running } from "../datastores/cassandra/model";
 import { all } from "../datastores/galera/model";
 import { known as orders, news } from "../../support/document";
@@ -98,5 +99,38 @@ describe("a change, before the first resource of its cluster changes", () => {
         (await refused({}, { before: { servers: moved } }))!,
         /shop-db-1, shop-db-2, shop-db-3.*`pulumi stack export \| sed -E '.*' \| pulumi stack import`$/,
       ));
+  });
+});
+
+describe("a change after an interrupted run", () => {
+  const interrupted = (change: object = {}) => ({
+    cluster: { ...cluster, revision: 1 },
+    journal: { revision: 2, current: runArgumentsOf({ ...known, ...change }), earlier: [] },
+  });
+  const asked = { replace: ["invoices-2"] };
+
+  it("cannot replace a member until a run has returned", async () => {
+    match((await refused({}, { before: interrupted(), asked }))!, /^replace: cannot replace invoices-2, because/);
+    equal(await refused({}, { before: interrupted() }), undefined);
+    equal(await refused({}, { before: { ...interrupted(), cluster: { ...cluster, revision: 2 } }, asked }), undefined);
+  });
+
+  it("can repeat the replacement that was interrupted", async () =>
+    equal(await refused({}, { before: interrupted(asked), asked }), undefined));
+
+  describe("of a release that had no journal", () => {
+    const asking = (members: string[]) => ({ cluster: "invoices", members, servers: wanted });
+    const [three, five] = [names(1, 2, 3), names(1, 2, 3, 4, 5)];
+    const refusal = (attached: string[] | undefined, members: string[]) =>
+      unguardedMembers({ resource: "invoices", cluster, servers, volumes, attached }, asking(five), asking(members));
+
+    it("cannot drop the members of the killed run until that run is finished", () => {
+      match(refusal(five, three)!, /^members: cannot delete invoices-4, invoices-5, because/);
+      equal(refusal(five, five), undefined);
+    });
+
+    it("can drop them if the cluster's update never began", () => equal(refusal(names(1, 2, 3, 4), three), undefined));
+
+    it("leaves the decision to the guards once there is a journal", () => equal(refusal(undefined, three), undefined));
   });
 });

@@ -1,0 +1,45 @@
+import * as pulumi from "@pulumi/pulumi";
+import { Journal, MemberGuard, type Before, type ClusterArgs } from "../provider";
+import type { ClusterSpec } from "./spec";
+
+/** The resources that hold a member's data. They depend on the member's other resources. */
+export interface MemberResources {
+  name: string;
+  resources: pulumi.Resource[];
+}
+
+/**
+ * Registers the resources that keep an interrupted or partial run from losing data: a guard for each member, and then
+ * the cluster's journal. Returns the cluster's view of the journal, which makes the cluster wait until all are saved.
+ */
+export function createSafeguards(
+  spec: ClusterSpec,
+  document: ClusterArgs,
+  members: MemberResources[],
+  before: Promise<Before>,
+): ClusterArgs["journal"] {
+  const cluster = `${document.datastore}/${spec.name}`;
+  const guards = createGuards(spec, cluster, members);
+  const { revision, current, earlier } = new Journal(
+    spec.name,
+    { cluster, document, before: pulumi.secret(before) },
+    { parent: spec.component, dependsOn: guards },
+  );
+  return { revision, current, earlier, returned: before.then((last) => last.cluster?.revision as number | undefined) };
+}
+
+/**
+ * The first guard waits for all members, and the others wait for the first. A creation that fails on one server thus
+ * leaves no guard behind: without a journal, nothing would release that guard in a destroy.
+ */
+function createGuards({ component, args }: ClusterSpec, cluster: string, members: MemberResources[]): MemberGuard[] {
+  // A destroy that is killed after it deleted the journal can then be repeated. The guards of a protected cluster must
+  // run even in a destroy, because `--continue-on-error` goes on after the cluster has refused.
+  const deletedWith = args.deletionProtection === false ? component : undefined;
+  const create = (member: string, dependsOn: pulumi.Resource[]) =>
+    new MemberGuard(member, { cluster, member }, { parent: component, dependsOn, deletedWith });
+  const [first, ...others] = members;
+  const all = members.flatMap(({ resources }) => resources);
+  const firstGuard = create(first!.name, all);
+  return [firstGuard, ...others.map(({ name, resources }) => create(name, [firstGuard, ...resources]))];
+}

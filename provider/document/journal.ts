@@ -1,0 +1,101 @@
+import type { Document, Raw } from "./changes";
+import type { Inputs, JournalEntry, Outputs } from "./inputs";
+import { flavorOf, imageOf } from "./servers";
+import { plain } from "./unknowns";
+
+/** The arguments with which a run may have changed members. */
+export type RunArguments = JournalEntry["arguments"];
+
+/**
+ * The write-ahead log of a cluster. Pulumi records a resource only when its operation returns, so a killed run leaves
+ * no trace in the cluster's state. The journal is a separate resource that Pulumi saves before the cluster's operation
+ * begins. The cluster stores the revision of the last run that returned, so every later revision was interrupted.
+ */
+export interface Journal {
+  /** Rises with every run that has work to do. */
+  revision: number;
+  /** The arguments of that run. */
+  current: RunArguments;
+  /** The runs before it that were not known to have returned, oldest first. */
+  earlier: JournalEntry[];
+}
+
+/** Picks the arguments that the journal records from a cluster's document. */
+export function runArgumentsOf(document: Raw): RunArguments {
+  const { members, options, servers, access, rootPassword, formerPasswords, authorities } = document as Inputs;
+  const { state, maintenance, forget, replace, recovery } = document as Inputs;
+  return plain({
+    ...{ members, options, servers, privateKey: access.privateKey, rootPassword, formerPasswords, authorities },
+    ...{ state, maintenance, forget, replace, recovery },
+  });
+}
+
+/** Returns all entries of a journal, including the current one. */
+export const entriesOf = ({ revision, current, earlier }: Journal): JournalEntry[] => [
+  ...earlier,
+  { revision, arguments: current },
+];
+
+/** Returns the entries after `revision`, except those of runs in maintenance, which change no member. */
+export const entriesAfter = (revision: number | undefined, entries: JournalEntry[]): JournalEntry[] =>
+  entries.filter((entry) => entry.revision > (revision ?? 0) && entry.arguments.maintenance !== true);
+
+/** Returns the arguments of the runs that were interrupted since the stored state was written, oldest first. */
+export const interruptedRuns = (
+  stored: Pick<Inputs, "revision"> | undefined,
+  { unfinished = [] }: Pick<Inputs, "unfinished">,
+): RunArguments[] => entriesAfter(stored?.revision, unfinished).map((entry) => entry.arguments);
+
+/** Returns `document` with the arguments of a recorded run in place of its own. */
+export function withArguments<T extends Pick<Document, "rootPassword">>(document: T, run: RunArguments): T {
+  const { members, options, servers, formerPasswords, authorities, state, forget, replace, recovery } = run;
+  return plain({
+    ...document,
+    ...{ members, options, servers, formerPasswords, authorities, state, forget, replace, recovery },
+    rootPassword: run.rootPassword ?? document.rootPassword,
+  });
+}
+
+/**
+ * Returns the members that may belong to the cluster: those of the stored state, and those that an interrupted run may
+ * have added and that `wanted` no longer has. A member that is to leave has the server that it was last given.
+ */
+export function possibleMembers(
+  known: Inputs["members"],
+  runs: RunArguments[],
+  wanted: Inputs["members"],
+): Inputs["members"] {
+  const unwanted = runs.flatMap((run) => run.members).filter(({ name }) => !wanted.some((each) => each.name === name));
+  return [...new Map([...known, ...unwanted].map((member) => [member.name, member])).values()];
+}
+
+/** The value in `flavors` and `images` for a server whose flavor or image only Nova can tell. */
+const unsettled = "";
+
+/**
+ * Returns the stored state as it would be if the interrupted runs had failed in order: it lists their members and SSH
+ * keys, and no longer claims to know the flavors and images that they may have changed.
+ */
+export function afterInterruption(stored: Outputs, runs: RunArguments[], wanted: Inputs["members"]): Outputs {
+  if (runs.length === 0) return stored;
+  const known = possibleMembers(stored.known, runs, wanted);
+  const unsettle = (given: Record<string, string> = {}, of: (servers: Raw, name: string) => string | undefined) =>
+    Object.fromEntries(
+      known.flatMap(({ name }) => {
+        const last = given[name] ?? of(stored.servers, name);
+        const isSettled = runs.every(({ servers }) => of(servers, name) === last);
+        return last === undefined ? [] : [[name, isSettled ? last : unsettled]];
+      }),
+    );
+  const keys = runs.map(({ privateKey }) => privateKey).filter((key) => key !== stored.access.privateKey);
+  const formerKeys = [...new Set([...(stored.formerKeys ?? []), ...keys])];
+  return {
+    ...stored,
+    status: "failed",
+    failure: ["it was interrupted"],
+    known,
+    flavors: unsettle(stored.flavors, flavorOf),
+    images: unsettle(stored.images, imageOf),
+    ...(formerKeys.length > 0 && { formerKeys }),
+  };
+}

@@ -1,0 +1,85 @@
+import { isDeepStrictEqual } from "node:util";
+import type { dynamic } from "@pulumi/pulumi";
+import type { Raw } from "../document/changes";
+import type { Inputs, Outputs } from "../document/inputs";
+import { entriesAfter, entriesOf, runArgumentsOf, type Journal } from "../document/journal";
+import { hasUnknown, secret } from "../document/unknowns";
+import type { Before } from "../index";
+import { forecast } from "./forecast";
+
+interface JournalInputs {
+  cluster: string;
+  document: Raw;
+  before: Before;
+}
+
+/**
+ * Adds an entry to the journal if this run has work to do, and drops the entries of runs that have returned.
+ *
+ * Safety depends only on the journal's own previous inputs: any change of arguments raises the revision, so a revert
+ * does too. `before` is missing in some previews. Without it, no entry is dropped.
+ */
+export async function check(
+  olds: Partial<Journal> | undefined,
+  { cluster, document, before }: JournalInputs,
+): Promise<dynamic.CheckResult> {
+  // Pulumi passes no previous inputs when it replaces a resource.
+  const stored = (olds?.revision === undefined ? before.journal : olds) as Journal | undefined;
+  const { revision, current, earlier } = nextJournal(stored, document, before);
+  return { inputs: { cluster, revision, current: secret(current), earlier: secret(earlier) }, failures: [] };
+}
+
+function nextJournal(stored: Journal | undefined, document: Raw, before: Before): Journal {
+  const current = runArgumentsOf(document);
+  if (stored && isDeepStrictEqual(stored.current, current) && !hasWorkLeft(stored, before)) return stored;
+  const returned = (before.cluster as Outputs | undefined)?.revision;
+  return {
+    revision: Math.max(stored?.revision ?? 0, returned ?? 0) + 1,
+    current,
+    earlier: stored ? entriesAfter(returned, entriesOf(stored)) : [],
+  };
+}
+
+/** Whether the cluster is updated even though its arguments are the same. That run can be killed too. */
+function hasWorkLeft({ revision, current }: Journal, before: Before): boolean {
+  if (before.journal === undefined || current.maintenance === true) return false;
+  const cluster = before.cluster as Outputs | undefined;
+  if (cluster?.revision !== revision) return true;
+  const { lines, refused } = forecast(cluster, cluster);
+  return cluster.status === "failed" || (!refused && (cluster.status !== "ready" || lines.length > 0));
+}
+
+export const create = async (inputs: { cluster: string }): Promise<dynamic.CreateResult> => ({
+  id: inputs.cluster,
+  outs: inputs,
+});
+
+export const update = async (_id: string, _olds: Raw, inputs: Raw): Promise<dynamic.UpdateResult> => ({ outs: inputs });
+
+/** The journal as the component passes it to the cluster. `returned` is the revision in the cluster's stored state. */
+export type JournalView = Partial<Journal> & { returned?: number };
+
+/**
+ * Returns the inputs that the cluster takes from its journal. They stay the same until the revision rises, so a program
+ * that has not changed previews as unchanged.
+ */
+export function inputsFromJournal(
+  olds: Partial<Inputs> | undefined,
+  { revision, earlier = [], returned }: JournalView,
+): Pick<Inputs, "revision" | "unfinished"> {
+  if (typeof revision !== "number") return {};
+  const unfinished =
+    olds?.revision === revision ? (olds.unfinished ?? []) : entriesAfter(olds?.revision ?? returned, earlier);
+  return { revision, ...(unfinished.length > 0 && { unfinished }) };
+}
+
+/** Refuses a change that the journal has not recorded, because `--target` or `--exclude` left the journal out. */
+export function unrecordedChange({ current }: JournalView, document: Raw): dynamic.CheckFailure[] {
+  const wanted = runArgumentsOf(document);
+  if (current === undefined || hasUnknown([current, wanted]) || isDeepStrictEqual(current, wanted)) return [];
+  const { cluster } = (document as Inputs).owner;
+  const reason =
+    `cannot change ${cluster} without its Journal resource, which records the change in case this run is killed. ` +
+    `Run \`pulumi up\` without --target and --exclude, or add \`--target '**:Journal::${cluster}'\``;
+  return [{ property: "target", reason }];
+}

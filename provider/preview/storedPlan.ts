@@ -1,0 +1,208 @@
+import { only, recalled, rotates } from "../security/authorities";
+import type { Document } from "../document/changes";
+import { byName } from "../datastores";
+import { outdatedBy } from "../datastores/outdated";
+import { Refused } from "../errors";
+import { softwareOf } from "../planning/versions";
+import type { Inputs, Outputs } from "../document/inputs";
+import { admission, changesKey, dismissal } from "../security/keys";
+import { dueOf, givenBefore } from "../cloud/machines";
+import type { Passwords } from "../security/passwords";
+import { describe, type Step } from "../planning/step";
+import { dueWithout, isWell, keptBack, takesAway, without } from "../planning/rollout";
+import { names } from "../planning/topology";
+import { sightsIn, unreachable } from "../member/memory";
+import type { MemberSight, Sights } from "../member/sight";
+import { hasUnknown, isUnknown } from "../document/unknowns";
+
+/** Members whose server is another than it was, or is not known yet because it is about to be. */
+export const madeAgain = (before: Inputs["members"], { members }: Pick<Document, "members">): string[] =>
+  members
+    .filter(({ name, server }) => before.some((old) => old.name === name && old.server !== server))
+    .map(({ name }) => name);
+
+export interface Forecast {
+  /** The steps that the run may perform. */
+  steps: Step[];
+  /** The text that the preview prints. */
+  lines: string[];
+  refused?: Refused;
+}
+
+/** The cluster as the state has it. */
+export type Last = Pick<
+  Outputs,
+  "datastore" | "members" | "options" | "authorities" | "servers" | "state" | "known" | "seen" | "unreached"
+> &
+  Partial<Pick<Outputs, "flavors" | "images" | "formerKeys" | "revision">> &
+  Passwords;
+
+/** From the state to what is wanted, with the names of members that both need. */
+interface Change {
+  olds: Last;
+  news: Document;
+  /** Members that the cluster had. */
+  was: string[];
+  wanted: string[];
+  /** Members whose server is made again. */
+  again: string[];
+  /** Of these, the ones that `replace` names. */
+  replace: string[];
+}
+
+/**
+ * The steps from what was last seen. A server that is another than then, or not known yet, is seen as new, over its
+ * volume if that is the same.
+ */
+export function planFromState(olds: Last, news: Document): Forecast {
+  const [was, wanted] = [names({ members: olds.known }), names(news)];
+  const again = madeAgain(olds.known, news);
+  const replace = news.replace?.filter((name) => again.includes(name)) ?? [];
+  const change = { olds, news, was, wanted, again, replace };
+
+  const { steps, lines, refused } = withForgotten(change);
+  if (refused || !changesKey(olds, news)) return { steps, lines, refused };
+  return { steps, lines: [admission([...new Set([...wanted, ...was])]), ...lines, dismissal(wanted)] };
+}
+
+/** Returns the steps that create a cluster on new servers. */
+export function stepsOfCreation(wanted: Document): Step[] {
+  const members = names(wanted);
+  const { plan, blank } = byName(wanted.datastore);
+  return plan({ members, authorities: wanted.authorities }, Object.fromEntries(members.map((name) => [name, blank])));
+}
+
+/**
+ * The steps, where members may be forgotten. They are first taken as last seen; if that is refused, as gone. One that the
+ * last look did not reach may be either: if its loss takes other steps, those are said, and then what its return takes.
+ */
+function withForgotten(change: Change): Forecast {
+  const { olds, news, was, wanted } = change;
+  const forgotten = was.filter((name) => news.forget?.includes(name) && !wanted.includes(name));
+  const asSeen = planned(change, []);
+  if (asSeen.refused) return forgotten.length > 0 ? planned(change, forgotten) : asSeen;
+  const unreached = forgotten.filter((name) => olds.unreached.includes(name));
+  if (unreached.length === 0) return asSeen;
+  const { steps, lines, refused } = planned(change, unreached);
+  if (refused || lines.every((line) => asSeen.lines.includes(line))) return asSeen;
+  const otherwise = asSeen.lines.filter((line) => !lines.includes(line));
+  return {
+    steps: [...steps, ...asSeen.steps],
+    lines: [...lines, ...otherwise.map((line) => `${line} (only if ${unreached.join(", ")} answers again)`)],
+  };
+}
+
+/** The steps, where those of `gone` are never seen again. */
+function planned(change: Change, gone: string[]): Forecast {
+  const last = lastSeen(change, gone);
+  const seen = expected(change, gone, last);
+  try {
+    refuseLostVolumes(change);
+    return stepsOf(change, afterLoss(change, last, seen));
+  } catch (error) {
+    if (error instanceof Refused) return { steps: [], lines: [error.message], refused: error };
+    throw error;
+  }
+}
+
+/** How the members are taken to be by what is remembered of them, but those of `gone`. */
+function lastSeen({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberSight> {
+  const { recall, stopped } = byName(news.datastore);
+  const there = was.filter((name) => !gone.includes(name));
+  const leaving = there.filter((name) => !wanted.includes(name));
+  const seen = sightsIn(olds);
+  const remembered = { ...(olds.state === "stopped" && stopped(there)), ...seen };
+  const sights = Object.entries(recall(there, remembered, leaving)).map(([name, sight]) => [
+    name,
+    recalled(sight, seen[name], olds.authorities ?? only),
+  ]);
+  return Object.fromEntries(sights) as Record<string, MemberSight>;
+}
+
+const volumeOf = (members: Inputs["members"], name: string) => members.find((each) => each.name === name)?.volume;
+const keepsVolume = ({ olds, news }: Change, name: string) =>
+  volumeOf(olds.known, name) === volumeOf(news.members, name);
+
+/** What the run will see of all members, wanted or leaving, once Pulumi has made their servers and volumes. */
+function expected(change: Change, gone: string[], last: Record<string, MemberSight>): Sights<MemberSight> {
+  const { olds, news, was, wanted, again, replace } = change;
+  const { blank, underNew } = byName(news.datastore);
+  const sightOf = (name: string) => {
+    if (gone.includes(name)) return unreachable("it is to be forgotten");
+    if (!was.includes(name)) return blank;
+    if (again.includes(name)) return keepsVolume(change, name) ? underNew(last[name]!) : blank;
+    // A server is taken away only while all others are seen to run: memory is not enough.
+    if (replace.length > 0 && olds.unreached.includes(name)) return unreachable("the last look did not reach it");
+    return last[name]!;
+  };
+  const outdated = outdatedBy(olds, news);
+  const all = [...new Set([...wanted, ...was])];
+  return all.map((name) => [name, wanted.includes(name) ? outdated(name, sightOf(name)) : sightOf(name)]);
+}
+
+/** Refuses to take away a volume, or what a member does, that no other member has yet. */
+function refuseLostVolumes(change: Change): void {
+  const { olds, news, was, wanted, again, replace } = change;
+  const parted = wanted.filter(
+    (name) =>
+      was.includes(name) &&
+      !again.includes(name) &&
+      !keepsVolume(change, name) &&
+      !isUnknown(volumeOf(news.members, name)),
+  );
+  if (parted.length > 0)
+    throw new Refused(
+      "a member's volume is made again only together with its server",
+      `${parted.join(", ")} would get another volume under a server that stays`,
+      `name ${parted[0]} in \`replace\`; if it is named already, take it out, \`pulumi up\`, and name it again`,
+    );
+  if (wanted.length === 1 && replace.some((name) => !keepsVolume(change, name)))
+    throw new Refused(
+      "a volume is made again only while another member has its data",
+      `${wanted.join()} is the only one`,
+      "add members first, or keep its volume type",
+    );
+  const reached = replace.filter((name) => !olds.unreached.includes(name));
+  const needed = byName(news.datastore).stillNeeded?.(reached, sightsIn(olds));
+  if (needed) throw needed;
+}
+
+/** What will be seen once the volumes that are made again are gone: the others may take over from their members. */
+function afterLoss(
+  change: Change,
+  last: Record<string, MemberSight>,
+  expectedSights: Sights<MemberSight>,
+): Record<string, MemberSight> {
+  const isLost = (name: string) => change.again.includes(name) && !keepsVolume(change, name);
+  const { bereft } = byName(change.news.datastore);
+  const lost = Object.fromEntries(Object.entries(last).filter(([name]) => isLost(name)));
+  const others = Object.fromEntries(expectedSights.filter(([name]) => !(name in lost)));
+  return { ...Object.fromEntries(expectedSights), ...bereft?.(others, lost) };
+}
+
+/** Plans the change. If a canary goes first, returns only its steps and names the members that follow. */
+function stepsOf({ olds, news, wanted, replace }: Change, seen: Record<string, MemberSight>): Forecast {
+  const { plan } = byName(news.datastore);
+  const due = dueOf(wanted, givenBefore(news.members, olds), news.servers);
+  const want = {
+    members: wanted,
+    forget: news.forget,
+    replace,
+    due,
+    authorities: news.authorities,
+    recovery: news.recovery,
+    state: news.state,
+    maxUnavailable: news.rollout?.maxUnavailable,
+    ...(hasUnknown(news.options) ? {} : softwareOf(news.options)),
+  };
+  const steps = plan(want, seen);
+  if (!news.rollout?.canary) return { steps, lines: describe(steps) };
+  const back = rotates(news.authorities ?? only, seen) ? [] : keptBack(wanted, seen, due);
+  if (back.length > 0) {
+    const first = plan({ ...want, due: dueWithout(back, due) }, without(back, seen));
+    return { steps: first, lines: [...describe(first), `canary: the next run changes ${back.join(" ")}`] };
+  }
+  const isImpossible = steps.some(takesAway) && !isWell(wanted, seen);
+  const remark = isImpossible && "canary: none, for members come, go or are not well";
+  return { steps, lines: [...describe(steps), remark].filter((line) => line !== false) };
+}
