@@ -46,7 +46,7 @@ export function allAreSeen<Sight extends MemberSight>(
   ];
   if (unseen.some(([, { is }]) => is === "silent"))
     ways.push(
-      "Once a database answers again, run `pulumi refresh` first. If a setting keeps a server from answering, take that back in `configuration`: once a `pulumi refresh` has seen it so, that is done",
+      "If a setting keeps a server from answering, take that back in `configuration`: once a `pulumi refresh` has seen it so, that is done",
     );
   const leavers = namesWhere(unseen, (_, name) => !wanted.includes(name));
   if (leavers.length > 0)

@@ -1,12 +1,39 @@
 import type { Document } from "../document/changes";
 import { interruptedRuns, possibleMembers, withArguments, type RunArguments } from "../document/journal";
+import { sightsIn } from "../member/memory";
+import { namesWhere } from "../member/sight";
 import { madeAgain, planFromState, type Forecast, type Last } from "./storedPlan";
 
 /** Predicts the steps of a run without connecting to any member. */
 export function forecast(olds: Last, news: Document): Forecast {
   const runs = interruptedRuns(olds, news);
-  return runs.length > 0 ? estimateAfter(runs, olds, news) : planFromState(olds, news);
+  if (runs.length > 0) return estimateAfter(runs, olds, news);
+  const stored = planFromState(olds, news);
+  return (stored.refused && assumingAnswers(olds, news)) ?? stored;
 }
+
+/**
+ * Plans as if the members that were last seen unresponsive answered again. The run observes them, and refuses if they
+ * still do not. Returns undefined if there are none, or if Pulumi would delete a server before that observation.
+ */
+function assumingAnswers(olds: Last, news: Document): Forecast | undefined {
+  const sights = Object.entries(sightsIn(olds));
+  const silent = namesWhere(sights, ({ is }) => is === "silent");
+  if (silent.length === 0 || replacesServer(olds, news)) return undefined;
+  // A member that starts beside a running one counts as healthy, and so does one of which nothing is known.
+  const isAnyUp = sights.some(([, { is }]) => is === "up");
+  const assumed = sights.flatMap(([name, sight]) => {
+    if (!silent.includes(name)) return [[name, sight]];
+    return isAnyUp ? [[name, { ...sight, is: "starting" }]] : [];
+  });
+  const plan = planFromState({ ...olds, seen: Object.fromEntries(assumed) as Last["seen"] }, news);
+  const warning = `warning: ${silent.join(", ")} did not answer when last observed; the run checks again and refuses if that is still so`;
+  return plan.refused ? plan : { ...plan, lines: [warning, ...plan.lines] };
+}
+
+/** Whether `replace` makes Pulumi delete a server before the cluster is updated. */
+const replacesServer = ({ known }: Last, news: Document): boolean =>
+  madeAgain(known, news).some((name) => news.replace?.includes(name));
 
 /**
  * After an interrupted run the members are somewhere between the stored state and that run's goal, so both are planned
@@ -17,7 +44,7 @@ export function forecast(olds: Last, news: Document): Forecast {
  */
 function estimateAfter(runs: RunArguments[], olds: Last, news: Document): Forecast {
   const fromState = planFromState(olds, news);
-  if (fromState.refused && madeAgain(olds.known, news).some((name) => news.replace?.includes(name))) return fromState;
+  if (fromState.refused && replacesServer(olds, news)) return fromState;
   const goal = withArguments(olds, runs.at(-1)!);
   const known = possibleMembers(goal.members, runs, news.members);
   const fromGoal = planFromState({ ...goal, known, seen: {}, unreached: [], flavors: {}, images: {} }, news);

@@ -33,11 +33,11 @@ const idsIn = (sights: Sights): string[] =>
     .map(([, { id }]) => id);
 
 /**
- * Whom members were last seen to know: they still do. Nobody, where a member never could be seen: it may be one of
- * these.
+ * Whom members were last seen to know: they still do. Returns none if a member was unreachable or starting: its id
+ * is then assumed, and its real id would count as an unknown node.
  */
 function knownBefore(names: string[], seen: Record<string, Sight | undefined>): string[] {
-  if (names.some((name) => seen[name]?.is === "unreachable")) return [];
+  if (names.some((name) => seen[name]?.is === "unreachable" || seen[name]?.is === "starting")) return [];
   return names.flatMap((name) => (seen[name]?.is === "up" && isIn(seen[name]) ? seen[name].knows : []));
 }
 
