@@ -132,7 +132,10 @@ export class GaleraCluster extends pulumi.ComponentResource {
   declare readonly caCertificate: pulumi.Output<string>;
   /** The last change: its title, and its steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
-  /** `ready`, or `failed` while a run has not ended. */
+  /**
+   * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
+   * attention), `unreachable` (no member was reached) or `failed` (the last run did not finish).
+   */
   declare readonly status: pulumi.Output<string>;
   /**
    * What the cloud has not kept of `locality` and `availabilityZones`, as Nova last told where the servers are; nothing

@@ -121,7 +121,10 @@ export class MongoDbCluster extends pulumi.ComponentResource {
   declare readonly shards: pulumi.Output<Record<string, string[]>>;
   /** The last change: its title, and its steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
-  /** `ready`, or `failed` while a run has not ended. */
+  /**
+   * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
+   * attention), `unreachable` (no member was reached) or `failed` (the last run did not finish).
+   */
   declare readonly status: pulumi.Output<string>;
   /** What the cloud has not kept of `locality` and `availabilityZones`, as Nova last told where the servers are. */
   declare readonly warnings: pulumi.Output<string[]>;

@@ -10,6 +10,7 @@ import type { Member } from "./planning/topology";
 import { check as checkDocument } from "./preview/check";
 import { diff as diffDocument, needsNoGuest, noteRefresh, refuse } from "./preview/diff";
 import { forecast } from "./preview/forecast";
+import { statusAfterRefresh } from "./preview/health";
 import { stepsOfCreation } from "./preview/storedPlan";
 import { converge } from "./run/converge";
 import { look } from "./run/refresh";
@@ -91,13 +92,14 @@ const storeArguments = (olds: Outputs, news: Raw): Raw =>
   });
 
 /**
- * Serves `pulumi refresh`: what is seen now. It never throws, and a guest that cannot be reached changes
- * neither `status` nor what was seen of it.
+ * Serves `pulumi refresh`: what is seen now. It never throws. A member that cannot be reached keeps its last
+ * observed state.
  */
 export async function read(id: string, props: Outputs): Promise<dynamic.ReadResult> {
   noteRefresh(id);
   try {
-    return { id, props: await look(parse(outputs, props, "state"), props) };
+    const refreshed = (await look(parse(outputs, props, "state"), props)) as Outputs;
+    return { id, props: { ...refreshed, status: statusAfterRefresh(refreshed) } };
   } catch (error) {
     console.log(`[${id}] refresh could not look: ${reason(error)}`);
     return { id, props };

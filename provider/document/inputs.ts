@@ -108,7 +108,8 @@ export type Inputs = z.infer<typeof inputs>;
 /** What comes back and is kept in the state. */
 export const outputs = inputs.extend({
   stateVersion: z.literal(1),
-  status: z.enum(["ready", "failed"]),
+  /** A run sets `ready` or `failed`. A refresh moves between `ready`, `degraded` and `unreachable`. */
+  status: z.enum(["ready", "degraded", "unreachable", "failed"]),
   /** Members not yet proven gone: those that are wanted, and those that have still to leave. */
   known: z.array(member),
   /** What was last seen, without counters or times. */

@@ -29,7 +29,7 @@ export async function refusedChange(before: Before, asked: Asked, document: Raw)
   if (renamed !== undefined) return renamed;
   const news = documentOf(before, olds, asked, document);
   // After a failure the engine compares with the arguments of the last success, which are not known here.
-  const [wrong] = olds.status === "ready" ? await wrongChange(olds, news) : [];
+  const [wrong] = olds.status !== "failed" ? await wrongChange(olds, news) : [];
   if (wrong) return `${wrong.property}: ${wrong.reason}`;
   const keys = changed(olds, news);
   const forbidden = forbiddenChange(olds, news, keys) ?? replacedAfterInterruption(olds, news, asked);

@@ -29,7 +29,7 @@ const besideGuests = ["deletionProtection", "rollout", "resource"];
 export function needsNoGuest(olds: Outputs, news: Raw, keys: string[]): boolean {
   if (news.maintenance === true) return true;
   if (interruptedRuns(olds, news).length > 0) return false;
-  const allowed = olds.status === "ready" ? [...besideGuests, "access", "cloud"] : besideGuests;
+  const allowed = olds.status === "failed" ? besideGuests : [...besideGuests, "access", "cloud"];
   return keys.length > 0 && keys.every((key) => allowed.includes(key));
 }
 
@@ -59,13 +59,19 @@ export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynami
   if (refused && !ofRefresh && !isUntouched) refuse(refusedByPlan(cluster, refused));
   const steps = isUntouched && !refused ? lines.map((line) => `left for the next run: ${line}`) : lines;
   print(olds, [...unfinished(olds, news), ...doubtful(news, olds), ...steps, ...unknownYet(olds, news)]);
+  // The engine reports a refresh as a change only if it is told so. Outputs that differ are not enough.
+  if (ofRefresh && olds.status !== "ready") return { changes: true };
   return news.maintenance === true ? {} : changesOf(olds, news, { keys, lines });
 }
+
+/** Whether the stored status alone calls for a run. The servers of a stopped cluster may be switched off. */
+export const needsRun = ({ status, state }: Outputs): boolean =>
+  status === "failed" || (status === "unreachable" && state !== "stopped");
 
 /** What the engine is told beside the difference of the inputs, which it finds itself. */
 function changesOf(olds: Outputs, news: Raw, { keys, lines }: { keys: string[]; lines: string[] }): dynamic.DiffResult {
   // A refresh clears the engine's own memory of a failed run, and knows nothing of a member that it saw down.
-  const toDo = olds.status !== "ready" || (lines.length > 0 && keys.length === 0);
+  const toDo = needsRun(olds) || (lines.length > 0 && keys.length === 0);
   if (toDo) return { changes: true };
   // Another login is none of the cluster's: the engine, which compares all inputs, would update it for that.
   return keys.length === 0 && !isDeepStrictEqual(olds.login, news.login) ? { changes: false } : {};
@@ -76,7 +82,8 @@ function unfinished(olds: Outputs, news: Raw): string[] {
   if (interruptedRuns(olds, news).length > 0)
     return ["the last run was interrupted; this one observes the members first, so it may need other steps than these"];
   const { status, failure = [] } = olds;
-  if (status === "ready") return [];
+  if (status === "unreachable") return ["warning: the last refresh reached no member"];
+  if (status !== "failed") return [];
   const why = failure.length === 0 ? "" : `: ${failure.join("; ").replace(/\s*\n\s*/g, " ")}`;
   return [`the last run did not end${why}; this one goes on from what it then sees`];
 }
@@ -97,7 +104,7 @@ export const forbiddenChange = (olds: Outputs, news: Raw, keys: string[]): strin
 
 /** Why a change of options is refused that a cluster which runs keeps for ever. */
 function changedForEver(olds: Outputs, news: Raw): string | undefined {
-  if (olds.status !== "ready") return undefined;
+  if (olds.status === "failed") return undefined;
   const { cluster } = olds.owner;
   const { frozen, lasting, options: schema } = byName(olds.datastore);
   const why = hasUnknown(news.options)

@@ -5,6 +5,7 @@ import type { Inputs, Outputs } from "../document/inputs";
 import { entriesAfter, entriesOf, runArgumentsOf, type Journal } from "../document/journal";
 import { hasUnknown, secret } from "../document/unknowns";
 import type { Before } from "../index";
+import { needsRun } from "./diff";
 import { forecast } from "./forecast";
 
 interface JournalInputs {
@@ -46,7 +47,7 @@ function hasWorkLeft({ revision, current }: Journal, before: Before): boolean {
   const cluster = before.cluster as Outputs | undefined;
   if (cluster?.revision !== revision) return true;
   const { lines, refused } = forecast(cluster, cluster);
-  return cluster.status === "failed" || (!refused && (cluster.status !== "ready" || lines.length > 0));
+  return !refused && (needsRun(cluster) || lines.length > 0);
 }
 
 export const create = async (inputs: { cluster: string }): Promise<dynamic.CreateResult> => ({

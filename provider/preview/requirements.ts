@@ -117,7 +117,9 @@ const makeAnew = (argument: string): string =>
  */
 const runs = (before: Before | undefined, members: string[]): boolean => {
   const { status, members: joined = [] } = (before?.cluster ?? {}) as Partial<Outputs>;
-  return status === "ready" && members.every((member) => joined.some(({ name }) => name === member));
+  return (
+    status !== undefined && status !== "failed" && members.every((member) => joined.some(({ name }) => name === member))
+  );
 };
 
 /** Of who is named no more anew the server stays: a volume of another type would be taken from under it. */

@@ -397,18 +397,21 @@ describe("lifecycle", () => {
       await rejects(lifecycle.diff("orders", props as never, news), /vanished.*run `pulumi refresh`/s);
     });
 
-    it("brings what is seen now, and leaves status and all else", async () => {
+    it("stores the observed state, and reports a cluster with a member down as degraded", async () => {
       fleet.seen = { ...seenAs("synced/2"), "orders-3": all(["x"], "whole:95").x! };
-      deepEqual(await lifecycle.read("orders", ready), { id: "orders", props: { ...ready, seen: fleet.seen } });
+      deepEqual(await lifecycle.read("orders", ready), {
+        id: "orders",
+        props: { ...ready, status: "degraded", seen: fleet.seen },
+      });
       deepEqual(fleet.done, []);
     });
 
-    it("keeps what was seen of a guest that it cannot reach, and never lowers the status", async () => {
+    it("keeps the last observed state of a member that it cannot reach", async () => {
       fleet.seen = seenAs("synced/2");
       fleet.unreachable.add("orders-2");
       const { props } = await lifecycle.read("orders", ready);
       deepEqual(props!.seen, { ...seenAs("synced/2"), "orders-2": ready.seen["orders-2"] });
-      equal(props!.status, "ready");
+      equal(props!.status, "degraded");
     });
 
     it("never throws, whatever the state holds, and never says that the cluster is gone", async () => {

@@ -1,0 +1,20 @@
+import type { Outputs } from "../document/inputs";
+import { sightsIn } from "../member/memory";
+import { takesAway } from "../planning/rollout";
+import { planFromState } from "./storedPlan";
+
+/** Returns the `status` of a cluster whose members a refresh has just observed. Only a run ends `failed`. */
+export function statusAfterRefresh(state: Outputs): Outputs["status"] {
+  if (state.status === "failed") return "failed";
+  if (state.members.every(({ name }) => state.unreached.includes(name))) return "unreachable";
+  return state.unreached.length > 0 || needsAttention(state) ? "degraded" : "ready";
+}
+
+function needsAttention(state: Outputs): boolean {
+  const expected = state.state === "stopped" ? "down" : "up";
+  if (Object.values(sightsIn(state)).some(({ is }) => is !== expected)) return true;
+  const { steps, refused } = planFromState(state, state);
+  // After a canary, the other members wait for their change by design.
+  const isRollout = state.rollout?.canary === true && steps.some((step) => step.do === "configure" || takesAway(step));
+  return refused !== undefined || (steps.length > 0 && !isRollout);
+}
