@@ -1,6 +1,7 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
 import { outputs, parse, type Outputs } from "../provider/document/inputs";
+import { afterInterruption, entriesOf, interruptedRuns, journalIdOf, type Journal } from "../provider/document/journal";
 import { reach } from "../provider/run/reach";
 import { leavers, names, type Member } from "../provider/planning/topology";
 
@@ -15,6 +16,7 @@ export const flags = ({ cwd, stack }: Where): string[] =>
   Object.entries({ "--cwd": cwd, "--stack": stack }).flatMap(([flag, value]) => (value ? [flag, value] : []));
 
 const type = "pulumi-nodejs:dynamic/datastores:Cluster";
+const journalType = "pulumi-nodejs:dynamic/datastores:Journal";
 
 interface Resource {
   type: string;
@@ -26,7 +28,8 @@ interface Resource {
 
 /** The clusters of the stack, as its state has them, of which one may be chosen by name. */
 export async function clustersOf(where: Where, chosen?: string): Promise<Outputs[]> {
-  const clusters = (await resources(where)).filter((each) => each.type === type && !each.delete && each.outputs);
+  const all = (await resources(where)).filter((each) => !each.delete && each.outputs);
+  const clusters = all.filter((each) => each.type === type);
   const named = clusters.filter(({ id }) => chosen === undefined || id === chosen);
   if (clusters.length === 0)
     throw new Error(
@@ -34,13 +37,20 @@ export async function clustersOf(where: Where, chosen?: string): Promise<Outputs
     );
   if (named.length === 0)
     throw new Error(`the stack has no cluster ${chosen}; it has ${clusters.map(({ id }) => id).join(", ")}`);
-  return named.map(({ id, outputs: state }) =>
-    parse(
-      outputs,
-      revealed(state),
-      `the state of ${id} is not as this version of the package writes it: use the version that made it`,
-    ),
-  );
+  return named.map(({ id, outputs: stored }) => {
+    const mismatch = `the state of ${id} is not as this version of the package writes it: use the version that made it`;
+    const state = parse(outputs, revealed(stored), mismatch);
+    const journal = all.find((each) => each.type === journalType && each.id === journalIdOf(state));
+    return journal ? withUnfinishedRuns(state, revealed(journal.outputs) as Journal) : state;
+  });
+}
+
+/** Adds the members, SSH keys and images of runs that have not returned, because they were killed or are still running. */
+function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
+  const runs = interruptedRuns(state, { unfinished: entriesOf(journal) });
+  if (runs.length === 0) return state;
+  const failure = ["it was interrupted, or is still running"];
+  return { ...afterInterruption(state, runs, []), members: runs.at(-1)!.members, failure };
 }
 
 /** The members of a cluster, and former ones that no run has proven gone. */

@@ -1,6 +1,7 @@
 import type { dynamic } from "@pulumi/pulumi";
 import type { Document } from "./document/changes";
 import type { Outputs } from "./document/inputs";
+import { journalIdOf } from "./document/journal";
 import type { MemberGuardArgs } from "./index";
 import { names } from "./planning/topology";
 import { refuse } from "./preview/diff";
@@ -15,22 +16,22 @@ type Evidence = { is: "pending" } | { is: "deleted" } | { is: "settled"; needed:
 const evidence = new Map<string, Evidence>();
 
 type Identity = Pick<Document, "datastore" | "owner">;
-const keyOf = ({ datastore, owner }: Identity): string => `${datastore}/${owner.cluster}`;
 
 /** Notes that the cluster stays in the stack and has not yet shown which members it needs. */
-export const keepAllMembers = (cluster: Identity): void => void evidence.set(keyOf(cluster), { is: "pending" });
+export const keepAllMembers = (cluster: Identity): void => void evidence.set(journalIdOf(cluster), { is: "pending" });
 
 /**
  * Releases the members that a cluster's state does not list. The state of a failed run releases none. Neither does a
  * refresh, which never checks the cluster and so does not know of interrupted runs.
  */
 export function releaseOtherMembers(state: Outputs): void {
-  if (state.status === "failed" || !evidence.has(keyOf(state))) return;
-  evidence.set(keyOf(state), { is: "settled", needed: names({ members: state.known }) });
+  if (state.status === "failed" || !evidence.has(journalIdOf(state))) return;
+  evidence.set(journalIdOf(state), { is: "settled", needed: names({ members: state.known }) });
 }
 
 /** Releases all members, because the whole cluster is being deleted. */
-export const releaseAllMembers = (cluster: Identity): void => void evidence.set(keyOf(cluster), { is: "deleted" });
+export const releaseAllMembers = (cluster: Identity): void =>
+  void evidence.set(journalIdOf(cluster), { is: "deleted" });
 
 /**
  * Deleting the journal releases all members too, because a killed creation or destroy leaves no cluster resource to do

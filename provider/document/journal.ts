@@ -20,6 +20,10 @@ export interface Journal {
   earlier: JournalEntry[];
 }
 
+/** Identifies a cluster in its stack. Its journal has this id, and its guards refer to it. */
+export const journalIdOf = ({ datastore, owner }: Pick<Inputs, "datastore" | "owner">): string =>
+  `${datastore}/${owner.cluster}`;
+
 /** Picks the arguments that the journal records from a cluster's document. */
 export function runArgumentsOf(document: Raw): RunArguments {
   const { members, options, servers, access, rootPassword, formerPasswords, authorities } = document as Inputs;

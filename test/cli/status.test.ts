@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import type { ClusterStatus } from "../../cli/status";
 import { text } from "../../cli/text";
+import { runArgumentsOf } from "../../provider/document/journal";
 import { golden } from "../support/goldens";
 import { member } from "../support/cluster";
 import { known, privateKey, rootPassword } from "../support/document";
@@ -26,6 +27,28 @@ describe("status", () => {
   const json = async (): Promise<ClusterStatus> =>
     (JSON.parse((await at.run("status --json")).out) as { clusters: [ClusterStatus] }).clusters[0];
   const wrongs = async () => (await json()).wrong.map(({ what }) => what);
+
+  it("reports a killed run and the members that it added, which only the journal knows", async () => {
+    const withJournal = (revision: number) => {
+      const stack = exported([{ ...orders, revision: 1 }]);
+      const current = runArgumentsOf({ ...known, members: [...known.members, member("orders-4")] });
+      const type = "pulumi-nodejs:dynamic/datastores:Journal";
+      stack.deployment.resources.push({
+        type,
+        id: "galera/orders",
+        outputs: { revision, current, earlier: [] },
+      } as never);
+      at.pulumi({ prints: JSON.stringify(stack) });
+    };
+    withJournal(1);
+    equal((await json()).well, true);
+    withJournal(2);
+    at.see(Object.fromEntries([1, 2, 3, 4].map((number) => [`orders-${number}`, "synced"])), 4);
+    const { members, wrong } = await json();
+    deepEqual([members.length, members[3]!.leaving], [4, false]);
+    match(wrong[0]!.what, /it was interrupted/);
+    equal(wrong[0]!.next, "pulumi up");
+  });
 
   describe("prints a line for each member, and what is wrong", () => {
     const shows = (file: string, code: number, prepare: () => void = () => undefined) =>
