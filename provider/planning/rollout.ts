@@ -14,6 +14,7 @@ interface Told {
   is: string;
   configured?: boolean;
   current?: boolean;
+  hasHadData?: boolean;
 }
 
 /**
@@ -29,16 +30,24 @@ export const isWell = (members: string[], seen: Record<string, unknown>): boolea
  * the canary: a preview must name it, which does not know whom clients write to, and most clients go to who comes
  * first. Once one has the settings the change goes on; so does one that is taken back.
  */
-export function keptBack(
-  members: string[],
-  seen: Record<string, unknown>,
-  { resize, rebuild }: Due = nothingDue,
-): string[] {
-  const waits = (name: string, { configured, current }: Told) =>
-    configured === false || current === false || name in resize || name in rebuild;
-  if (!isWell(members, seen) || !members.every((name) => waits(name, seen[name] as Told))) return [];
+export function keptBack(members: string[], seen: Record<string, unknown>, due: Due = nothingDue): string[] {
+  if (!isWell(members, seen) || !members.every((name) => waits(name, seen[name] as Told, due))) return [];
   return members.slice(0, -1);
 }
+
+/**
+ * Like `keptBack`, for a run that resumes an interrupted one. The canary may be down or already changed, and the other
+ * members are still kept back if none of them has received the change.
+ */
+export function stillKeptBack(members: string[], seen: Record<string, unknown>, due: Due): string[] {
+  const others = members.slice(0, -1);
+  const { [members.at(-1)!]: canary, ...rest } = seen as Record<string, Told>;
+  const isUntouched = isWell(others, rest) && others.every((name) => waits(name, rest[name]!, due));
+  return isUntouched && canary?.hasHadData === true ? others : [];
+}
+
+const waits = (name: string, { configured, current }: Told, { resize, rebuild }: Due): boolean =>
+  configured === false || current === false || name in resize || name in rebuild;
 
 /**
  * What is seen of members that are kept back is taken for what is wanted, and their version for as good as any:

@@ -10,7 +10,7 @@ import { isAskedToEnd } from "../interruption";
 import { unapprovedSteps, type ApprovalRules, type Approved } from "../planning/approval";
 import { describe, type Step } from "../planning/step";
 import { preflight } from "./preflight";
-import { dueWithout, keptBack, takesAway, without } from "../planning/rollout";
+import { dueWithout, keptBack, stillKeptBack, takesAway, without } from "../planning/rollout";
 import { names, nothingDue, type Due, type Member, type Topology, type Wanted } from "../planning/topology";
 
 type Say = (line: string) => void;
@@ -66,7 +66,7 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
   let isLookedAt = false;
   for (let round = 1; ; round++) {
     const [seen, due = nothingDue] = await Promise.all([observe(datastore, cluster), cluster.due?.()]);
-    const back = (rollout.keptBack ??= keptBackBy(cluster.want, seen, due));
+    const back = (rollout.keptBack ??= keptBackBy(cluster.want, seen, due, approved));
     const plan = datastore.plan({ ...wanted, due: dueWithout(back, due) }, without(back, seen));
     refuseUnapproved(plan, approved, datastore.approval);
     if (plan.length === 0) {
@@ -91,11 +91,15 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
 }
 
 /** The members that a rollout by canary changes only with the next run. */
-const keptBackBy = (
+function keptBackBy(
   { members, authorities = only, rollout }: Topology<unknown>,
   seen: Record<string, MemberSight>,
   due: Due,
-): string[] => (rollout?.canary && !rotates(authorities, seen) ? keptBack(names({ members }), seen, due) : []);
+  { resuming }: Approved,
+): string[] {
+  if (!rollout?.canary || rotates(authorities, seen)) return [];
+  return (resuming ? stillKeptBack : keptBack)(names({ members }), seen, due);
+}
 
 /** Refuses a plan with a step that needs approval and that the preview did not list. */
 function refuseUnapproved(plan: Step[], approved: Approved, rules: ApprovalRules): void {

@@ -1,5 +1,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
+import { galera } from "../../provider/datastores/galera";
+import { optionsOf } from "../../provider/document/inputs";
 import { afterInterruption, runArgumentsOf } from "../../provider/document/journal";
 import * as lifecycle from "../../provider/lifecycle";
 import { member } from "../support/cluster";
@@ -122,6 +124,19 @@ describe("a killed run", () => {
     match((await stack.preview(three))[1]!, /^the last run was interrupted/);
     await stack.up(three);
     await hasConverged(three);
+  });
+
+  it("that changed the canary is finished for the canary alone, and the run after it changes the others", async () => {
+    const configuration = { performance_schema: "ON" };
+    const canary = { ...three, rollout: { canary: true }, options: { vendor: "mariadb", configuration } };
+    const restarts = (done: string[]) => done.filter((step) => step.startsWith("restart"));
+    await stack.up(three);
+    for (const name of names(three)) stack.fleet.options[name] = optionsOf(galera.options, three.options);
+    await stack.killBefore("restart orders-3", canary);
+    Object.assign(stack.fleet.seen["orders-3"]!, { current: false });
+    deepEqual(restarts(await stack.up(canary)), ["restart orders-3"]);
+    for (const name of ["orders-1", "orders-2"]) Object.assign(stack.fleet.seen[name]!, { current: false });
+    deepEqual(restarts(await stack.up(canary)), ["restart orders-1", "restart orders-2"]);
   });
 
   it("that had released its members leaves their servers to the next run", async () => {
