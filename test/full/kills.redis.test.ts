@@ -1,0 +1,3 @@
+import { describeKills } from "../simulation/suite";
+
+describeKills("redis");
