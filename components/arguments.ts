@@ -213,8 +213,8 @@ export interface BasicClusterArgs {
    */
   state?: State;
   /**
-   * While true no guest is touched, so that people may work on them: a change that would is refused, and a refresh lets
-   * no database tell more than it does by itself. Default: false.
+   * While true, the package changes nothing on the servers, so that people can work on them. A change that would touch
+   * them is refused, a refresh starts nothing, and Galera's automatic recovery is paused. Default: false.
    */
   maintenance?: pulumi.Input<boolean>;
   /** While true the cluster cannot be destroyed. Default: true. */

@@ -13,6 +13,7 @@ import { forecast } from "./preview/forecast";
 import { statusAfterRefresh } from "./preview/health";
 import { stepsOfCreation } from "./preview/storedPlan";
 import { converge } from "./run/converge";
+import { pauseRecovery } from "./run/maintenance";
 import { look } from "./run/refresh";
 import { tellOfKeptVolumes } from "./run/volumes";
 
@@ -72,6 +73,9 @@ export async function update(_id: string, olds: Outputs, news: Raw): Promise<dyn
   const outs = needsNoGuest(olds, news, changed(olds, news))
     ? storeArguments(olds, news)
     : await converge(news, approvedSteps(olds, news), olds);
+  // An interrupted run may have ended the previous maintenance.
+  const wasPaused = olds.maintenance === true && interruptedRuns(olds, news).length === 0;
+  if (news.maintenance === true && !wasPaused) await pauseRecovery(outs as Outputs);
   releaseOtherMembers(outs as Outputs);
   return { outs };
 }

@@ -86,6 +86,8 @@ export interface Datastore<Options, Seen extends MemberSight, Do extends string>
    * over. Left out, any other member does the same.
    */
   stillNeeded?(replaced: string[], seen: Record<string, Seen>): Refused | undefined;
+  /** Keeps the members from recovering the cluster by themselves, until the next run. Only where they do that. */
+  pauseRecovery?(cluster: Cluster<Options>, member: Member): Promise<void>;
   /** Options that a cluster which runs cannot be given anew. */
   frozen: string[];
   /** Why the data that a cluster has do not allow it other options. */

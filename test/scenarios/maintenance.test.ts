@@ -1,4 +1,6 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
+import { pauseFile } from "../../provider/datastores/galera/pause";
+import { runArgumentsOf } from "../../provider/document/journal";
 import { check, diff, read, update } from "../../provider/lifecycle";
 import { all, sight } from "../provider/datastores/galera/model";
 import { known, news, of } from "../support/document";
@@ -25,14 +27,47 @@ describe("a cluster in maintenance", () => {
   });
   afterEach(() => fleet.end());
 
-  it("is put into it without a look at a guest, and says what is left", async () => {
+  it("performs no step when maintenance begins, and says what is left", async () => {
     deepEqual(await diff("orders", stored(sick) as never, maintained as never), {});
     deepEqual(fleet.printed, [
       "[orders] left for the next run: join orders-3",
       "[orders] left for the next run: verify orders-1 orders-2 orders-3",
     ]);
     const { outs } = await update("orders", stored(sick) as never, maintained as never);
-    deepEqual([fleet.dialled, fleet.done, outs!.maintenance], [[], [], true]);
+    deepEqual([fleet.done, outs!.maintenance], [[], true]);
+  });
+
+  describe("pauses automatic recovery", () => {
+    const paused = async (olds: object, news: object = maintained) => {
+      const marked: string[] = [];
+      fleet.act = (member, command) => (command.includes(`touch ${pauseFile}`) && marked.push(member), "");
+      await update("orders", stored(sick, olds) as never, news as never);
+      return marked;
+    };
+
+    it("on every member that it reaches when maintenance begins", async () => {
+      fleet.unreachable.add("orders-2");
+      deepEqual(await paused(known), ["orders-1", "orders-3"]);
+      match(fleet.printed.join("\n"), /warning: cannot pause automatic recovery on orders-2/);
+    });
+
+    it("once, and connects to no member after that", async () => {
+      deepEqual(await paused(maintained, { ...maintained, deletionProtection: false }), []);
+      deepEqual(fleet.dialled, []);
+    });
+
+    it("again if a run that ended the maintenance was killed and reverted", async () => {
+      const unfinished = [{ revision: 1, arguments: runArgumentsOf(known) }];
+      deepEqual(await paused(maintained, { ...maintained, revision: 2, unfinished }), members);
+    });
+
+    it("or warns that it could not, and does so when maintenance begins again", async () => {
+      members.forEach((name) => fleet.unreachable.add(name));
+      deepEqual(await paused(known), []);
+      match(fleet.printed.at(-1)!, /automatic recovery is still on/);
+      fleet.unreachable.clear();
+      deepEqual(await paused({ ...known, maintenance: false }), members);
+    });
   });
 
   it("stays as it is though a member is down: the next run finds no difference", async () => {

@@ -8,6 +8,7 @@ import type { Galera } from "./gates";
 import { lasting } from "./lasting";
 import { needs, newcomers } from "./machine";
 import { blank, kept, recall, stopped, underNew } from "./memory";
+import { pauseRecovery } from "./pause";
 import { mayBeAway, plan, type Do } from "./plan";
 import type { Step } from "./prepare";
 import { report } from "./report";
@@ -44,6 +45,7 @@ export const galera = datastore<Options, Sight, Do>({
       (cluster, ...rest) => step(served(cluster), ...rest),
     ]),
   ) as typeof steps,
+  pauseRecovery,
   underNew,
   kept,
   frozen: ["vendor"],
