@@ -28,7 +28,7 @@ export class CommandFailed extends Error {
   }
 }
 
-/** Whether a command failed for its connection. A run does not dial again, so no wait mends that. */
+/** Whether a command failed for its connection. Waiting does not help: the run has to reconnect and plan again. */
 export const isConnectionLost = (error: unknown): boolean => error instanceof CommandFailed && error.code === null;
 
 /** A wait met its deadline. */

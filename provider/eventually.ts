@@ -1,3 +1,4 @@
+import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TimedOut } from "./errors";
 import { isAskedToEnd } from "./interruption";
@@ -47,6 +48,25 @@ export class Interrupted extends Error {
   }
 }
 
+/** The waits that the current code runs in. Each holds the error that makes it pointless, once there is one. */
+const enclosingWaits = new AsyncLocalStorage<{ failure?: Error }[]>();
+
+/**
+ * Makes the waits that the caller runs in fail with this error, unless their check succeeds. A check may mistake a
+ * dropped connection for a database that does not answer yet, and would then repeat until its deadline.
+ */
+export function failEnclosingWaits(error: Error): void {
+  for (const wait of enclosingWaits.getStore() ?? []) wait.failure ??= error;
+}
+
+/** Calls a check once. Throws if it does not succeed and has called `failEnclosingWaits`. */
+async function checkOnce(check: () => Promise<true | string>): Promise<true | string> {
+  const wait: { failure?: Error } = {};
+  const saw = await enclosingWaits.run([...(enclosingWaits.getStore() ?? []), wait], check);
+  if (saw !== true && wait.failure) throw wait.failure;
+  return saw;
+}
+
 /**
  * Waits until `check` answers true. Any other answer says in words what it saw instead; the error at the deadline
  * quotes the last one.
@@ -69,7 +89,7 @@ export async function eventually(
     throw new TimedOut(what, Math.max(seconds, secondsSince(began)), lastSeen);
   };
   for (;;) {
-    const saw = await check();
+    const saw = await checkOnce(check);
     held = saw === true ? held + 1 : 0;
     if (held >= steady) return;
     if (isAskedToEnd()) throw new Interrupted(what, saw === true ? "it held for a moment" : saw);

@@ -5,7 +5,9 @@ import { Readable, type Writable } from "node:stream";
 import type { NodeSSH } from "node-ssh";
 import type { ClientChannel } from "ssh2";
 import { CommandFailed, reason } from "../errors";
+import { failEnclosingWaits } from "../eventually";
 import { Dialogue, tooLate, type Outcome } from "./dialogue";
+import { abandon, hasDropped } from "./drops";
 import { pieces } from "./feed";
 import type { Guest } from "./guest";
 import { onlyUnder } from "./lease";
@@ -110,7 +112,7 @@ async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: numbe
   const late = setTimeout(
     () => {
       hangs = true;
-      ssh.connection?.destroy();
+      abandon(ssh);
     },
     (seconds + graceSeconds) * 1000,
   );
@@ -145,8 +147,10 @@ export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
   const redact = (text: string) => redacted(session, text);
   const outputOf = ({ code, stdout, stderr }: Outcome, shown: string, seconds: number) => {
     const why = code === tooLate ? `${stderr}\n${lateWords(seconds)}` : stderr;
-    if (code !== 0) throw new CommandFailed(name, redact(shown), code, redact(why));
-    return stdout;
+    if (code === 0) return stdout;
+    const error = new CommandFailed(name, redact(shown), code, redact(why));
+    if (hasDropped(ssh)) failEnclosingWaits(error);
+    throw error;
   };
   const execute = async (seconds: number, command: string, stdin = "", shown = command) =>
     outputOf(await runOnce(ssh, asRoot(session, seconds, onlyWhole(stdin) + command), stdin, seconds), shown, seconds);

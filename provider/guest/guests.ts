@@ -13,6 +13,8 @@ const presentSeconds = 20;
  */
 export class Guests {
   private readonly connections = new Map<string, Promise<Connection>>();
+  /** Those of `connections` that were established. */
+  private readonly established = new Map<string, Connection>();
   private readonly pins: Record<string, string>;
   /** Host keys that the cloud has told of guests with a new disk. */
   private readonly told = new Map<string, string>();
@@ -25,7 +27,7 @@ export class Guests {
   constructor(
     private readonly members: Member[],
     pins: Record<string, string>,
-    private readonly session: Omit<Session, "say" | "seconds"> & {
+    private session: Omit<Session, "say" | "seconds"> & {
       seconds(name: string): number | undefined;
       say(name: string, line: string): void;
     },
@@ -33,7 +35,7 @@ export class Guests {
     this.pins = { ...pins };
   }
 
-  /** Dials a guest once; a failure stays the answer for this run. */
+  /** Dials a guest once; a failure stays the answer for this run. Only `again` and `reconnect` dial a second time. */
   readonly reach = async (name: string): Promise<Guest> => (await this.dial(name)).guest;
 
   /**
@@ -46,7 +48,35 @@ export class Guests {
     if (keys) this.renew(name, keys);
     else if (before) this.pins[this.serverOf(name)] = before.fingerprint;
     this.connections.delete(name);
+    this.established.delete(name);
     return this.reach(name);
+  }
+
+  /** Whether the last attempt to dial a member succeeded. */
+  isReached(name: string): boolean {
+    return this.established.has(name);
+  }
+
+  /** Returns the members whose connections have dropped. */
+  dropped(): string[] {
+    return [...this.established].flatMap(([name, { dropped }]) => (dropped ? [name] : [])).sort();
+  }
+
+  /**
+   * Closes all established connections and dials those members again, for at most `seconds`. Each must show the host key
+   * that it showed before. Commands on the new connections use the lease ID `run`. Returns the names of the members.
+   */
+  reconnect(seconds: number, run = this.session.run): string[] {
+    this.session = { ...this.session, run };
+    const before = [...this.established];
+    this.established.clear();
+    for (const [name, { close, fingerprint }] of before) {
+      close();
+      this.pins[this.serverOf(name)] = fingerprint;
+      const limit = Math.min(seconds, this.session.seconds(name) ?? seconds);
+      this.connections.set(name, this.connect(name, { seconds: limit }));
+    }
+    return before.map(([name]) => name).sort();
   }
 
   /** Its disk is new: it shows one of these keys, if any is told, and what it showed before counts no more. */
@@ -99,27 +129,35 @@ export class Guests {
     const { address, server } = this.members.find((each) => each.name === name)!;
     const argument = `access.hostKeys.${name}`;
     const pins = this.accepted(this.told.get(name) ?? this.session.access.hostKeys?.[name], argument, server);
-    return connect({ name, address, pins }, { ...this.as(name), ...otherwise }, await this.dialBastion());
+    const session = { ...this.as(name), ...otherwise };
+    // The bastion is looked up for each tunnel, because its connection can drop while a member boots.
+    const tunnel = async (to: string) => (await this.dialBastion(otherwise.seconds))!.tunnel(to);
+    const bastion = await this.dialBastion(otherwise.seconds);
+    const connection = await connect({ name, address, pins }, session, bastion && { tunnel });
+    this.established.set(name, connection);
+    return connection;
   }
 
   /**
    * One for all guests, so that in a run it shows one key; and its sshd turns away some of those who come all at once
-   * (MaxStartups).
+   * (MaxStartups). A connection that has dropped is replaced.
    */
-  private dialBastion(): Promise<Bastion | undefined> {
+  private dialBastion(seconds = this.session.seconds("bastion")): Promise<Bastion | undefined> {
     const { bastion } = this.session.access;
     if (!bastion) return Promise.resolve(undefined);
     const argument = "access.bastion.hostKey";
-    this.bastion ??= connectBastion(
-      {
-        name: "bastion",
-        address: bastion.host,
-        argument,
-        pins: this.accepted(bastion.hostKey, argument, placeOf(bastion)),
-      },
-      this.as("bastion"),
-      bastion,
-    );
+    const dial = (): Promise<Bastion> => {
+      const pins = this.accepted(bastion.hostKey, argument, placeOf(bastion));
+      const target = { name: "bastion", address: bastion.host, argument, pins };
+      return connectBastion(target, { ...this.as("bastion"), seconds }, bastion);
+    };
+    const replaceIfDropped = (connection: Bastion): Bastion | Promise<Bastion> => {
+      if (!connection.dropped) return connection;
+      connection.close();
+      this.pins[placeOf(bastion)] = connection.fingerprint;
+      return dial();
+    };
+    this.bastion = this.bastion?.then(replaceIfDropped) ?? dial();
     return this.bastion;
   }
 

@@ -6,6 +6,7 @@ import type { Access } from "../document/inputs";
 import { reason, TimedOut } from "../errors";
 import { eventually } from "../eventually";
 import { guestOver, printOver, type Feed, type Follow } from "./commands";
+import { close, hasDropped, watchForDrop } from "./drops";
 import { fed } from "./feed";
 import type { Guest } from "./guest";
 import { onlyUnder } from "./lease";
@@ -46,6 +47,8 @@ export interface Connection {
   byFormer: boolean;
   follow: Follow;
   feed: Feed;
+  /** Whether the network or the guest has ended the connection. */
+  readonly dropped?: boolean;
   close(): void;
 }
 
@@ -55,8 +58,12 @@ export interface Bastion {
   byFormer: boolean;
   /** A way to port 22 of a guest. */
   tunnel(address: string): Promise<Duplex>;
+  /** Whether the network or the bastion has ended the connection. */
+  readonly dropped?: boolean;
   close(): void;
 }
+
+type Tunnels = Pick<Bastion, "tunnel">;
 
 const fingerprint = (key: Buffer) => `SHA256:${createHash("sha256").update(key).digest("base64").replace(/=+$/, "")}`;
 
@@ -92,7 +99,7 @@ export async function publicHalf(privateKey: string): Promise<string> {
 }
 
 /** Dials until the guest lets us in: a server that is ACTIVE may still be booting. */
-export async function connect(target: Target, session: Session, through?: Bastion): Promise<Connection> {
+export async function connect(target: Target, session: Session, through?: Tunnels): Promise<Connection> {
   const kind = through ? "guest behind a bastion" : "guest";
   const way = { kind, login: { username: session.access.user }, through } as const;
   const { ssh, shown, byFormer } = await dial(target, session, way);
@@ -101,7 +108,10 @@ export async function connect(target: Target, session: Session, through?: Bastio
     guest: guestOver(ssh, target.name, session),
     fingerprint: shown,
     byFormer,
-    close: () => ssh.dispose(),
+    get dropped() {
+      return hasDropped(ssh);
+    },
+    close: () => close(ssh),
     follow: (command, to, until) => print(command, command, to, { until }),
     feed: (command, from, to) => print(`${onlyUnder(session.run)}\n${fed(command)}`, command, to, { from }),
   };
@@ -118,7 +128,10 @@ export async function connectBastion(
     fingerprint: shown,
     byFormer,
     tunnel: (address) => ssh.forwardOut("127.0.0.1", 0, address, 22),
-    close: () => ssh.dispose(),
+    get dropped() {
+      return hasDropped(ssh);
+    },
+    close: () => close(ssh),
   };
 }
 
@@ -126,7 +139,7 @@ export async function connectBastion(
 interface Way {
   kind: keyof typeof hints;
   login: Pick<Config, "username" | "port">;
-  through?: Bastion;
+  through?: Tunnels;
 }
 
 /** Dials a host until it lets us in. It must show one of the known host keys, if there are any. */
@@ -163,9 +176,7 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
       // A command is several small packets: the kernel would hold each back until the one before is confirmed, 40 ms
       // later.
       ssh.connection?.setNoDelay(true);
-      // Without a listener a connection that breaks while idle would end the process, and every other cluster's run
-      // with it. The next command fails, and says why.
-      ssh.connection?.on("error", () => undefined);
+      watchForDrop(ssh);
       return true;
     } catch (error) {
       ssh.dispose();

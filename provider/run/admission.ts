@@ -39,7 +39,7 @@ export class Admission {
         "let the public half of access.privateKey in there, and run `pulumi up` again",
       );
     await this.step(1, admission(namesOf(members)), async () => {
-      await Promise.all(members.map((member) => this.prove(member, present)));
+      await onEach(members, (member) => this.prove(member, present));
       await this.tools.machines.giveKeys();
     });
   }
@@ -52,11 +52,9 @@ export class Admission {
     const { present, former } = await this.keys();
     if (former.length === 0) return;
     await this.step(2, dismissal(namesOf(members)), async () => {
-      await Promise.all(members.map((member) => this.prove(member, present)));
-      await Promise.all(
-        members.map(async ({ name }) =>
-          dismiss(await this.tools.guests.reach(name), this.cluster.access.user, former, present),
-        ),
+      await onEach(members, (member) => this.prove(member, present));
+      await onEach(members, async ({ name }) =>
+        dismiss(await this.tools.guests.reach(name), this.cluster.access.user, former, present),
       );
     });
   }
@@ -66,7 +64,7 @@ export class Admission {
     const guest = await this.tools.guests.reach(name);
     await admit(guest, this.cluster.access.user, present);
     await this.tools.held
-      .through(guest, () => this.tools.guests.byPresentKey(name))
+      .switchConnection(guest, () => this.tools.guests.byPresentKey(name))
       .catch((error) => {
         throw new Error(`${name} was given the new key and does not let it in, so the former stays: ${reason(error)}`, {
           cause: error,
@@ -90,6 +88,13 @@ export class Admission {
     await act();
     say(`${line}: done in ${((Date.now() - began) / 1000).toFixed(1)} s`);
   }
+}
+
+/** Acts on members in parallel. It fails only after all have ended, so that none is still at work when the run reconnects. */
+async function onEach(members: Member[], act: (member: Member) => Promise<void>): Promise<void> {
+  const results = await Promise.allSettled(members.map(act));
+  const failed = results.find((result) => result.status === "rejected");
+  if (failed) throw failed.reason;
 }
 
 const namesOf = (members: Member[]): string[] => members.map(({ name }) => name);

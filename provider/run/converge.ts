@@ -9,7 +9,7 @@ import { Admission } from "./admission";
 import { endWithEngine } from "./engine";
 import { failureOf } from "./failure";
 import { outputsOf } from "./outputs";
-import { reconcile } from "./reconcile";
+import { Reconnection } from "./reconnect";
 import { runOf, type Run } from "./run";
 import { tellOfKeptVolumes } from "./volumes";
 
@@ -34,15 +34,20 @@ export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Pr
 async function changeAlone(run: Run, approved: Approved): Promise<Raw> {
   const { news, leaving, guests, cluster, machines } = run;
   for (const [name, keys] of Object.entries(await machines.keysOfCutRebuilds())) guests.renew(name, keys);
-  // A member that cannot be reached holds no lease: the planner sees it so, and says what that means.
-  const everyone = names({ members: [...news.members, ...leaving] }).sort();
-  const reached = (await Promise.allSettled(everyone.map(guests.reach))).flatMap((answer) =>
-    answer.status === "fulfilled" ? [answer.value] : [],
+  const reconnection = new Reconnection(guests, news.forget ?? [], (line) =>
+    console.log(`[${news.owner.cluster}] ${line}`),
   );
+  const everyone = names({ members: [...news.members, ...leaving] }).sort();
   const [title = ""] = Object.keys(news.plan);
-  const held = await lease(reached, cluster.run, `${news.owner.project}/${news.owner.stack}: ${title}`);
+  const held = await reconnection.retry(async () => {
+    // A member that cannot be reached holds no lease: the planner sees it so, and says what that means.
+    const reached = (await Promise.allSettled(everyone.map(guests.reach))).flatMap((answer) =>
+      answer.status === "fulfilled" ? [answer.value] : [],
+    );
+    return lease(reached, cluster.run, `${news.owner.project}/${news.owner.stack}: ${title}`);
+  });
   try {
-    return await change(run, { approved, held, reached });
+    return await change(run, { approved, held, reconnection });
   } finally {
     await held.release();
   }
@@ -53,12 +58,11 @@ interface Hold {
   /** The steps that the preview listed. */
   approved: Approved;
   held: Held;
-  /** The guests that hold the lease. */
-  reached: Guest[];
+  reconnection: Reconnection;
 }
 
 /** Lets the present key in, does all steps, and takes former keys out. Returns the cluster's outputs. */
-async function change(run: Run, { approved, held, reached }: Hold): Promise<Raw> {
+async function change(run: Run, { approved, held, reconnection }: Hold): Promise<Raw> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
    * Has Nova do something with a member's server. Its guest ends, and another comes, which shows the host keys of the
@@ -66,7 +70,9 @@ async function change(run: Run, { approved, held, reached }: Hold): Promise<Raw>
    */
   const through = async (member: Member, act: (say: Guest["say"]) => Promise<string[] | void>) => {
     const guest = await guests.reach(member.name);
-    await held.through(guest, async () => guests.again(member.name, await act(guest.say)));
+    await held.through(guest, () =>
+      reconnection.rebooting(async () => guests.again(member.name, await act(guest.say))),
+    );
   };
   const acts = {
     due: () => machines.due(),
@@ -74,11 +80,10 @@ async function change(run: Run, { approved, held, reached }: Hold): Promise<Raw>
     rebuild: (member: Member) => through(member, (say) => machines.rebuild(member, say)),
   };
   const keys = new Admission(news, former, { guests, held, machines });
-  const isReached = ({ name }: Member) => reached.some((guest) => guest.name === name);
-  await keys.admit([...news.members, ...leaving].filter(isReached));
-  const sayOfCluster = (line: string) => console.log(`[${news.owner.cluster}] ${line}`);
-  const seen = await reconcile(datastore, { ...cluster, ...acts }, approved, sayOfCluster);
-  await keys.dismiss(news.members);
+  const isReached = ({ name }: Member) => guests.isReached(name);
+  await reconnection.retry(() => keys.admit([...news.members, ...leaving].filter(isReached)), held);
+  const seen = await reconnection.reconcile(datastore, { ...cluster, ...acts }, approved, held);
+  await reconnection.retry(() => keys.dismiss(news.members), held);
   tellOfKeptVolumes(news.owner.cluster, leaving);
   return outputsOf(run, "ready", news.members, { seen: datastore.kept(seen), unreached: [] });
 }

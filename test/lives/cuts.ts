@@ -18,21 +18,7 @@ const kinds = {
   "kill -9 of the CLI": async ({ run }) => {
     run.kill("SIGKILL");
   },
-  "a lost SSH connection": async ({ member, stack }) => {
-    const { guest, close } = await connect(
-      { name: member, address: await addressOf(member) },
-      {
-        run: "",
-        seconds: 20,
-        access: { user: "debian", privateKey: readFileSync(stack.keyFile, "utf8") },
-        secrets: [],
-        say: () => undefined,
-      },
-    );
-    // It cuts its own too.
-    await guest.look("pkill -KILL -f '^sshd: debian'").catch(() => undefined);
-    close();
-  },
+  "a lost SSH connection": ({ member, stack }) => dropConnections(member, stack),
   "a power cut of the guest": async ({ member }) => {
     await powerCut([member]);
     return () => powerOn([member]);
@@ -41,6 +27,28 @@ const kinds = {
   string,
   (what: { run: ReturnType<Stack["pulumi"]>; member: string; stack: Stack }) => Promise<void | (() => Promise<void>)>
 >;
+
+/** What a run must print after an interruption that it survives. `probe.js` then ends it, so that the change stays unfinished. */
+const expectedOutput: Partial<Record<Kind, RegExp>> = {
+  "a lost SSH connection": /reconnected; continuing from the current state/,
+};
+
+/** Kills the SSH sessions of the login user on a member. */
+export async function dropConnections(member: string, stack: Stack): Promise<void> {
+  const { guest, close } = await connect(
+    { name: member, address: await addressOf(member) },
+    {
+      run: "",
+      seconds: 20,
+      access: { user: "debian", privateKey: readFileSync(stack.keyFile, "utf8") },
+      secrets: [],
+      say: () => undefined,
+    },
+  );
+  // It cuts its own too.
+  await guest.look("pkill -KILL -f '^sshd: debian'").catch(() => undefined);
+  close();
+}
 
 export type Kind = keyof typeof kinds;
 export const kindsOfCut = Object.keys(kinds) as Kind[];
@@ -88,6 +96,7 @@ export async function upCutAt(
   const events = join(stack.program, "..", "events.json");
   rmSync(events, { force: true });
   const held = stack.env.PROBE_HELD!;
+  const end = `${held}.end`;
   writeFileSync(held, `^(${steps.join("|")})\\b`);
   const run = stack.pulumi(["up", "--yes", "--skip-preview", "--event-log", events], {
     reject: false,
@@ -115,14 +124,18 @@ export async function upCutAt(
       if (exitCode !== 0) throw new Error(`the run failed before ${steps[0]} was cut:\n${all}`);
       return undefined;
     }
+    writeFileSync(end, "");
     const then = await kinds[kind]({ run, member: on.at(-1)!, stack });
     rmSync(held);
     const { exitCode, all } = await run;
     await then?.();
     if (exitCode === 0) throw new Error(`${kind} did not cut the run:\n${all}`);
+    // The events have every line, and the output leaves some out.
+    if (expectedOutput[kind]?.test(readFileSync(events, "utf8")) === false)
+      throw new Error(`after ${kind} the run did not print ${expectedOutput[kind]}:\n${all}`);
     return step;
   } finally {
-    rmSync(held, { force: true });
+    for (const file of [held, end]) rmSync(file, { force: true });
     await stack.pulumi(["cancel", "--yes"], { reject: false });
   }
 }

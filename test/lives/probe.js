@@ -1,7 +1,7 @@
 // Loaded into the provider process of the guest tests. After each step it looks at all guests, and fails the step when
 // they do not show what the simulated guests predict: so what is tested on simulated guests holds for real ones. And a
 // step that is to be cut lasts until it was: the short ones would be over before anybody can.
-const { appendFileSync, readFileSync } = require("fs");
+const { appendFileSync, existsSync, readFileSync } = require("fs");
 const Module = require("module");
 const { setTimeout: sleep } = require("timers/promises");
 const { isDeepStrictEqual, inspect } = require("util");
@@ -13,15 +13,28 @@ Module._load = function (request, parent, ...rest) {
   if (request.endsWith("/reconcile") && exported.reconcile && !wrapped.has(exported)) {
     wrapped.add(exported);
     const { reconcile, observe } = exported;
-    exported.reconcile = (it, cluster, ...others) =>
-      reconcile(
+    exported.reconcile = async (it, cluster, ...others) => {
+      if (mustEnd()) throw new Error("the test ends this run, which has reconnected");
+      return reconcile(
         compared(it, () => observe(it, cluster)),
         cluster,
         ...others,
       );
+    };
+  }
+  if (request.endsWith("/reconnect") && exported.limits && !wrapped.has(exported)) {
+    wrapped.add(exported);
+    const { seconds } = exported.limits;
+    Object.defineProperty(exported.limits, "seconds", { get: () => (mustEnd() ? 2 : seconds) });
   }
   return exported;
 };
+
+/**
+ * Whether the test has interrupted this run and needs it to end there. The run still reconnects, but it does not plan
+ * again, and it does not wait long for a member without power.
+ */
+const mustEnd = () => existsSync(`${process.env.PROBE_HELD}.end`);
 
 function compared(it, look) {
   const { after, alike, untold, placed } = model();

@@ -7,7 +7,7 @@ import type { Guest } from "../../provider/guest/guest";
 import { galera } from "../../provider/datastores/galera";
 import type { Options } from "../../provider/datastores/galera/options";
 import type { Sight } from "../../provider/datastores/galera/sight";
-import { TimedOut } from "../../provider/errors";
+import { CommandFailed, TimedOut } from "../../provider/errors";
 import { isSameKey } from "../../provider/security/keys";
 import { names } from "../../provider/planning/topology";
 import { after, type Seen } from "../provider/datastores/galera/model";
@@ -53,6 +53,8 @@ export class Fleet {
   readonly options: Record<string, Options> = {};
   /** The members in each options file: it is seen as wanted only while it names those that are wanted. */
   private readonly written: Record<string, string> = {};
+  /** The state of the newest connection to each member. */
+  private readonly links: Record<string, { dropped: boolean }> = {};
   private readonly real = {
     connect: ssh.connect,
     connectBastion: ssh.connectBastion,
@@ -99,6 +101,11 @@ export class Fleet {
     };
   }
 
+  /** Drops the newest connection to a member: its commands fail from now on. */
+  drop(name: string): void {
+    this.links[name]!.dropped = true;
+  }
+
   /** Puts the real ones back. */
   end(): void {
     const { connect, connectBastion } = this.real;
@@ -130,7 +137,12 @@ export class Fleet {
     this.patience[name] = seconds;
     if (this.unreachable.has(name))
       throw new TimedOut(`SSH to ${name} (${address})`, seconds ?? 180, "connect ECONNREFUSED");
+    const link = (this.links[name] = { dropped: false });
+    const requireLink = (command: string) => {
+      if (link.dropped) throw new CommandFailed(name, command, null, "Not connected");
+    };
     const look = async (command: string) => {
+      requireLink(command);
       if (command.includes("$EPOCHREALTIME")) {
         this.inspected.push(name);
         return answer(command, name, this.machines[name]);
@@ -150,17 +162,22 @@ export class Fleet {
     const byFormer = (await this.letIn(name, session)) > 0;
     const write = async (path: string, content: string) => {
       this.beforeWrite(name);
+      requireLink(path);
       if (path === "/home/debian/.ssh/authorized_keys" && !this.deaf.has(name)) this.authorized[name] = content;
       return true;
     };
     const guest: Guest = {
       name,
       look,
-      run: async (command, stdin = "") => this.act(name, command, stdin),
+      run: async (command, stdin = "") => {
+        requireLink(command);
+        return this.act(name, command, stdin);
+      },
       write,
       say: () => undefined,
     };
-    return { guest, fingerprint: this.shown(target), byFormer, follow, feed, close: () => undefined };
+    const fingerprint = this.shown(target);
+    return Object.assign(link, { guest, fingerprint, byFormer, follow, feed, close: () => undefined });
   }
 }
 

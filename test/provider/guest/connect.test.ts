@@ -1,5 +1,6 @@
 import { deepEqual, equal, match, notEqual, ok, rejects, throws } from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
+import { eventually } from "../../../provider/eventually";
 import { Guests } from "../../../provider/guest/guests";
 import { connect, fingerprintsOf } from "../../../provider/guest/ssh";
 import type { Access } from "../../../provider/document/inputs";
@@ -280,6 +281,19 @@ describe("connect", () => {
             message,
             /^waited 1 s for SSH to bastion .* May this machine reach it, at access\.bastion\.host and access\.bastion\.port\?$/,
           );
+      });
+
+      it("are reached after a boot during which the connection to the bastion dropped", async () => {
+        const all = through();
+        await all.reach("db-1");
+        bastion.forwardTo = { address: gone.address, port: 22, family: "IPv4" };
+        const booted = all.again("db-1");
+        await eventually("a tunnel", { seconds: 5, every: 5 }, async () => bastion.forwarded.length > 1 || "none");
+        bastion.cut();
+        bastion.forwardTo = undefined;
+        equal(await (await booted).look("echo in"), "in\n");
+        deepEqual([bastion.connections.length, at.said.filter((line) => line.startsWith("bastion: ")).length], [2, 1]);
+        await all.close();
       });
 
       it("are checked by their own pins behind it", async () => {

@@ -58,8 +58,9 @@ export class Sshd {
       connection.on("tcpip", (accept, _reject, { destIP, destPort }) => {
         this.forwarded.push(`${destIP}:${destPort}`);
         const channel = accept();
-        const socket = dial(this.forwardTo!.port, this.forwardTo!.address);
+        const socket = dial(this.forwardTo?.port ?? destPort, this.forwardTo?.address ?? destIP);
         socket.on("error", () => channel.close());
+        channel.on("close", () => socket.destroy());
         channel.pipe(socket).pipe(channel);
       });
     });

@@ -1,0 +1,159 @@
+import type { AnyDatastore } from "../datastores/datastore";
+import { reason } from "../errors";
+import type { Guests } from "../guest/guests";
+import type { Held } from "../guest/lease";
+import { isAskedToEnd } from "../interruption";
+import type { Cluster } from "../member/cluster";
+import type { MemberSight } from "../member/sight";
+import type { Approved } from "../planning/approval";
+import { reconcile } from "./reconcile";
+
+/** How many times a run reconnects, and how many seconds it waits for the members each time. */
+export const limits = { reconnections: 5, seconds: 120 };
+
+/**
+ * Continues a run after an SSH connection dropped. No command is ever sent twice: the run replaces all connections,
+ * confirms its lease, waits for the commands that it left behind, and starts again from what it observes.
+ */
+export class Reconnection {
+  private count = 0;
+  private isAllowed = true;
+
+  /** `dispensable` names the members that the run can do without: those in `forget`. */
+  constructor(
+    private readonly guests: Guests,
+    private readonly dispensable: string[],
+    private readonly say: (line: string) => void,
+  ) {}
+
+  /**
+   * Calls `attempt`, and calls it again after reconnecting if it fails while a connection is down. The state of the
+   * connections decides, because steps wrap the error of a dropped connection or mistake it for a database that is down.
+   */
+  async retry<Result>(attempt: () => Promise<Result>, held?: Held): Promise<Result> {
+    for (;;) {
+      try {
+        return await attempt();
+      } catch (error) {
+        await this.recover(error, held);
+      }
+    }
+  }
+
+  /** Reconnects after `failure`. Throws it, with the reason to give up, if the run cannot continue. */
+  private async recover(failure: unknown, held?: Held): Promise<void> {
+    if (!this.canReconnect()) throw failure;
+    this.say(`interrupted: ${reason(failure).replaceAll("\n", "; ")}`);
+    while (this.count++ < limits.reconnections) {
+      try {
+        return await this.reconnect(held);
+      } catch (error) {
+        if (!this.canReconnect()) throw combined([failure, error]);
+      }
+    }
+    throw combined([failure, this.tooManyDrops()]);
+  }
+
+  private canReconnect(): boolean {
+    return this.isAllowed && this.guests.dropped().length > 0 && !isAskedToEnd();
+  }
+
+  /** Runs an action that reboots a member. If it fails, the run ends: the dropped connection is not the cause. */
+  async rebooting<Result>(action: () => Promise<Result>): Promise<Result> {
+    try {
+      return await action();
+    } catch (error) {
+      this.isAllowed = false;
+      throw error;
+    }
+  }
+
+  /** Calls `reconcile`, and again after each dropped connection. */
+  reconcile(
+    datastore: AnyDatastore,
+    cluster: Cluster<unknown>,
+    approved: Approved,
+    held: Held,
+  ): Promise<Record<string, MemberSight>> {
+    let hasActed = false;
+    let { rollout } = cluster;
+    const guarded = this.guarded(datastore, () => (hasActed = true));
+    return this.retry(async () => {
+      // The canary may have been chosen from an observation that the drop spoiled.
+      if (!hasActed) rollout = {};
+      let hasEnded = false;
+      // A failed step can leave work of its own running, which must not get the new connections.
+      const guest: Cluster["guest"] = (name) =>
+        hasEnded ? Promise.reject(new Error("this attempt of the run has ended")) : cluster.guest(name);
+      const resuming = approved.resuming || hasActed;
+      try {
+        return await reconcile(guarded, { ...cluster, rollout, guest }, { ...approved, resuming }, this.say);
+      } finally {
+        hasEnded = true;
+      }
+    }, held);
+  }
+
+  /**
+   * Wraps a datastore so that it neither plans nor begins a step while a connection is down. The observation would show
+   * a healthy member as unreachable or silent, and that member's lease is no longer being renewed.
+   */
+  private guarded(datastore: AnyDatastore, onStep: () => void): AnyDatastore {
+    const requireConnections = () => {
+      const dropped = this.guests.dropped();
+      if (dropped.length > 0) throw new Error(`the SSH connection to ${dropped.join(", ")} dropped`);
+    };
+    const steps = Object.entries(datastore.steps).map(([name, step]): [string, typeof step] => [
+      name,
+      async (...args) => {
+        requireConnections();
+        onStep();
+        await step(...args);
+      },
+    ]);
+    return {
+      ...datastore,
+      plan: (wanted, seen) => {
+        requireConnections();
+        return datastore.plan(wanted, seen);
+      },
+      steps: Object.fromEntries(steps),
+    };
+  }
+
+  private async reconnect(held?: Held): Promise<void> {
+    const dropped = this.guests.dropped().join(", ");
+    this.say(`lost the SSH connection to ${dropped}; reconnecting (${this.count} of ${limits.reconnections})`);
+    const names = this.guests.reconnect(limits.seconds, held?.suspend());
+    // Each lease is renewed as soon as its member answers, because another member may take minutes.
+    const results = await Promise.allSettled(names.map((name) => this.resume(name, held)));
+    const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason as unknown] : []));
+    if (errors.length > 0) throw combined(errors);
+    await held?.awaitCommands();
+    this.say("reconnected; continuing from the current state of the members");
+  }
+
+  private async resume(name: string, held?: Held): Promise<void> {
+    const guest = await this.guests.reach(name).catch((error: unknown) => {
+      if (this.dispensable.includes(name)) return undefined;
+      this.isAllowed = false;
+      const remedy = "Run `pulumi up` again once it is reachable";
+      throw new Error(`cannot reconnect to ${name}: ${reason(error)}. ${remedy}`, { cause: error });
+    });
+    if (guest) await held?.resume(guest);
+  }
+
+  private tooManyDrops(): Error {
+    return new Error(
+      `cannot continue: the SSH connection to ${this.guests.dropped().join(", ")} dropped after the run had already ` +
+        `reconnected ${limits.reconnections} times. Check the network path to the members, then run \`pulumi up\` again`,
+    );
+  }
+}
+
+/** Returns one error that has all of these as its reasons. */
+function combined(errors: unknown[]): unknown {
+  if (errors.length === 1) return errors[0];
+  const all = errors.flatMap((error) => (error instanceof AggregateError ? (error.errors as unknown[]) : [error]));
+  return new AggregateError(all, all.map(reason).join("\n"));
+}
