@@ -31,6 +31,11 @@ export class CommandFailed extends Error {
 /** Whether a command failed for its connection. Waiting does not help: the run has to reconnect and plan again. */
 export const isConnectionLost = (error: unknown): boolean => error instanceof CommandFailed && error.code === null;
 
+/** A host shows none of the keys that are accepted from it. */
+export class WrongHostKey extends Error {
+  override name = "WrongHostKey";
+}
+
 /** A wait met its deadline. */
 export class TimedOut extends Error {
   override name = "TimedOut";

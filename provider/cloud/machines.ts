@@ -14,7 +14,7 @@ export interface Given {
 }
 
 /** No flavor's and no image's name, so it is none that is asked for: whatever is, Nova is asked what the server has. */
-const unsettled = "";
+export const unsettled = "";
 
 /** Seconds for a server to boot as far as to tell its host keys. */
 const keysSeconds = 120;
@@ -104,11 +104,13 @@ export class Machines {
    * Members whose servers have another flavor or image than is asked for, as Nova tells. A server that was given what
    * is asked for is not looked at: if somebody gave it another, that stays. Where Nova does not tell, new servers are
    * taken to be as they were asked for.
+   *
+   * `unreached` members keep their recorded image. It is the evidence by which a later run accepts their new host keys.
    */
-  async due(): Promise<Due> {
+  async due(unreached: string[] = []): Promise<Due> {
     const [resize, rebuild] = await Promise.all([
       this.differences("flavors", (name) => flavorOf(this.servers, name), hasFlavor),
-      this.differences("images", () => imageOf(this.servers), hasImage),
+      this.differences("images", () => imageOf(this.servers), hasImage, unreached),
     ]);
     return { resize, rebuild };
   }
@@ -118,6 +120,7 @@ export class Machines {
     what: keyof Given,
     wantedOf: (name: string) => string | undefined,
     has: Comparison,
+    unrecorded: string[] = [],
   ): Promise<Record<string, string>> {
     const given = this.given[what];
     const differenceOf = async ({ name, server }: Member): Promise<[string, string][]> => {
@@ -129,7 +132,7 @@ export class Machines {
           if (given[name] !== undefined) throw error;
           return undefined;
         });
-      if (isSame) given[name] = wanted;
+      if (isSame && !unrecorded.includes(name)) given[name] = wanted;
       return isSame === false ? [[name, wanted]] : [];
     };
     return Object.fromEntries((await Promise.all(this.members.map(differenceOf))).flat());
@@ -204,28 +207,6 @@ export class Machines {
     );
     for (const keyPair of keyPairs)
       if (typeof publicKey === "string" && keyPair !== undefined) await nova.giveKey(keyPair, publicKey);
-  }
-
-  /**
-   * By member: the host keys that consoles tell of disks which a run that was cut has made anew, or may have. It could
-   * not remember them.
-   */
-  async keysOfCutRebuilds(): Promise<Record<string, string[]>> {
-    const wanted = imageOf(this.servers);
-    const due = this.members.filter(
-      ({ name }) => wanted !== undefined && this.given.images[name] !== undefined && this.given.images[name] !== wanted,
-    );
-    const told = await Promise.all(
-      due.map(async ({ name, server }): Promise<[string, string[]][]> => {
-        const nova = await this.nova(name);
-        const isMade = (await nova.server(server)).image === (await nova.imageId(wanted!));
-        if (!isMade && this.given.images[name] !== unsettled) return [];
-        const keys = (await nova.hostKeys(server)) ?? [];
-        // On a disk that may be the former one what it showed counts, unless the console tells otherwise.
-        return isMade || keys.length > 0 ? [[name, keys]] : [];
-      }),
-    );
-    return Object.fromEntries(told.flat());
   }
 
   private async nova(name: string): Promise<Cloud> {

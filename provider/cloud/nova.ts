@@ -75,6 +75,9 @@ interface ServerAnswer {
   };
 }
 
+/** A name does not identify exactly one image. */
+export class UnknownImage extends Error {}
+
 type Say = (line: string) => void;
 
 /** Another flavor or image for a server, as Nova is asked for it. */
@@ -141,7 +144,7 @@ class Nova implements Cloud {
     const path = `/images?name=${encodeURIComponent(name)}&status=active`;
     const { images } = (await this.openstack.ask("image", path)) as { images: { id: string }[] };
     if (images.length !== 1)
-      throw new Error(
+      throw new UnknownImage(
         `the cloud has ${images.length === 0 ? "no image" : "several images with the name"} ${JSON.stringify(name)}; \`openstack image list\` shows what it has`,
       );
     return images[0]!.id;

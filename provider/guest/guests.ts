@@ -1,3 +1,4 @@
+import { reason, WrongHostKey } from "../errors";
 import type { Feed, Follow } from "./commands";
 import type { Guest } from "./guest";
 import type { Session } from "./session";
@@ -6,6 +7,12 @@ import type { Member } from "../planning/topology";
 
 /** Seconds for a guest that is up to let in a key that it was just given. */
 const presentSeconds = 20;
+
+/**
+ * Returns the host keys of a member's new disk, an empty list if the first key is to be trusted, or undefined if the
+ * member was not rebuilt.
+ */
+export type KeysAfterRebuild = (member: Member) => Promise<string[] | undefined>;
 
 /**
  * The guests of one run: one connection each, made at the first call, and the host keys they showed; so of their
@@ -19,6 +26,8 @@ export class Guests {
   /** Host keys that the cloud has told of guests with a new disk. */
   private readonly told = new Map<string, string>();
   private bastion?: Promise<Bastion>;
+  /** Asked when a member shows an unexpected host key at the first contact. Later, its key must not change. */
+  keysAfterRebuild?: KeysAfterRebuild;
 
   /**
    * `pins`: the host key that each server showed before, by server id, and the bastion's by its place. A new server
@@ -47,8 +56,8 @@ export class Guests {
     before?.close();
     if (keys) this.renew(name, keys);
     else if (before) this.pins[this.serverOf(name)] = before.fingerprint;
-    this.connections.delete(name);
     this.established.delete(name);
+    this.connections.set(name, this.connect(name));
     return this.reach(name);
   }
 
@@ -80,13 +89,18 @@ export class Guests {
   }
 
   /** Its disk is new: it shows one of these keys, if any is told, and what it showed before counts no more. */
-  renew(name: string, keys: string[]): void {
+  private renew(name: string, keys: string[]): void {
     delete this.pins[this.serverOf(name)];
+    this.told.delete(name);
     if (keys.length > 0) this.told.set(name, keys.join("\n"));
   }
 
+  private memberNamed(name: string): Member {
+    return this.members.find((each) => each.name === name)!;
+  }
+
   private serverOf(name: string): string {
-    return this.members.find((each) => each.name === name)!.server;
+    return this.memberNamed(name).server;
   }
 
   /**
@@ -119,16 +133,40 @@ export class Guests {
   private dial(name: string): Promise<Connection> {
     let connection = this.connections.get(name);
     if (!connection) {
-      connection = this.connect(name);
+      connection = this.connect(name).catch((error: unknown) => this.connectIfRebuilt(name, error));
       this.connections.set(name, connection);
     }
     return connection;
   }
 
+  /** Dials a member again with the keys of its new disk, if `error` is about its host key and it was rebuilt. */
+  private async connectIfRebuilt(name: string, error: unknown): Promise<Connection> {
+    if (!(error instanceof WrongHostKey) || !this.keysAfterRebuild) throw error;
+    // If the wrong key is the bastion's, this throws the same error again.
+    await this.dialBastion();
+    const keys = await this.keysAfterRebuild(this.memberNamed(name)).catch((failure: unknown) => {
+      throw new Error(
+        `${error.message}. An interrupted \`pulumi up\` may have rebuilt the server. ${reason(failure)}`,
+        { cause: error },
+      );
+    });
+    if (!keys || (keys.length === 0 && this.session.access.hostKeys?.[name] !== undefined)) throw error;
+    // The pin is replaced only once the member has shown one of these keys.
+    const pins = keys.length > 0 ? fingerprintsOf(keys.join("\n"), "the server's console") : undefined;
+    const connection = await this.open(name, pins);
+    this.renew(name, keys);
+    const source = pins ? "its console shows the new host key" : "its console shows no host keys";
+    this.session.say(name, `the server was rebuilt, and ${source}; accepted ${connection.fingerprint}`);
+    return connection;
+  }
+
   private async connect(name: string, otherwise: Partial<Session> = {}): Promise<Connection> {
-    const { address, server } = this.members.find((each) => each.name === name)!;
-    const argument = `access.hostKeys.${name}`;
-    const pins = this.accepted(this.told.get(name) ?? this.session.access.hostKeys?.[name], argument, server);
+    const given = this.told.get(name) ?? this.session.access.hostKeys?.[name];
+    return this.open(name, this.accepted(given, `access.hostKeys.${name}`, this.serverOf(name)), otherwise);
+  }
+
+  private async open(name: string, pins: string[] | undefined, otherwise: Partial<Session> = {}): Promise<Connection> {
+    const { address } = this.memberNamed(name);
     const session = { ...this.as(name), ...otherwise };
     // The bastion is looked up for each tunnel, because its connection can drop while a member boots.
     const tunnel = async (to: string) => (await this.dialBastion(otherwise.seconds))!.tunnel(to);

@@ -3,7 +3,7 @@ import type { Duplex } from "node:stream";
 import type { Config } from "node-ssh";
 import type { ServerHostKeyAlgorithm } from "ssh2";
 import type { Access } from "../document/inputs";
-import { reason, TimedOut } from "../errors";
+import { reason, TimedOut, WrongHostKey } from "../errors";
 import { eventually } from "../eventually";
 import { guestOver, printOver, type Feed, type Follow } from "./commands";
 import { close, hasDropped, watchForDrop } from "./drops";
@@ -201,7 +201,7 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
 }
 
 const wrongHostKey = ({ name, address, pins, argument }: Target, shown: string, cause: unknown): Error =>
-  new Error(
+  new WrongHostKey(
     `${name} (${address}) shows the host key ${shown}, expected ${pins!.join(" or ")}: ` +
       `another machine answers there, or its keys were made anew. If that is known, give the new key in ${argument ?? "access.hostKeys"}`,
     { cause },

@@ -1,6 +1,7 @@
 import { refuseSecondCluster } from "../cloud/formers";
 import type { Raw } from "../document/changes";
 import type { Outputs } from "../document/inputs";
+import { imageOf } from "../document/servers";
 import type { Guest } from "../guest/guest";
 import { lease, type Held } from "../guest/lease";
 import type { Approved } from "../planning/approval";
@@ -9,6 +10,7 @@ import { Admission } from "./admission";
 import { endWithEngine } from "./engine";
 import { failureOf } from "./failure";
 import { outputsOf } from "./outputs";
+import { acceptRebuilt } from "./reach";
 import { Reconnection } from "./reconnect";
 import { runOf, type Run } from "./run";
 import { tellOfKeptVolumes } from "./volumes";
@@ -20,6 +22,8 @@ import { tellOfKeptVolumes } from "./volumes";
 export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Promise<Raw> {
   endWithEngine();
   const run = runOf(raw, olds);
+  if (olds && run.olds)
+    acceptRebuilt(run.guests, run.olds, run.cloud, { stored: olds, wanted: imageOf(run.news.servers) });
   await refuseSecondCluster({ members: run.news.members, known: olds?.known }, run.cloud);
   try {
     return await changeAlone(run, approved);
@@ -32,8 +36,7 @@ export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Pr
 
 /** Changes a cluster while no other run can. Returns its outputs. */
 async function changeAlone(run: Run, approved: Approved): Promise<Raw> {
-  const { news, leaving, guests, cluster, machines } = run;
-  for (const [name, keys] of Object.entries(await machines.keysOfCutRebuilds())) guests.renew(name, keys);
+  const { news, leaving, guests, cluster } = run;
   const reconnection = new Reconnection(guests, news.forget ?? [], (line) =>
     console.log(`[${news.owner.cluster}] ${line}`),
   );
@@ -75,7 +78,7 @@ async function change(run: Run, { approved, held, reconnection }: Hold): Promise
     );
   };
   const acts = {
-    due: () => machines.due(),
+    due: () => machines.due(names(news).filter((name) => !guests.isReached(name))),
     resize: (member: Member) => through(member, (say) => machines.resize(member, say)),
     rebuild: (member: Member) => through(member, (say) => machines.rebuild(member, say)),
   };

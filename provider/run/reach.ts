@@ -1,9 +1,12 @@
 import { randomUUID } from "node:crypto";
+import { cloudWhenAsked } from "../cloud/access";
+import type { Cloud } from "../cloud/nova";
+import { keysAfterRebuild, type Change, type Recorded } from "../cloud/rebuilds";
 import { each } from "../security/bundle";
 import { byName } from "../datastores";
 import type { Cluster } from "../member/cluster";
 import { Guests } from "../guest/guests";
-import { optionsOf, type Inputs } from "../document/inputs";
+import { optionsOf, type Inputs, type Outputs } from "../document/inputs";
 import { volumeOf } from "../document/volumes";
 import { passwordsOf } from "../security/passwords";
 import type { Member } from "../planning/topology";
@@ -24,8 +27,21 @@ export interface Reach {
   say(line: string): void;
 }
 
-/** A cluster whose guests can be reached: dialled at the first call for each, and to be closed at the end. */
-export function reach(of: Inputs, { leaving, pins, former = [], seconds, say }: Reach) {
+/** Makes `guests` accept the new host key of a member that was rebuilt after `state` was stored. */
+export function acceptRebuilt(
+  guests: Guests,
+  state: Recorded,
+  cloud: () => Promise<Cloud | undefined>,
+  change?: Change,
+): void {
+  guests.keysAfterRebuild = async (member) => keysAfterRebuild(member, state, await cloud(), change);
+}
+
+/**
+ * A cluster whose guests can be reached: dialled at the first call for each, and to be closed at the end. A refresh and
+ * the command line pass the stored state; a run passes its inputs, and calls `acceptRebuilt` itself.
+ */
+export function reach(of: Inputs | Outputs, { leaving, pins, former = [], seconds, say }: Reach) {
   const run = randomUUID();
   const guests = new Guests([...of.members, ...leaving], pins, {
     run,
@@ -36,6 +52,7 @@ export function reach(of: Inputs, { leaving, pins, former = [], seconds, say }: 
     secrets: [...passwordsOf(of), of.access.privateKey, ...former, ...each(of.authority).map(({ key }) => key)],
     say: (name, line) => say(`[${of.owner.cluster}/${name}] ${line}`),
   });
+  if ("known" in of) acceptRebuilt(guests, of, cloudWhenAsked(of));
   const options = optionsOf(byName(of.datastore).options, of.options);
   const cluster: Cluster<unknown> & { run: string } = {
     run,

@@ -1,6 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { dueOf, givenBefore, Machines } from "../../provider/cloud/machines";
 import type { Outputs } from "../../provider/document/inputs";
+import { fingerprintsOf } from "../../provider/guest/ssh";
 import { create, diff, update } from "../../provider/lifecycle";
 import { nothingDue } from "../../provider/planning/topology";
 import { anna, withAccess } from "../support/access";
@@ -252,6 +253,7 @@ describe("a resize", function () {
     it("that was cut before it could remember the new host keys reads them from the console", async () => {
       const [first] = known.members;
       Object.assign(nova.servers[first!.server]!, { image: "image-13", console: keysOf(7) });
+      fleet.hostKeys["orders-1"] = fingerprintsOf(keysOf(7), "console")[0]!;
       fleet.seen = { ...all(names, "synced/2"), "orders-1": sight("whole:2,uninstalled,unmounted,unconfigured", 3) };
       await update("orders", { ...stored(), pins: { [first!.server]: "SHA256:former" } } as never, another as never);
       deepEqual(

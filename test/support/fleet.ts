@@ -7,7 +7,7 @@ import type { Guest } from "../../provider/guest/guest";
 import { galera } from "../../provider/datastores/galera";
 import type { Options } from "../../provider/datastores/galera/options";
 import type { Sight } from "../../provider/datastores/galera/sight";
-import { CommandFailed, TimedOut } from "../../provider/errors";
+import { CommandFailed, TimedOut, WrongHostKey } from "../../provider/errors";
 import { isSameKey } from "../../provider/security/keys";
 import { names } from "../../provider/planning/topology";
 import { after, type Seen } from "../provider/datastores/galera/model";
@@ -20,6 +20,8 @@ export class Fleet {
   readonly patience: Record<string, number | undefined> = {};
   /** The fingerprints of which each was to show one, the bastion too. */
   readonly accepted: Record<string, string[] | undefined> = {};
+  /** The fingerprint that a member shows. A member that is not listed shows whichever is expected. */
+  readonly hostKeys: Record<string, string> = {};
   /** What the leases say that were taken. */
   readonly leases: string[] = [];
   readonly done: string[] = [];
@@ -117,7 +119,10 @@ export class Fleet {
 
   private shown({ name, pins }: ssh.Target): string {
     this.accepted[name] = pins;
-    return pins?.[0] ?? `SHA256:of-${name}`;
+    const key = this.hostKeys[name] ?? pins?.[0] ?? `SHA256:of-${name}`;
+    if (pins && !pins.includes(key))
+      throw new WrongHostKey(`${name} shows the host key ${key}, expected ${pins.join(" or ")}`);
+    return key;
   }
 
   /** Which of the session's keys lets it in, 0 the present one. */

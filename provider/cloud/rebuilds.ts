@@ -1,0 +1,67 @@
+import type { Outputs } from "../document/inputs";
+import { imageOf } from "../document/servers";
+import type { Member } from "../planning/topology";
+import { givenBefore, noCloud, unsettled } from "./machines";
+import { UnknownImage, type Cloud } from "./nova";
+
+/** What the state records about the images of a cluster's servers. */
+export type Recorded = Pick<Outputs, "known" | "servers" | "images">;
+
+/** What only `pulumi up` knows. */
+export interface Change {
+  /** The state as Pulumi stored it, before the journal marked any image as unsettled. */
+  stored: Recorded;
+  /** The image that the program asks for. */
+  wanted?: string;
+}
+
+/**
+ * Returns the host keys to accept from a server that no longer shows its pinned key, or undefined if there is no evidence
+ * that it was rebuilt. An interrupted run cannot store the key of a disk that it has created.
+ *
+ * With `change`, the result can be empty: the console shows no keys, and the first key is to be trusted, as after a
+ * rebuild that was not interrupted.
+ */
+export async function keysAfterRebuild(
+  member: Member,
+  state: Recorded,
+  nova: Cloud | undefined,
+  change?: Change,
+): Promise<string[] | undefined> {
+  const recorded = givenBefore([member], state).images[member.name];
+  if (recorded === undefined) return undefined;
+  if (!nova) throw new Error(`To accept the key from the server's console, ${noCloud}`);
+  const { image } = await nova.server(member.server);
+  // A server that boots from a volume is never rebuilt.
+  if (image === undefined) return undefined;
+  const has = (name: string | undefined) => isImage(nova, image, name);
+  if (recorded !== unsettled && (await has(recorded))) return undefined;
+  const keys = (await nova.hostKeys(member.server)) ?? [];
+  if (keys.length > 0) return keys;
+  if (!change) throw new Error("The server's console shows no host keys. Run `pulumi up`, which finishes the rebuild");
+  return (await isRebuilt(member, recorded, change, has)) ? [] : undefined;
+}
+
+/** Whether the image alone shows that a run has rebuilt the server. `has` compares it with the image of a name. */
+async function isRebuilt(
+  member: Member,
+  recorded: string,
+  { stored, wanted }: Change,
+  has: (name: string | undefined) => Promise<boolean>,
+): Promise<boolean> {
+  const before = givenBefore([member], stored).images[member.name];
+  // A run that failed during a rebuild has stored the image that it asked for.
+  if (before === unsettled) return (await has(imageOf(stored.servers))) || has(wanted);
+  // A killed run has stored nothing, so any other image than before is its work.
+  return recorded === unsettled ? !(await has(before)) : has(wanted);
+}
+
+/** Whether the image with this name has this ID. The image that a server had before may have been deleted since. */
+async function isImage(nova: Cloud, id: string, name: string | undefined): Promise<boolean> {
+  try {
+    return name !== undefined && (await nova.imageId(name)) === id;
+  } catch (error) {
+    if (error instanceof UnknownImage) return false;
+    throw error;
+  }
+}
