@@ -111,7 +111,7 @@ function createMember(place: Place, surroundings: Surroundings) {
   const attachment = volume && attach(name, server, volume, parent);
   return {
     name,
-    resources: [attachment ?? server],
+    resources: [server, volume, attachment].filter((resource) => resource !== undefined),
     address: ports[0]!.allFixedIps.apply(
       skipMissing((addresses) => addresses.find((address) => !address.includes(":"))!),
     ),

@@ -2,7 +2,7 @@ import * as pulumi from "@pulumi/pulumi";
 import { Journal, MemberGuard, type Before, type ClusterArgs } from "../provider";
 import type { ClusterSpec } from "./spec";
 
-/** The resources that hold a member's data. They depend on the member's other resources. */
+/** The resources that hold a member's data: its server, and its volume with the attachment. */
 export interface MemberResources {
   name: string;
   resources: pulumi.Resource[];
