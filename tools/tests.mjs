@@ -17,7 +17,7 @@ const quick = [
   [
     "test/*.test.ts",
     "test/provider/*.test.ts",
-    ...within("cli", "components", "percona", "provider/!(datastores)", "scenarios", "tools", "package"),
+    ...within("cli", "components", "percona", "provider/!(datastores)", "scenarios", "simulation", "tools", "package"),
   ],
   within("provider/datastores"),
   within("devcloud"),
