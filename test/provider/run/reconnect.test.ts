@@ -168,9 +168,10 @@ describe("a run whose SSH connection drops", () => {
         await eventually("another member's database", { seconds: 5, steady: 2, every: 10 }, async () => true);
       },
     ];
+    let atNextStep: unknown;
     hooks["restart orders-2"] = [
       async (guest) => {
-        deepEqual([restarts(), reconnections().length], [["restart orders-1"], 1]);
+        atNextStep = [restarts(), reconnections().length];
         const [id = ""] = boxes["orders-3"]!.held;
         boxes["orders-3"]!.hold(id, 1);
         const [, until] = boxes["orders-3"]!.held;
@@ -181,7 +182,7 @@ describe("a run whose SSH connection drops", () => {
       },
     ];
     await up();
-    deepEqual(restarts(), everyRestart);
+    deepEqual([atNextStep, restarts()], [[["restart orders-1"], 1], everyRestart]);
     ok(fleet.printed.some((line) => line.startsWith("[orders/orders-3] lease not renewed")));
   });
 
@@ -293,6 +294,13 @@ describe("a run whose SSH connection drops", () => {
       await up({ rollout: { canary: true } });
       deepEqual([restarts(), reconnections().length], [["restart orders-3"], 1]);
     });
+
+  it("in the run that follows the canary changes all other members", async () => {
+    const afterCanary = await up({ rollout: { canary: true } });
+    hooks["restart orders-1"] = [dropAndLook];
+    await up({ rollout: { canary: true } }, afterCanary);
+    deepEqual([restarts().slice(1), reconnections().length], [["restart orders-1", "restart orders-2"], 1]);
+  });
 
   it("may need a step that the preview did not list, but only after it has begun one", async () => {
     const dropOut: Hook = (guest, cluster) => {
