@@ -20,12 +20,13 @@ export function createSafeguards(
 ): ClusterArgs["journal"] {
   const cluster = `${document.datastore}/${spec.name}`;
   const guards = createGuards(spec, cluster, members);
-  const { revision, current, earlier } = new Journal(
+  const { revision, current, earlier, authorities } = new Journal(
     spec.name,
     { cluster, document, before: pulumi.secret(before) },
     { parent: spec.component, dependsOn: guards },
   );
-  return { revision, current, earlier, returned: before.then((last) => last.cluster?.revision as number | undefined) };
+  const returned = before.then((last) => last.cluster?.revision as number | undefined);
+  return { revision, current, earlier, authorities, returned };
 }
 
 /**

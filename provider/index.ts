@@ -156,13 +156,14 @@ export class Journal extends pulumi.dynamic.Resource {
   declare readonly revision: pulumi.Output<number>;
   declare readonly current: pulumi.Output<object>;
   declare readonly earlier: pulumi.Output<object[]>;
+  declare readonly authorities: pulumi.Output<object>;
 
   constructor(name: string, args: JournalArgs, opts?: pulumi.CustomResourceOptions) {
     super(
       journalProvider,
       name,
-      { ...args, revision: undefined, current: undefined, earlier: undefined },
-      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["current", "earlier"] }),
+      { ...args, revision: undefined, current: undefined, earlier: undefined, authorities: undefined },
+      pulumi.mergeOptions(opts, { additionalSecretOutputs: ["current", "earlier", "authorities"] }),
       "datastores",
       "Journal",
     );

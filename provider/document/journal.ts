@@ -1,5 +1,5 @@
 import type { Document, Raw } from "./changes";
-import type { Inputs, JournalEntry, Outputs } from "./inputs";
+import type { Authority, Inputs, JournalEntry, Outputs } from "./inputs";
 import { flavorOf, imageOf } from "./servers";
 import { plain } from "./unknowns";
 
@@ -18,6 +18,8 @@ export interface Journal {
   current: RunArguments;
   /** The runs before it that were not known to have returned, oldest first. */
   earlier: JournalEntry[];
+  /** New certificate authorities by name. They are saved here first, because members trust them before a run returns. */
+  authorities?: Record<string, Authority>;
 }
 
 /** Identifies a cluster in its stack. Its journal has this id, and its guards refer to it. */

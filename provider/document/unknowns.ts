@@ -20,6 +20,10 @@ export function differing(was: unknown, wanted: unknown): string[] {
 /** Marks a value that `check` made as secret: the provider sees plain values, so the engine cannot know. */
 export const secret = <T>(value: T): T => ({ [runtime.specialSigKey]: runtime.specialSecretSig, value }) as T;
 
+/** Marks each of the values as secret. */
+export const secretsOf = (values: Record<string, unknown>): Record<string, unknown> =>
+  Object.fromEntries(Object.entries(values).map(([key, value]) => [key, secret(value)]));
+
 /**
  * A failure of `check`, for people. Of a property that is named the engine prints the value beside it, be it a
  * password: so none is named.

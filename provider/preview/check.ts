@@ -4,7 +4,7 @@ import { changed, unknownMembers, type Document, type Raw } from "../document/ch
 import type { Authority, Inputs } from "../document/inputs";
 import { interruptedRuns, withArguments } from "../document/journal";
 import { moves, oneByOne, type Placed } from "../document/moves";
-import { failure, isUnknown, plain, secret } from "../document/unknowns";
+import { failure, isUnknown, plain, secretsOf } from "../document/unknowns";
 import { describe } from "../planning/step";
 import { only } from "../security/authorities";
 import { each, ofThese } from "../security/bundle";
@@ -42,7 +42,7 @@ export async function check(
   });
   // A change that is refused makes no authority.
   if (before && problems.length > 0) return complete(before.authority, {});
-  const authority = await authorityOf(before, news as Document);
+  const authority = await authorityOf(before, news as Document, journal);
   if (problems.length > 0) return complete(authority, {});
 
   const plan = planOf(before, wanted);
@@ -50,9 +50,6 @@ export async function check(
   if (!before) say([...doubtful(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
-
-const secretsOf = (values: Raw): Raw =>
-  Object.fromEntries(Object.entries(values).map(([key, value]) => [key, secret(value)]));
 
 /** The document that a cluster had; undefined for a new one, of which Pulumi may hand over an empty object. */
 const formerOf = (olds: Raw | undefined): Raw | undefined =>
@@ -69,10 +66,17 @@ const dueMoves = (places: Record<string, Placed> | undefined): Record<string, st
 const ownerOf = ({ owner: before }: Document, { owner }: Document): Document["owner"] =>
   before.cluster === owner.cluster ? before : owner;
 
-/** Keeps the authorities whose names stay, makes those whose names are new, and drops the others. */
-async function authorityOf(before: Raw | undefined, { owner, authorities = only }: Document): Promise<Authority> {
+/** Keeps the authorities whose names stay, takes new ones from the journal or creates them, and drops the others. */
+async function authorityOf(
+  before: Raw | undefined,
+  { owner, authorities = only }: Document,
+  journal: JournalView,
+): Promise<Authority> {
   const { authorities: formerNames = only, authority } = (before ?? {}) as Partial<Inputs>;
-  const known = new Map(authority && each(authority).map((one, index) => [formerNames[index]!, one]));
+  // A resource that `pulumi up --replace` creates again is told from its former copy by having other authorities.
+  const isReplacement = before === undefined && journal.returned !== undefined;
+  const known = new Map(isReplacement ? [] : Object.entries(journal.authorities ?? {}));
+  if (authority) each(authority).forEach((one, index) => known.set(formerNames[index]!, one));
   return ofThese(await Promise.all(authorities.map((name) => known.get(name) ?? newAuthority(owner.cluster, name))));
 }
 

@@ -3,8 +3,10 @@ import type { dynamic } from "@pulumi/pulumi";
 import type { Raw } from "../document/changes";
 import type { Inputs, Outputs } from "../document/inputs";
 import { entriesAfter, entriesOf, runArgumentsOf, type Journal } from "../document/journal";
-import { hasUnknown, secret } from "../document/unknowns";
+import { hasUnknown, secretsOf } from "../document/unknowns";
 import type { Before } from "../index";
+import { only } from "../security/authorities";
+import { newAuthority } from "../security/certificates";
 import { needsRun } from "./diff";
 import { forecast } from "./forecast";
 
@@ -27,7 +29,26 @@ export async function check(
   // Pulumi passes no previous inputs when it replaces a resource.
   const stored = (olds?.revision === undefined ? before.journal : olds) as Journal | undefined;
   const { revision, current, earlier } = nextJournal(stored, document, before);
-  return { inputs: { cluster, revision, current: secret(current), earlier: secret(earlier) }, failures: [] };
+  const authorities =
+    revision === stored?.revision ? stored.authorities : await newAuthorities(stored, document, before);
+  const secrets = secretsOf({ current, earlier, authorities: authorities ?? {} });
+  return { inputs: { cluster, revision, ...secrets }, failures: [] };
+}
+
+/** Creates the wanted authorities that the cluster does not have yet, and keeps those of an interrupted run. */
+async function newAuthorities(
+  stored: Journal | undefined,
+  document: Raw,
+  before: Before,
+): Promise<Journal["authorities"]> {
+  const { owner, authorities: wanted = only } = document as Inputs;
+  const saved = new Map(Object.entries(stored?.authorities ?? {}));
+  const existing = before.cluster ? ((before.cluster as Outputs).authorities ?? only) : [];
+  const names = wanted.filter((name) => saved.has(name) || !existing.includes(name));
+  const entries = names.map(
+    async (name) => [name, saved.get(name) ?? (await newAuthority(owner.cluster, name))] as const,
+  );
+  return Object.fromEntries(await Promise.all(entries));
 }
 
 function nextJournal(stored: Journal | undefined, document: Raw, before: Before): Journal {

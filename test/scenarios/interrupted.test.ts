@@ -1,4 +1,4 @@
-import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
+import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
 import { galera } from "../../provider/datastores/galera";
 import { optionsOf } from "../../provider/document/inputs";
@@ -105,6 +105,20 @@ describe("a killed run", () => {
     await stack.killBefore("verify orders-1", five);
     deepEqual(leaves(await stack.up(three)), ["leave orders-5", "leave orders-4"]);
     await hasConverged(three);
+  });
+
+  it("leaves the certificate authorities that it created to the next run, and a dropped one is never reused", async () => {
+    const authorityOf = async (program: object) =>
+      (await stack.register(program as never))!.authority as { key: string; trusted: { key: string }[] };
+    const created = await authorityOf(three);
+    await stack.up(three);
+    equal(stack.outs!.authority.key, created.key);
+
+    const rotating = { ...three, authorities: ["1", "2"] };
+    const added = await authorityOf(rotating);
+    deepEqual([added.key, await authorityOf(rotating)], [created.key, added]);
+    await stack.up(three);
+    notEqual((await authorityOf(rotating)).trusted[0]!.key, added.trusted[0]!.key);
   });
 
   it("that removed a member is reverted by bringing it back", async () => {
