@@ -1,4 +1,5 @@
 import type { Guest } from "./guest";
+import { folder } from "./lease";
 import { installedMajor } from "./packages";
 import { sh } from "./shell";
 import { hasMarkedData, isMarkedHeld, marker, mountPoint, writtenBy } from "./volume";
@@ -8,6 +9,8 @@ import { hasMarkedData, isMarkedHeld, marker, mountPoint, writtenBy } from "./vo
  * that the unit needs.
  */
 export const guard = "/usr/local/lib/datastores/may-start";
+/** Where a program on a member that starts its server by itself finds the lease of a run, which it must respect. */
+export const leaseFolder = folder;
 /** The script that puts on the disk what the volume holds, and says so in a stamp. */
 export const settle = "/usr/local/lib/datastores/settle";
 

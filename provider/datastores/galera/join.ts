@@ -16,10 +16,12 @@ import { gate, onDisk, running, type Galera } from "./gates";
 import { giversOf } from "./incremental";
 import { observe } from "./observe";
 import type { Step } from "./prepare";
+import { closePromise } from "./promise";
 import { openGroup } from "./regroup";
 import { nobodyIsNewer } from "./rules";
 import type { Sight } from "./sight";
 import { unitState } from "./sql";
+import { forgetBootstrap } from "./start";
 import { settleSystemTables, upgradeTables } from "./tables";
 import { isTransferred, openMoreFiles } from "./transfer";
 import { vendorOf } from "./vendor";
@@ -132,7 +134,8 @@ function startWith(guest: Guest, options: string): string {
   const setting = `MYSQLD_OPTS=${options}`;
   return [
     letStart,
-    "rm -f /run/mariadb-wsrep-new-cluster; systemctl unset-environment _WSREP_NEW_CLUSTER",
+    closePromise,
+    forgetBootstrap,
     sh`[ -d ${data} ] || install -d -o mysql -g mysql -m 700 ${data}`,
     forgetHalfTransfer(unit),
     sh`systemctl set-environment ${setting}`,

@@ -19,6 +19,9 @@ const holdsData = (sight: Sight): boolean => sight.is !== "down" || sight.data.i
  */
 const space = 700;
 
+/** The TCP port on which the members' recovery agents report to each other. */
+export const agentPort = 4570;
+
 /** Servers whose place apt would take. */
 const rivals = [
   "mariadb-server*",
@@ -42,7 +45,7 @@ export function needs({ vendor: name, version, configuration }: Options): Needs 
     processes: ["mariadbd", "mysqld"],
     packages: vendor.families,
     rivals: rivals.filter((each) => !each.startsWith(vendor.server)),
-    ports: { clients: [3306], members: [4444, 4567, 4568] },
+    ports: { clients: [3306], members: [4444, 4567, 4568, agentPort] },
     memory: {
       mib: Math.ceil((bytesOf(pool) ?? 0) / 2 ** 20) + vendor.memory,
       by: `innodb_buffer_pool_size = ${pool} and ${vendor.memory} MiB beside it`,

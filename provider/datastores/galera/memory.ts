@@ -36,7 +36,9 @@ function well(sight: Sight | undefined): Sight {
     current: !(sight && "current" in sight && sight.current === false),
     ...(up && fieldsOf(up, ["committed"])),
     ...prepared,
-    ...(sight && "installed" in sight && lastingOf(sight, ["remembers", "chosenOver", "olderDefaults", "tables"])),
+    ...(sight &&
+      "installed" in sight &&
+      lastingOf(sight, ["remembers", "chosenOver", "olderDefaults", "tables", "recoveryOff"])),
   };
 }
 

@@ -1,6 +1,5 @@
 import { TimedOut } from "../../errors";
 import { eventually, Interrupted } from "../../eventually";
-import { take } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { majorOf, missingPackages } from "../../guest/packages";
 import { assignments, sh } from "../../guest/shell";
@@ -16,36 +15,17 @@ import {
 } from "../../member/observe";
 import { isUpgraded, tellUpgraded } from "../../member/upgrade";
 import type { Member } from "../../planning/topology";
+import { tellRecovery } from "./agent";
 import { hasOlderDefaults } from "./alike";
-import {
-  certificates,
-  dataDirectory,
-  droppedFile,
-  formerTablesFile,
-  optionsText,
-  positionFile,
-  runningFile,
-  tablesFile,
-  unsecured,
-} from "./configuration";
+import { certificates, droppedFile, optionsText, positionFile, runningFile } from "./configuration";
+import { askPosition, dataOf, lookAtData, positionUnit, type Files } from "./data";
 import type { Galera } from "./gates";
 import { accountsOf } from "./accountsOn";
 import { saysLockedOut } from "./logins";
 import { differing, fixedOf } from "./settings";
 import { isKnown, tellsPosition, type Data, type Prepared, type Sight } from "./sight";
 import { ask, receives, unitState, type Wsrep } from "./sql";
-import { isTransferred } from "./transfer";
 import { vendorOf } from "./vendor";
-
-/** What Galera's own files and InnoDB's tell of the data below the volume's root. */
-const lookAtData = `
-data=$root/${dataDirectory}
-[ ! -e "$data/ibdata1" ] || echo tablespace=yes
-echo "tables=$(cat "$data/${tablesFile}" 2>/dev/null || cat "$data/${formerTablesFile}" 2>/dev/null || true)"
-[ ! -e "$data/${unsecured}" ] || echo fresh=yes
-[ ! -e "$data/sst_in_progress" ] && [ ! -e "$data/.sst" ] || echo transfer=yes
-${isTransferred} || echo cut=yes
-[ ! -s "$data/grastate.dat" ] || sed -n 's/^\\(uuid\\|seqno\\|safe_to_bootstrap\\): */\\1=/p' "$data/grastate.dat"`;
 
 /** Seconds for members to find each other again after all of them lost power, before anything else is thought of. */
 export const reformSeconds = 60;
@@ -195,23 +175,16 @@ async function toldPosition(guest: Guest): Promise<{ uuid: string; seqno: number
 
 /** Waits until MariaDB has said in the position file what it holds. The file stays empty where it cannot open that. */
 export async function letTell(guest: Guest): Promise<void> {
-  const [unit, answer] = ["datastores-position", positionFile];
-  const { optionsFile, recover: tell } = vendorOf(guest);
-  const recover = `[ ! -e ${take} ] || ${take} >&2 || exit; ${tell} >${answer}.log 2>&1; cat ${answer}.log >&2; grep 'Recovered position' ${answer}.log >${answer}.new; mv ${answer}.new ${answer}`;
-  await guest.look(sh`[ -e ${optionsFile} ] || exit 0; mkdir -p /run/datastores
-[ ! -s ${answer} ] || exit 0
-systemctl is-active --quiet ${unit} || systemd-run --quiet --collect --no-block --unit=${unit} --service-type=oneshot /bin/bash -c ${recover}`);
+  await guest.look(askPosition(vendorOf(guest)));
   await eventually(
     `${vendorOf(guest).title} to tell its position`,
     { seconds: positionSeconds, say: guest.say, progress: () => traffic(guest) },
     async () =>
-      ["active", "activating"].includes((await guest.look(sh`systemctl is-active ${unit} || true`)).trim())
+      ["active", "activating"].includes((await guest.look(sh`systemctl is-active ${positionUnit} || true`)).trim())
         ? "it replays its log"
         : true,
   );
 }
-
-const unknown = "00000000-0000-0000-0000-000000000000";
 
 /**
  * Looks at a member's packages, options and certificates. A set of packages that a cut left half or that an image has
@@ -231,6 +204,7 @@ async function software(
       `! ${hasOlderDefaults} || echo older=yes`,
       tellUnheld(vendor.families),
       tellUpgraded,
+      tellRecovery(guest, want, member),
       `echo "options=$(base64 -w 0 ${vendor.optionsFile} 2>/dev/null)"`,
       tellCertificates(certificates, vendor.optionsFile, "Certificates of the authority"),
       `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${droppedFile})"`,
@@ -246,31 +220,9 @@ async function software(
     upgraded: isUpgraded(answers, cluster),
     ...packagesIn(answers, missing, cluster),
     ...(answers.older === "yes" && { olderDefaults: true as const }),
+    ...(answers.recovery === "off" && { recoveryOff: true as const }),
     configured: present === wanted && !answers.keyless,
     ...(running !== undefined && { running }),
     ...certificatesIn(answers, cluster),
   };
-}
-
-/** What a data directory's files say, by name. */
-type Files = Record<string, string | undefined>;
-
-/** Judges from the files in a data directory what the data are. */
-function dataOf(files: Files, hasHadData: boolean): Data {
-  const { uuid = "", tablespace, transfer, fresh } = files;
-  // Made for a cluster whose bootstrap was cut or failed: nobody has written to it.
-  const isUnused = fresh && !transfer && !isKnown(uuid) && !hasHadData;
-  if ((!tablespace && !transfer) || isUnused) return { is: "none" };
-  return {
-    is: conditionOf(files),
-    // A state transfer that is under way has taken the place of the history that was there.
-    uuid: transfer || uuid === "" ? unknown : uuid,
-    seqno: Number(files.seqno ?? -1),
-    safeToBootstrap: files.safe_to_bootstrap === "1",
-  };
-}
-
-function conditionOf({ transfer, cut, uuid = "" }: Files): "whole" | "torn" | "partial" {
-  if (transfer || cut) return "partial";
-  return isKnown(uuid) ? "whole" : "torn";
 }

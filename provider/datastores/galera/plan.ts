@@ -103,7 +103,15 @@ export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
     ...letLeave(outlook),
     ...adopts(wanted, seen, outlook.hop),
   ];
-  return steps.length > 0 || isUntidy(outlook) ? [...steps, { do: "verify", on: wanted.members }] : [];
+  return [...steps, ...verifyAfter(steps, outlook)];
+}
+
+/** Ends every plan that changes something. By itself, it repairs the members' markers and their recovery agents. */
+function verifyAfter(steps: Step<Do>[], outlook: Outlook): Step<"verify">[] {
+  const verify = { do: "verify" as const, on: outlook.wanted.members };
+  if (steps.length > 0 || isUntidy(outlook)) return [verify];
+  const isRecoveryOff = outlook.guests.some(([, { recoveryOff }]) => recoveryOff);
+  return isRecoveryOff ? [{ ...verify, words: "switches automatic recovery on" }] : [];
 }
 
 /** A step on whom is seen only after the steps before. */

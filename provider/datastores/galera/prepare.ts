@@ -16,6 +16,7 @@ import { installVersion } from "../../member/prepare";
 import { versionToInstall } from "../../member/versions";
 import type { Step as Planned } from "../../planning/step";
 import type { Member } from "../../planning/topology";
+import { noteMembershipChange } from "./agent";
 import { makeAlike } from "./alike";
 import {
   certificates,
@@ -131,6 +132,7 @@ export async function configured(cluster: Galera, member: Member, step?: Planned
     (await unitState(guest)) === "activating" && !(await wsrep(guest)) ? `${vendorOf(guest).title} is starting` : true,
   );
   await guest.run(sh`mkdir -p ${certificates} /etc/cloud/cloud.cfg.d /run/datastores`);
+  await noteMembershipChange(guest, want, member);
   if (step?.what === "drop") await noteDropped(guest, cluster);
   const trust = await writeCertificates(
     guest,

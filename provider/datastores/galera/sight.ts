@@ -28,6 +28,8 @@ export interface Prepared extends PreparedMember {
    */
   chosenOver?: Record<string, string>;
   held?: true;
+  /** The member's recovery agent is missing, outdated or paused, or does not have the wanted member list. */
+  recoveryOff?: true;
 }
 
 /**

@@ -10,6 +10,7 @@ import { dataPath as data, differs, noHistory, positionFile, unsecured } from ".
 import { gate, startSeconds, type Galera } from "./gates";
 import { makeData } from "./lasting";
 import type { Step } from "./prepare";
+import { bootstrapUnit, closePromise, takeOverRecovery } from "./promise";
 import { unitState } from "./sql";
 import { upgradeTables } from "./tables";
 import { vendorOf } from "./vendor";
@@ -37,7 +38,7 @@ const refuseWithoutData = sh`
  * would begin another one. Galera's cache of writes goes: torn data may be a statement ahead of their position, so
  * nobody may join from there by writes alone.
  */
-const restoreHistory = `if [ ! -e ${data}/${unsecured} ] && ${noHistory}; then
+export const restoreHistory = `if [ ! -e ${data}/${unsecured} ] && ${noHistory}; then
   history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${positionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
   printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   -1\\nsafe_to_bootstrap: 1\\n' "$history" >${data}/grastate.dat
   chown mysql:mysql ${data}/grastate.dat
@@ -45,7 +46,10 @@ const restoreHistory = `if [ ! -e ${data}/${unsecured} ] && ${noHistory}; then
 fi`;
 
 /** Sets Galera's own flag, without which it begins no cluster from these data. */
-const allowBootstrap = `[ ! -s ${data}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${data}/grastate.dat`;
+export const allowBootstrap = `[ ! -s ${data}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${data}/grastate.dat`;
+
+/** Shell commands: remove what a killed bootstrap leaves until the next boot, by which a start would bootstrap again. */
+export const forgetBootstrap = "rm -f /run/mariadb-wsrep-new-cluster; systemctl unset-environment _WSREP_NEW_CLUSTER";
 
 /**
  * Has the systemd that runs start a cluster of one member. A transient unit does it, which a lost connection does not
@@ -53,13 +57,13 @@ const allowBootstrap = `[ ! -s ${data}/grastate.dat ] || sed -i 's/^safe_to_boot
  */
 const startAlone = (
   guest: Guest,
-): string => sh`systemctl reset-failed ${vendorOf(guest).unit} datastores-bootstrap 2>/dev/null || true
-timeout ${startSeconds} systemd-run --quiet --collect --wait --unit=datastores-bootstrap galera_new_cluster || true`;
+): string => sh`systemctl reset-failed ${vendorOf(guest).unit} ${bootstrapUnit} 2>/dev/null || true
+timeout ${startSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
 
 /** Shell commands: start a member as its boot does. It finds the cluster that the others form, and never begins one. */
 export function startAsAtBoot(guest: Guest): string {
   const { unit } = vendorOf(guest);
-  return `${letStart}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
+  return `${letStart}\n${closePromise}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
 }
 
 /** Starts a new cluster. */
@@ -86,7 +90,8 @@ async function startCluster(
   const guest = await cluster.guest(member.name);
   await refuseWhileUp(cluster);
   await upgradeTables(guest);
-  // That may have taken hours, in which another member may have started.
+  await takeOverRecovery(cluster);
+  // The upgrade may have taken hours, in which another member may have started.
   await refuseWhileUp(cluster);
   await release(guest, cluster.want.owner, member);
   if (decision !== undefined) await writeDown(cluster, member, decision);

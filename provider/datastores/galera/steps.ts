@@ -5,6 +5,7 @@ import { otherGuests } from "../../member/cluster";
 import { mount } from "../../member/prepare";
 import { names } from "../../planning/topology";
 import { secureAccounts } from "./accountsOn";
+import { enableRecovery } from "./agent";
 import { setAside } from "./aside";
 import { dataPath, unsecured } from "./configuration";
 import { gate, onDisk, startSeconds, type Galera } from "./gates";
@@ -47,7 +48,10 @@ const clean: Step = async (cluster, member, step) => {
 /** Upgrades the system tables of a member that runs. */
 const upgrade: Step = async (cluster, { name }) => upgradeSystemTables(await cluster.guest(name));
 
-/** Waits until all members agree, steadily. From then on a member does not start from an emptied volume. */
+/**
+ * Waits until all members agree, steadily. From then on a member does not start from an emptied volume, and the members
+ * restart the cluster by themselves after all of them were down.
+ */
 const verify: Step = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await gate(cluster, names(cluster.want), guest, { seconds: startSeconds, exactly: true });
@@ -57,6 +61,7 @@ const verify: Step = async (cluster, member) => {
   await onDisk(guest);
   await settleSystemTables(guest);
   await mark(guest, cluster.want.owner, member, { hasHadData: true, left: false });
+  await enableRecovery(guest, cluster.want, member);
 };
 
 export const steps: Record<Do, Step> = {

@@ -21,6 +21,7 @@ const flags: Record<string, object> = {
   remembers: { remembers: true },
   unheld: { unheld: true },
   older: { olderDefaults: true },
+  recoveryOff: { recoveryOff: true },
   locked: { lockedOut: true },
 };
 /**
@@ -177,6 +178,7 @@ export function after(seen: Seen, step: Step, on: string[] = step.on): Seen {
     case "verify":
       change({ hasHadData: true, left: false, chosenOver: undefined });
       on.forEach((name) => delete (next[name] as Prepared).held);
+      on.forEach((name) => delete (next[name] as Prepared).recoveryOff);
       agree(next);
       break;
     default:
@@ -281,6 +283,7 @@ function haveAlike(seen: Seen, name: string): void {
 /** What is not on the volume is gone. */
 function newDisk(self: Prepared): void {
   delete self.olderDefaults;
+  self.recoveryOff = true;
   if (self.version !== undefined) self.writtenBy ??= self.version;
   delete self.authorities;
   delete self.version;
@@ -384,6 +387,7 @@ const preparedOf = (sight: Sight): Prepared => {
     tables,
     unheld,
     olderDefaults,
+    recoveryOff,
   } = { ...prepared, ...sight } as Prepared;
   return {
     installed,
@@ -397,5 +401,6 @@ const preparedOf = (sight: Sight): Prepared => {
     ...(tables && { tables }),
     ...(unheld && { unheld }),
     ...(olderDefaults && { olderDefaults }),
+    ...(recoveryOff && { recoveryOff }),
   };
 };

@@ -1,6 +1,7 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newAuthority } from "../../../../provider/security/certificates";
+import { closePromise } from "../../../../provider/datastores/galera/promise";
 import { steps } from "../../../../provider/datastores/galera/steps";
 import { transferred } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
@@ -428,6 +429,21 @@ describe("galera steps", () => {
   });
 
   describe("a bootstrap, and a recovery,", () => {
+    const closesPromise = (line: string) => line.endsWith(closePromise);
+    const exceptPromises = (ran: string[]) => ran.filter((line) => !closesPromise(line));
+
+    it("first closes the promises of the recovery agents on all members, also on one that is to leave", () =>
+      fast(async () => {
+        const views: Record<string, View | undefined> = {};
+        const { three, ran } = guests(views, { leaving: ["db-3"] });
+        setTimeout(() => (views["db-2"] = synced(1)), 200);
+        await steps.recover(three, member("db-2"));
+        deepEqual(
+          ran.map((line) => (closesPromise(line) ? line.split(" ")[0] : "start")),
+          ["db-1", "db-2", "db-3", "start"],
+        );
+      }));
+
     for (const step of ["bootstrap", "recover"] as const) {
       it(`is refused when a server runs on any member: ${step}`, () =>
         fast(async () => {
@@ -464,7 +480,7 @@ describe("galera steps", () => {
           name: "Refused",
           message: /no cluster is bootstrapped while a member is up.*MariaDB on db-3 is active/,
         });
-        equal(ran.length, 1);
+        equal(exceptPromises(ran).length, 1);
       }));
 
     it("starts from the data that are there, or not at all", () =>
@@ -476,12 +492,12 @@ describe("galera steps", () => {
           views["db-2"] = synced(1);
         }, 200);
         await recovered;
-        equal(ran.length, 1);
+        equal(exceptPromises(ran).length, 1);
         match(
-          ran[0]!,
+          ran.at(-1)!,
           /^db-2 runs \n\[ -s \/var\/lib\/datastore\/mysql\/ibdata1 \] \|\| .*exit 1[^]*s\/\^safe_to_bootstrap: 0\/safe_to_bootstrap: 1\/[^]*galera_new_cluster/,
         );
-        doesNotMatch(ran[0]!, /mariadb-install-db|rm -rf/);
+        doesNotMatch(ran.at(-1)!, /mariadb-install-db|rm -rf/);
       }));
 
     it("by a person's decision is written down before it starts: first that those start at no boot whose data it goes on without", () =>
@@ -505,7 +521,7 @@ describe("galera steps", () => {
           views["db-2"] = synced(1);
         }, 200);
         await recovered;
-        deepEqual(ran.slice(0, -1), [
+        deepEqual(exceptPromises(ran).slice(0, -1), [
           'db-1 marked {"hasHadData":true,"left":true}',
           'db-3 marked {"hasHadData":true,"left":true}',
           `db-2 marked ${JSON.stringify({ hasHadData: true, left: false, chosenOver: over })}`,
@@ -529,7 +545,7 @@ describe("galera steps", () => {
         }, 200);
         await recovered;
         deepEqual(
-          ran.filter((line) => line.startsWith("db-1")),
+          exceptPromises(ran).filter((line) => line.startsWith("db-1")),
           [],
         );
       }));

@@ -1,0 +1,97 @@
+import { deepEqual, equal, ok } from "node:assert/strict";
+import fc from "fast-check";
+import { dataOf } from "../../../../../provider/datastores/galera/data";
+import { plan } from "../../../../../provider/datastores/galera/plan";
+import { startOf } from "../../../../../provider/datastores/galera/origin";
+import { isKnown, tellsPosition, type Data, type Sight } from "../../../../../provider/datastores/galera/sight";
+import { Refused } from "../../../../../provider/errors";
+import { prepared } from "../../../../../provider/member/memory";
+import { nil, uuid } from "../look";
+import { named } from "../model";
+import { modulesOfSuite } from "./modules";
+
+const other = uuid.replace("6a1f", "7b2f");
+const mostly = <T>(usual: T, ...rare: T[]) =>
+  fc.oneof({ weight: 12, arbitrary: fc.constant(usual) }, { weight: 2, arbitrary: fc.constantFrom(...rare) });
+
+/** What lies on the volume of a member that is down, and what its database answers when asked for its position. */
+const disks = fc.record({
+  files: fc.record({
+    tablespace: mostly<string | undefined>("yes", "yes", "yes", undefined),
+    transfer: mostly<string | undefined>(undefined, "yes"),
+    cut: mostly<string | undefined>(undefined, undefined, "yes"),
+    uuid: mostly<string | undefined>(uuid, other, nil, nil, undefined),
+    seqno: fc.constantFrom("-1", "5", "6", "7"),
+    safe_to_bootstrap: mostly("0", "1"),
+  }),
+  found: fc.record({ uuid: mostly(uuid, other, nil), seqno: fc.constantFrom(5, 6, 7, 5, 6, 7, -1) }),
+  marks: fc.record({ hasHadData: mostly(true, true, true, false), left: mostly(false, false, false, true) }),
+});
+type Disk = typeof disks extends fc.Arbitrary<infer T> ? T : never;
+
+/** As `observe` sees it. */
+function sightOf({ files, found, marks }: Disk): Sight {
+  const data = dataOf(files, marks.hasHadData);
+  const isFound =
+    tellsPosition(data) && data.seqno < 0 && isKnown(found.uuid) && (found.uuid === data.uuid || !isKnown(data.uuid));
+  return { is: "down", data: (isFound ? { ...data, ...found } : data) as Data, ...prepared, ...marks };
+}
+
+/** As the agent's script prints it. */
+const factsOf = (names: string[], { files, found, marks }: Disk) => ({
+  ...files,
+  position: `WSREP: Recovered position: ${found.uuid}:${found.seqno},0-1-7`,
+  marker: JSON.stringify(marks),
+  membership: JSON.stringify({ members: names.map((name) => [name, name]), volume: {} }),
+  addresses: names.join(),
+  ActiveState: "failed",
+  UnitFileState: "enabled",
+});
+
+const decideAll = `from protocol import Memory, decide
+from report import report_of
+def outcome(cluster):
+    reports = {name: report_of(name, facts) for name, facts in cluster.items()}
+    opens = [name for name, me in reports.items() if decide(me, reports, Memory(), 0).action == "promise"]
+    return {"opens": opens, "isFit": not any(report["unfit"] for report in reports.values())}
+result = [outcome(cluster) for cluster in given]`;
+
+function orRefused<T>(decide: () => T): T | undefined {
+  try {
+    return decide();
+  } catch (error) {
+    if (error instanceof Refused) return undefined;
+    throw error;
+  }
+}
+
+describe("the member that Galera's recovery agent chooses", function () {
+  this.timeout(120_000);
+  const modules = modulesOfSuite();
+
+  it("is the planner's choice, and is none where the planner refuses, in 5,000 generated outages", async () => {
+    const clusters = fc.sample(fc.array(disks, { minLength: 1, maxLength: 5 }), { numRuns: 5000, seed: 1 });
+    const byName = <T>(cluster: Disk[], value: (disk: Disk) => T) =>
+      Object.fromEntries(named(cluster.length).map((name, index) => [name, value(cluster[index]!)]));
+    const outcomes = await modules().evaluate<{ opens: string[]; isFit: boolean }[]>(
+      decideAll,
+      clusters.map((cluster) => byName(cluster, (disk) => factsOf(named(cluster.length), disk))),
+    );
+    const counts = { chosen: 0, refused: 0, unfit: 0 };
+    for (const [index, { opens, isFit }] of outcomes.entries()) {
+      const seen = byName(clusters[index]!, sightOf);
+      const context = JSON.stringify(seen);
+      if (!isFit) {
+        deepEqual(opens, [], context);
+        counts.unfit += 1;
+        continue;
+      }
+      const start = orRefused(() => startOf(Object.entries(seen)));
+      deepEqual(opens, start ? [start.on] : [], context);
+      const [first] = orRefused(() => plan({ members: Object.keys(seen) }, seen)) ?? [];
+      equal(first && `${first.do} ${first.on.join()}`, start && `recover ${start.on}`, context);
+      counts[start ? "chosen" : "refused"] += 1;
+    }
+    ok(Math.min(...Object.values(counts)) > 400, JSON.stringify(counts));
+  });
+});

@@ -1,0 +1,44 @@
+import { equal, match, ok } from "node:assert/strict";
+import { join } from "node:path";
+import { Modules } from "./modules";
+
+/** `HISTORIES=20000` searches for longer, and `SEED` elsewhere. */
+const histories = Number(process.env.HISTORIES ?? 150);
+const firstSeed = Number(process.env.SEED ?? 0);
+
+type Totals = Record<string, number> & { violation?: string };
+
+async function simulate(seed: number, count: number, edit?: (text: string) => string): Promise<Totals> {
+  const modules = new Modules(edit);
+  try {
+    const { stdout } = await modules.start([join(__dirname, "simulation.py"), String(seed), String(count)]);
+    return JSON.parse(stdout) as Totals;
+  } finally {
+    modules.remove();
+  }
+}
+
+describe("the protocol of Galera's recovery agent, in a model with delays, partitions, crashes and runs", function () {
+  this.timeout(120_000 + 500 * histories);
+
+  it(`never has two primary components or loses a write, and recovers, in ${histories} histories`, async () => {
+    const totals = await simulate(firstSeed, histories);
+    console.log(`      ${JSON.stringify(totals)}`);
+    equal(totals.violation, undefined);
+    ok(totals.recovered! > 0.7 * histories);
+    for (const event of ["bootstrap", "release", "join", "staleReports", "takenOver", "runBootstraps", "obstructed"])
+      ok(totals[event]! > 0, `the histories have no ${event}`);
+  });
+
+  const defects: [title: string, right: string, wrong: string, violation: RegExp][] = [
+    ["a candidate that does not wait for promises", "    if missing:", "    if False:", /primary|obstacle/],
+    ["a choice of older data", "newest = max(", "newest = min(", /lacks acknowledged|stays down/],
+    ["a marker that is ignored", 'if "paused" in facts:', "if False:", /in spite of an obstacle/],
+    ["a promise that is never closed", "if is_closed or (", "if False and (", /stays down/],
+  ];
+  for (const [title, right, wrong, violation] of defects)
+    it(`notices ${title}`, async () => {
+      const totals = await simulate(0, 300, (text) => text.replace(right, wrong));
+      match(totals.violation ?? "none", violation);
+    });
+});
