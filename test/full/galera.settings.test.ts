@@ -83,7 +83,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
   it("is refused while that is wanted, and says what was seen and what to do", async () => {
     await trial.refresh();
     match(
-      await trial.refused(["preview"]),
+      await trial.refused(["up", "--yes", "--skip-preview"]),
       /every member and its volume must be seen before anything is changed\. Seen: orders-2 runs and does not answer \(MariaDB is active and does not answer root on its socket: .*Too many connections.*take that back in `configuration`/s,
     );
   });

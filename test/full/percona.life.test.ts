@@ -72,7 +72,8 @@ SET SESSION wsrep_on = OFF; INSERT INTO own.rows_of_2 VALUES (1); SET SESSION ws
   });
 
   it("is recovered from the newest data after all were killed and their views lost", async () => {
-    const crash = "systemctl kill -s KILL mysql; systemctl stop mysql; rm -f /var/lib/datastore/mysql/gvwstate.dat";
+    const crash =
+      "systemctl stop datastores-recovery; systemctl kill -s KILL mysql; systemctl stop mysql; rm -f /var/lib/datastore/mysql/gvwstate.dat";
     const recover = async () => {
       await Promise.all(three.map((name) => on(name, crash)));
       await trial.refresh();

@@ -250,7 +250,7 @@ const losses: Part = ({ trial, cuts, cutAt }) => {
     await trial.nothingToDo();
   });
 
-  it(`is recovered from the newest data after all were killed and their views lost, though the recovery is cut by ${cuts.kind("recover", 11)}`, async () => {
+  it(`is recovered by a run from the newest data after all were killed, their views lost and their agents stopped, though the recovery is cut by ${cuts.kind("recover", 11)}`, async () => {
     await trial.during(
       "recover after a full outage, cut",
       async () => {
@@ -259,7 +259,7 @@ const losses: Part = ({ trial, cuts, cutAt }) => {
             trial.cluster
               .guest(name)
               .look(
-                "systemctl kill -s KILL mariadb; systemctl stop mariadb; rm -f /var/lib/datastore/mysql/gvwstate.dat",
+                "systemctl stop datastores-recovery; systemctl kill -s KILL mariadb; systemctl stop mariadb; rm -f /var/lib/datastore/mysql/gvwstate.dat",
               ),
           ),
         );
