@@ -20,6 +20,8 @@ export type ApprovalRules<Do extends string = string> = Record<Do, ApprovalRule<
 /** The steps that the preview listed for a run. */
 export interface Approved {
   steps: Step[];
+  /** Further steps that count as listed. */
+  implied?: Step[];
   /** The run continues work that was interrupted, so `steps` is only an estimate. */
   resuming: boolean;
 }
@@ -52,12 +54,13 @@ export const commonRules = {
 export function unapprovedSteps(plan: Step[], approved: Approved, rules: ApprovalRules): Step[] {
   const affected = ({ do: action, on, what }: Step): string[] =>
     rules[action]?.affects === "what" && what !== undefined ? [what] : on;
+  const all = [...approved.steps, ...(approved.implied ?? [])];
   return plan.flatMap((step) => {
     const { required, coveredBy = [] } = rules[step.do]!;
     // An idle server's database is already down, so resizing or rebuilding it disrupts nothing.
     if (required === "never" || step.what === "idle") return [];
     if (required === "unlessResuming" && approved.resuming) return [];
-    const listed = approved.steps.filter((each) => each.do === step.do || coveredBy.includes(each.do));
+    const listed = all.filter((each) => each.do === step.do || coveredBy.includes(each.do));
     const isForAnyMember = approved.resuming || step.on.length === 0 || listed.some(({ on }) => on.length === 0);
     if (listed.length > 0 && isForAnyMember) return [];
     const missing = affected(step).filter((name) => !listed.flatMap(affected).includes(name));

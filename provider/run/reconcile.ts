@@ -3,12 +3,12 @@ import { only, rotates } from "../security/authorities";
 import type { Datastore } from "../datastores/datastore";
 import type { Cluster, RolloutProgress } from "../member/cluster";
 import { unreachable } from "../member/memory";
-import type { MemberSight } from "../member/sight";
+import { namesWhere, type MemberSight } from "../member/sight";
 import { reason, Refused, StepFailed } from "../errors";
 import { softwareOf } from "../planning/versions";
 import { isAskedToEnd } from "../interruption";
 import { unapprovedSteps, type ApprovalRules, type Approved } from "../planning/approval";
-import { describe, type Step } from "../planning/step";
+import { describe, together, type Step } from "../planning/step";
 import { preflight } from "./preflight";
 import { dueWithout, keptBack, stillKeptBack, takesAway, without } from "../planning/rollout";
 import { names, nothingDue, type Due, type Member, type Topology, type Wanted } from "../planning/topology";
@@ -68,7 +68,7 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
     const [seen, due = nothingDue] = await Promise.all([observe(datastore, cluster), cluster.due?.()]);
     const back = (rollout.keptBack ??= keptBackBy(cluster.want, seen, due, approved));
     const plan = datastore.plan({ ...wanted, due: dueWithout(back, due) }, without(back, seen));
-    refuseUnapproved(plan, approved, datastore.approval);
+    refuseUnapproved(plan, withReturningMembers(approved, seen), datastore.approval);
     if (plan.length === 0) {
       if (back.length > 0) say(`the canary is well; the next \`pulumi up\` changes ${back.join(", ")}`);
       return seen;
@@ -99,6 +99,15 @@ function keptBackBy(
 ): string[] {
   if (!rollout?.canary || rotates(authorities, seen)) return [];
   return (resuming ? stillKeptBack : keptBack)(names({ members }), seen, due);
+}
+
+/**
+ * Approves `clean` for the volumes of members that have left. The cluster has released their data, and a preview cannot
+ * know that a new member gets such a volume, as it does after a run that was killed between two deletions.
+ */
+function withReturningMembers(approved: Approved, seen: Record<string, MemberSight>): Approved {
+  const left = namesWhere(Object.entries(seen), (sight) => sight.is === "down" && sight.left);
+  return { ...approved, implied: together("clean", left) };
 }
 
 /** Refuses a plan with a step that needs approval and that the preview did not list. */

@@ -1,6 +1,7 @@
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
 import { galera } from "../../provider/datastores/galera";
+import type { Sight } from "../../provider/datastores/galera/sight";
 import { optionsOf } from "../../provider/document/inputs";
 import { afterInterruption, runArgumentsOf } from "../../provider/document/journal";
 import * as lifecycle from "../../provider/lifecycle";
@@ -159,6 +160,16 @@ describe("a killed run", () => {
     [stack.outs, stack.inputs] = [(await lifecycle.update("orders", stack.outs!, inputs)).outs as never, inputs];
     deepEqual(await stack.up(three), []);
     await hasConverged(three);
+  });
+
+  it("that had deleted a server but not its volume is reverted by moving the old data aside", async () => {
+    await stack.up(four);
+    await stack.up(three);
+    stack.servers.push("orders-4");
+    const data = { is: "whole", uuid: "another-cluster", seqno: 7, safeToBootstrap: false } as const;
+    stack.fleet.seen["orders-4"] = { ...(galera.blank as Sight & { is: "down" }), data, hasHadData: true, left: true };
+    ok((await stack.up(four)).includes("clean orders-4"));
+    await hasConverged(four);
   });
 
   it("leaves its secrets marked as secrets, and out of the cluster's outputs", async () => {
