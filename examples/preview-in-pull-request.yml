@@ -14,15 +14,15 @@
 #   [orders] join orders-4
 #   [orders] join orders-5
 #   [orders] verify orders-1 orders-2 orders-3 orders-4 orders-5
-#   + 8 to create
-#   ~ 3 to update
-#   11 changes. 18 unchanged
+#   + 10 to create
+#   ~ 4 to update
+#   14 changes. 21 unchanged
 #
 # To read it:
 # - One line is one step, and its members; members of one step work side by side. Joins and leaves are one at a time, and after
 #   each the cluster agrees before the next begins. `configure` writes files and restarts nothing.
 # - `leave` takes a member out, `clean` moves aside what one holds, `recover` and `bootstrap` start a cluster: `pulumi up` does
-#   none of these that its own preview did not announce.
+#   none of these that its own preview did not announce, unless the preview says that the last run was interrupted.
 # - `+-` before an Instance: its server is made again. One at a time is in order, and the lines say what its member does.
 # - `refused: …` fails the check. It says which rule, what was seen of each member, and the way forward.
 # - It plans from what was last seen, and asks no guest. `pulumi refresh`, from where the guests can be reached, looks again.

@@ -73,7 +73,7 @@ describe("the published package, in an empty project and on a devcloud", functio
   });
 
   it("previews a cluster", async () =>
-    match((await shop.pulumi(["preview"])).stdout, /\[orders\] verify orders-1 orders-2 orders-3[^]*\+ 21 to create/));
+    match((await shop.pulumi(["preview"])).stdout, /\[orders\] verify orders-1 orders-2 orders-3[^]*\+ 25 to create/));
 
   it("brings it up, and what belongs to it", async () => {
     await shop.pulumi(["up", "--yes", "--skip-preview"]);

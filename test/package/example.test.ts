@@ -5,12 +5,12 @@ import { dirname, join } from "node:path";
 import { npm, ofProject, project, type Program } from "./project";
 
 for (const [name, last, resources] of [
-  ["cassandra", "[events] verify events-1 events-2 events-3", 22],
-  ["galera", "[orders] verify orders-1 orders-2 orders-3", 22],
-  ["mongodb", "[catalog] verify catalog-config-1 catalog-config-2 catalog-config-3 catalog-router-1", 40],
-  ["percona", "[orders] verify orders-1 orders-2 orders-3", 22],
-  ["redis", "[sessions] verify sessions-1-1 sessions-1-2 sessions-2-1 sessions-2-2 sessions-3-1 sessions-3-2", 36],
-  ["vertica", "[warehouse] verify warehouse-1 warehouse-2 warehouse-3", 22],
+  ["cassandra", "[events] verify events-1 events-2 events-3", 26],
+  ["galera", "[orders] verify orders-1 orders-2 orders-3", 26],
+  ["mongodb", "[catalog] verify catalog-config-1 catalog-config-2 catalog-config-3 catalog-router-1", 49],
+  ["percona", "[orders] verify orders-1 orders-2 orders-3", 26],
+  ["redis", "[sessions] verify sessions-1-1 sessions-1-2 sessions-2-1 sessions-2-2 sessions-3-1 sessions-3-2", 43],
+  ["vertica", "[warehouse] verify warehouse-1 warehouse-2 warehouse-3", 26],
 ] as const)
   describe(`examples/${name}, with the published package`, function () {
     const example = join(dirname(dirname(__dirname)), "examples", name);

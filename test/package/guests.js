@@ -1,8 +1,9 @@
 // Loaded into the provider process when a state is made: the provider is this repository's, and all it meets are the
-// simulated guests that GUESTS names.
+// simulated guests that GUESTS names. They are new, unless OBSERVED gives their state.
 const Module = require("module");
 const { join } = require("path");
 
+const observed = JSON.parse(process.env.OBSERVED ?? "{}");
 const resolve = Module._resolveFilename;
 Module._resolveFilename = function (request, ...rest) {
   if (request !== "pulumi-openstack-datastores/provider") return resolve.call(this, request, ...rest);
@@ -11,7 +12,10 @@ Module._resolveFilename = function (request, ...rest) {
   require("ts-node").register({ transpileOnly: true, cwd: __dirname });
   const { galera } = require("../../provider/datastores/galera");
   const { Fleet } = require("../support/fleet");
-  new Fleet(Object.fromEntries(process.env.GUESTS.split(" ").map((name) => [name, galera.blank])));
+  const blank = Object.fromEntries(process.env.GUESTS.split(" ").map((name) => [name, galera.blank]));
+  const { log } = console;
+  new Fleet({ ...blank, ...observed });
+  console.log = log;
   pretendRedis();
   return lifecycle;
 };
@@ -19,7 +23,7 @@ Module._resolveFilename = function (request, ...rest) {
 function pretendRedis() {
   const { redis } = require("../../provider/datastores/redis");
   const { after } = require("../provider/datastores/redis/model");
-  let seen = {};
+  let seen = { ...observed };
   redis.observe = async (_, { name }) => (seen[name] ??= redis.blank);
   for (const what of Object.keys(redis.steps))
     redis.steps[what] = async ({ want }, { name }, step) => {

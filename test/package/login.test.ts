@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pretended } from "./pretence";
 import { noCloud, ofProject, project, type Program } from "./project";
+import { installSafeguards } from "./safeguards";
 import { states } from "./stored";
 
 /** A cluster that an earlier version has made, without any of it. */
@@ -30,6 +31,7 @@ describe("the configuration of the OpenStack provider", function () {
 
   it("changes no cluster that is there", async () => {
     const program = await stored("configured", (text) => text);
+    await installSafeguards(program, readFileSync(join(states, "0.1.0/least.json"), "utf8"));
     await configured(program, { region: "nowhere" });
     await program.pulumi(["config", "set", "--secret", "openstack:password"], { stdin: "pipe", input: "nothing" });
     const { stdout } = await program.pulumi(["preview", "--expect-no-changes", "--diff"]);

@@ -52,6 +52,8 @@ export async function pretended(
         ...env,
         PULUMI_DEBUG_PROVIDERS: `openstack:${port}`,
         NODE_OPTIONS: `--require ${join(__dirname, "guests.js")}`,
+        // Checking the types of a program takes most of a run. types.test.ts checks those of the package.
+        PULUMI_NODEJS_TRANSPILE_ONLY: "true",
         GUESTS: guests.join(" "),
       },
     });

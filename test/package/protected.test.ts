@@ -59,7 +59,7 @@ describe("a cluster that is there, when its program changes", function () {
     ).program("renamed", { "index.ts": cluster("orders"), "package.json": JSON.stringify({ main: "index.ts" }) });
     await up(cluster("orders"));
     made = await resources();
-    equal(made.length, 19);
+    equal(made.length, 23);
   });
 
   it("stays when Pulumi is told to replace its resource, and the next run goes on", async () => {

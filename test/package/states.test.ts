@@ -4,11 +4,12 @@ import { join, parse } from "node:path";
 import { version } from "../../package.json";
 import { pretended } from "./pretence";
 import { ofProject, project } from "./project";
+import { installSafeguards } from "./safeguards";
 import { exported, real, states } from "./stored";
 
 /**
- * A state that any version stored is one that this version knows: a program that did not change has nothing to do. A
- * version's folder has programs and their states; `GOLDEN=1 npx mocha test/package/states.test.ts` makes those of this
+ * A state that any version stored is one that this version knows: a program that did not change has nothing to do,
+ * once it has a journal. A version's folder has programs and their states; `GOLDEN=1 npx mocha test/package/states.test.ts` makes those of this
  * version that are not there, but for the real one. One that is there stays: of a version that was published it is the
  * truth.
  */
@@ -33,6 +34,7 @@ describe("a stored state", function () {
           writeFileSync(state, await exported(program));
         }
         await program.pulumi(["stack", "import", "--file", state]);
+        await installSafeguards(program, readFileSync(state, "utf8"));
         const { stdout } = await program.pulumi(["preview", "--expect-no-changes", "--diff"]);
         match(stdout, /\d+ unchanged/);
       });

@@ -1,9 +1,10 @@
 import { deepEqual } from "node:assert/strict";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { parse } from "yaml";
 import { version } from "../../package.json";
 import { ofProject, project } from "./project";
+import { installSafeguards } from "./safeguards";
 
 const root = dirname(dirname(__dirname));
 const text = (file: string) => readFileSync(join(root, file), "utf8");
@@ -14,14 +15,16 @@ describe("the words of a grow", function () {
   let shown: string[];
   before(async () => {
     const stored = `test/package/states/${version}/least`;
-    const { pulumi } = await (
+    const program = await (
       await project()
     ).program("grow", {
-      "index.ts": text(`${stored}.ts`).replace("members: 3", "members: 5"),
+      "index.ts": text(`${stored}.ts`),
       "package.json": '{ "main": "index.ts" }',
     });
-    await pulumi(["stack", "import", "--file", join(root, `${stored}.json`)]);
-    shown = (await pulumi(["preview", "--diff"], { all: true })).all!.split("\n").map((line) => line.trim());
+    await program.pulumi(["stack", "import", "--file", join(root, `${stored}.json`)]);
+    await installSafeguards(program, text(`${stored}.json`));
+    writeFileSync(join(program.folder, "index.ts"), text(`${stored}.ts`).replace("members: 3", "members: 5"));
+    shown = (await program.pulumi(["preview", "--diff"], { all: true })).all!.split("\n").map((line) => line.trim());
   });
 
   /** Resources come in any order, steps in theirs. */
