@@ -7,12 +7,14 @@ import {
   type PackagesArgs,
   type RolloutArgs,
   type State,
+  type Unsafe,
 } from "pulumi-openstack-datastores";
 
 const config = new pulumi.Config();
 
 const orders = new GaleraCluster("orders", {
   members: config.getNumber("members") ?? 3,
+  allowUnsafe: config.getObject<Unsafe[]>("allowUnsafe"),
   without: config.getObject<string[]>("without"),
   replace: config.getObject<string[]>("replace"),
   forget: config.getObject<string[]>("forget"),
