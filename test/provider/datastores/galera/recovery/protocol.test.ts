@@ -1,6 +1,6 @@
-import { equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { join } from "node:path";
-import { Modules } from "./modules";
+import { Modules, modulesOfSuite } from "./modules";
 
 /** `HISTORIES=20000` searches for longer, and `SEED` elsewhere. */
 const histories = Number(process.env.HISTORIES ?? 150);
@@ -41,4 +41,29 @@ describe("the protocol of Galera's recovery agent, in a model with delays, parti
       const totals = await simulate(0, 300, (text) => text.replace(right, wrong));
       match(totals.violation ?? "none", violation);
     });
+});
+
+describe("the time that Galera's recovery agent leaves to pc.recovery", () => {
+  const modules = modulesOfSuite();
+  const program = `from protocol import PROTOCOL, Memory, decide
+common = {"protocol": PROTOCOL, "members": [["db-1", ""], ["db-2", ""]], "hasView": True, "parked": False}
+report = lambda name, server: {**common, "name": name, "server": server, "off": None, "unfit": None, "promise": None}
+peer = lambda server: {"db-2": "timed out" if server == "silent" else report("db-2", server)}
+memory = Memory()
+result = [decide(report("db-1", own), peer(other), memory, now).action for now, own, other in given]`;
+
+  /** The actions at seconds 0, 10, 19 and 20, where both servers wait except at second 10. */
+  const actions = (own: string, other: string) =>
+    modules().evaluate<(string | null)[]>(
+      program,
+      [0, 10, 19, 20].map((now) => (now === 10 ? [now, own, other] : [now, "waiting", "waiting"])),
+    );
+
+  it("is 20 seconds, also if a server is busy between two of its starts", async () => {
+    deepEqual(await actions("waiting", "busy"), [null, null, null, "stop"]);
+    deepEqual(await actions("busy", "waiting"), [null, null, null, "stop"]);
+  });
+
+  it("begins again when a member was away", async () =>
+    deepEqual(await actions("waiting", "silent"), [null, null, null, null]));
 });
