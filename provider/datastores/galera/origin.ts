@@ -1,8 +1,8 @@
-import { Refused } from "../../errors";
+import type { Refused } from "../../errors";
 import type { Recovery } from "../../planning/topology";
 import { chosen, orDecide, type Chosen } from "./decision";
 import { markerFile, setAside } from "./rules";
-import { evidence, isKnown, isPrepared, mayStart, tellsPosition, type Data, type Prepared, type Sights } from "./sight";
+import { isKnown, isPrepared, mayStart, tellsPosition, type Data, type Prepared, type Sights } from "./sight";
 
 /**
  * How a cluster that is down begins, and on which member; `over` is what others hold that it goes on without, where a
@@ -26,9 +26,9 @@ export function startAsDecided(recovery: Recovery, sights: Sights): Start | unde
 /**
  * Where a cluster that is down is started from. New members: the first. Else the one with the newest data, which all of
  * the evidence must agree on: Galera's own flag proves nothing, for it is set also where there is no history. Undefined
- * when that cannot be known before servers that were made again are prepared. What it refuses a person may decide:
- * where histories differ, positions conflict or are unknown, or the newest data are of one that left, only who knows
- * the data can tell which count.
+ * when that cannot be known before servers that were made again are prepared, or before the databases are asked for
+ * their positions. What it refuses a person may decide: where histories differ, positions conflict or are unknown, or
+ * the newest data are of one that left, only who knows the data can tell which count.
  */
 export function startOf(sights: Sights): Start | undefined {
   const holders = sights.flatMap(([name, sight]): Holder[] =>
@@ -39,7 +39,8 @@ export function startOf(sights: Sights): Start | undefined {
   if (stayed.length === 0) throw nobodyStayed(holders, sights);
 
   const unknown = withoutPosition(holders, stayed);
-  if (unknown.some((holder) => !isPrepared(holder))) return undefined;
+  // A refresh in maintenance does not ask for positions. The run that ends the maintenance does, and decides then.
+  if (unknown.some((holder) => !isPrepared(holder) || holder.asked === false)) return undefined;
   const refusal = conflictOf(stayed, sights) ?? positionsAreKnown(unknown, sights);
   if (refusal) throw refusal;
 
@@ -96,17 +97,9 @@ function conflictOf(stayed: Holder[], sights: Sights): Refused | undefined {
 
 function positionsAreKnown(unknown: Holder[], sights: Sights): Refused | undefined {
   if (unknown.length === 0) return undefined;
-  const rule = "whose data is newest must be known of all";
-  // Nothing overrides that: who only glanced has not asked yet.
-  if (unknown.some(({ asked }) => asked === false))
-    return new Refused(
-      rule,
-      evidence(sights),
-      "run `pulumi refresh`: it lets the database tell, and the preview after it names the member to recover from",
-    );
   const names = unknown.map(({ name }) => name).join(", ");
   return orDecide(
-    rule,
+    "whose data is newest must be known of all",
     sights,
     `read in \`journalctl -u datastores-position\` on ${names} why the database cannot tell its position, and mend it; to go without that data, ${setAside} there`,
   );
