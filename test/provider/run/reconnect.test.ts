@@ -114,20 +114,33 @@ describe("a run whose SSH connection drops", () => {
   const everyRestart = names.map((name) => `restart ${name}`);
   const reconnections = () => fleet.printed.filter((line) => line.includes("; reconnecting"));
   const leases = () => names.flatMap((name) => boxes[name]!.held.slice(0, 1));
+  const untilPrinted = (text: string) =>
+    eventually(text, { seconds: 25, every: 20 }, async () => fleet.printed.some((line) => line.includes(text)) || "no");
+  /** A command that runs until the test removes the file /run/log, for 30 s at most. */
+  const whileLogExists = "for i in $(seq 300); do [ -e /run/log ] || break; sleep 0.1; done";
   const logOf = (name: string) => readFileSync(join(boxes[name]!.folder, "run/log"), "utf8").trim().split("\n");
 
   it("during a command waits for that command, does not send it again, and finishes the change", async () => {
     hooks["restart orders-2"] = [
       (guest) =>
         Promise.all([
-          guest.run("echo begun >>/run/log; (trap '' TERM; sleep 1.5; echo ended >>/run/log) >/dev/null 2>&1 & wait"),
+          guest.run(
+            `echo begun >>/run/log; (trap '' TERM; ${whileLogExists}; echo ended >>/run/log) >/dev/null 2>&1 & wait`,
+          ),
           eventually("the command to begin", { seconds: 10, every: 20 }, async () => {
             return (await guest.look("cat /run/log 2>/dev/null || true")) !== "" || "no log";
           }).then(() => drop("orders-2")),
         ]),
     ];
-    equal((await up()).status, "ready");
-    deepEqual([restarts(), logOf("orders-2"), leases()], [everyRestart, ["begun", "ended", "restart"], []]);
+    const endCommand = async () => {
+      await untilPrinted("is still running; waiting");
+      await sleep(500);
+      deepEqual(logOf("orders-2"), ["begun"]);
+      rmSync(join(boxes["orders-2"]!.folder, "run/log"));
+    };
+    const [{ status }] = await Promise.all([up(), endCommand()]);
+    equal(status, "ready");
+    deepEqual([restarts(), logOf("orders-2"), leases()], [everyRestart, ["ended", "restart"], []]);
     const printed = fleet.printed.join("\n");
     match(printed, /^\[orders\] interrupted: restart orders-2: .*the connection was lost/m);
     match(
@@ -257,7 +270,7 @@ describe("a run whose SSH connection drops", () => {
     limits.seconds = 1;
     hooks["restart orders-2"] = [
       async (guest, cluster) => {
-        await (await cluster.guest("orders-3")).run("sleep 2.5 >/dev/null 2>&1 &");
+        await (await cluster.guest("orders-3")).run(`touch /run/log; (${whileLogExists}) >/dev/null 2>&1 &`);
         await servers["orders-2"]!.end();
         await guest.look("true");
       },
@@ -318,12 +331,13 @@ describe("a run whose SSH connection drops", () => {
   });
 
   it("while it waits for the lease of a dead run takes the lease after reconnecting", async () => {
-    boxes["orders-1"]!.hold("run-0", 3);
-    const waits = () => fleet.printed.some((line) => line.includes("held by another run")) || "it does not wait yet";
-    await Promise.all([
-      up(),
-      eventually("the run", { seconds: 10, every: 20 }, async () => waits()).then(() => drop("orders-2")),
-    ]);
+    boxes["orders-1"]!.hold("run-0", 30);
+    const interfere = async () => {
+      await untilPrinted("held by another run");
+      await drop("orders-2");
+      boxes["orders-1"]!.hold("run-0", 0);
+    };
+    await Promise.all([up(), interfere()]);
     deepEqual([restarts(), reconnections().length], [everyRestart, 1]);
   });
 
