@@ -36,6 +36,11 @@ export function changesOf(datastore: DatastoreName): Change[] {
   const shrink = change("shrink", large, { size: "small" }, { size: "medium" });
   const rotated: Program = { ...minimal, password: "second password", settings: 2, key: "second" };
   const signedBy = (...authorities: string[]): Program => ({ ...minimal, authorities });
+  const ofServers: Change[] = [
+    { ...creation, name: "creation of the first servers", cloudEvents: /^before create (Instance|VolumeAttach)/ },
+    { ...grow, name: "creation of servers", cloudEvents: /^before create (Port|Volume|Instance|VolumeAttach)/ },
+    { ...shrink, name: "deletion of servers", cloudEvents: /^(before|after) delete (Instance|Volume|Port)/ },
+  ];
   return [
     creation,
     grow,
@@ -59,9 +64,8 @@ export function changesOf(datastore: DatastoreName): Change[] {
       third: { ...minimal, password, key: "third" },
       start: () => killed(datastore, minimal, rotated, /^after verify/),
     },
-    { ...creation, name: "creation of the first servers", cloudEvents: /^before create (Instance|VolumeAttach)/ },
-    { ...grow, name: "creation of servers", cloudEvents: /^before create (Port|Volume|Instance|VolumeAttach)/ },
-    { ...shrink, name: "deletion of servers", cloudEvents: /^(before|after) delete (Instance|Volume|Port)/ },
+    // All datastores create their servers alike, except that MongoDB has members without a volume.
+    ...(["galera", "mongodb"].includes(datastore) ? ofServers : []),
   ];
 }
 

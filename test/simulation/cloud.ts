@@ -8,8 +8,10 @@ type Properties = Resource["properties"];
 
 const hashOf = (text: string): Buffer => createHash("sha256").update(text).digest();
 
-export const hostKeyOf = (id: string, { rebuilds }: Server): string =>
-  `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${hashOf(`${id} ${rebuilds}`).toString("hex").slice(0, 43)}`;
+export function hostKeyOf(id: string, { image, rebuilds }: Server): string {
+  const hash = hashOf([id, image, rebuilds[image]].join()).toString("hex");
+  return `ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI${hash.slice(0, 43)}`;
+}
 
 /** Creates a resource as OpenStack would, and returns its ID. */
 export function createResource(world: World, type: string, name: string, inputs: Properties): string {
@@ -31,12 +33,13 @@ const creators: Record<string, (world: World, inputs: Properties, id: string) =>
   },
   Instance: (world, inputs, id) => {
     const [{ port }] = inputs.networks as [{ port: string }];
+    if (!(port in world.resources)) throw new Error(`Port ${port} could not be found`);
     const [address] = world.resources[port]!.properties.allFixedIps as [string];
     if (Object.values(world.servers).some((server) => server.address === address))
       throw new Error(`Port ${port} is still in use`);
     const { name, flavorName: flavor, imageName: image, keyPair } = inputs as Record<string, string>;
     const authorizedKeys = `${world.keyPairs[keyPair!]}\n`;
-    world.servers[id] = { name, address, flavor, image, keyPair, rebuilds: 0, authorizedKeys } as Server;
+    world.servers[id] = { name, address, flavor, image, keyPair, rebuilds: {}, authorizedKeys } as Server;
     world.model[name!] ??= structuredClone(byName(world.datastore).blank);
     return { availabilityZone: "nova" };
   },
@@ -103,7 +106,8 @@ export class Nova implements Cloud {
   async rebuild(id: string, image: string): Promise<void> {
     const server = serverOf(this.world, id);
     const authorizedKeys = `${this.world.keyPairs[server.keyPair]}\n`;
-    Object.assign(server, { image, rebuilds: server.rebuilds + 1, authorizedKeys });
+    Object.assign(server, { image, authorizedKeys });
+    server.rebuilds[image] = (server.rebuilds[image] ?? 0) + 1;
   }
 
   async giveKey(keyPair: string, publicKey: string): Promise<void> {

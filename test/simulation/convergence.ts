@@ -20,18 +20,23 @@ export const assertNoViolations = ({ world }: Stack): void => deepEqual(world.vi
 /** Runs `pulumi up` once, and asserts that the world then matches the program and that a preview is empty. */
 export async function assertConverges(stack: Stack, program: Program, options?: RunOptions): Promise<Result> {
   const result = await stack.up(program, options);
+  assertMatches(stack, program, result);
+  await assertPreviewIsEmpty(stack, program);
+  return result;
+}
+
+/** Asserts that a run has succeeded, has deleted nothing that was needed, and has left what the program says. */
+export function assertMatches(stack: Stack, program: Program, result: Result): void {
   const problems = [...stack.world.violations];
   if (result.outcome === "succeeded") problems.push(...differences(stack, program));
   equal(problems.length, 0, `the run ${result.outcome}, and ${problems.join("; ")}:\n${result.output}`);
   assertOutcome(result, "succeeded");
-  await assertPreviewIsEmpty(stack, program);
-  return result;
 }
 
 /** A preview depends on the state and the program alone, so each pair is previewed once. */
 const previewed = new Set<string>();
 
-async function assertPreviewIsEmpty(stack: Stack, program: Program): Promise<void> {
+export async function assertPreviewIsEmpty(stack: Stack, program: Program): Promise<void> {
   const key = fingerprintOf(stack.checkpoint) + JSON.stringify(program);
   if (previewed.has(key)) return;
   const { outcome, output } = await stack.preview(program, { flags: ["--expect-no-changes", "--diff"] });

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { assertConverges, assertOutcome } from "./convergence";
 import { base, type Program } from "./programs";
-import { scenarios } from "./scenarios";
+import { deletionScenarios } from "./scenarios";
 import { sharedEnvironment, type Stack } from "./stack";
 import { deployed } from "./starts";
 import type { Event } from "./world";
@@ -45,5 +45,5 @@ describe("a killed run, with the real engine and simulated guests", function () 
     "keeps needed members when a killed grow is reverted with --exclude on the cluster",
     "keeps needed members when a revert fails twice with --continue-on-error",
   ])
-    it(title, () => scenarios[title]!("galera"));
+    it(title, () => deletionScenarios[title]!("galera"));
 });

@@ -2,10 +2,18 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
 import { isOlder } from "../../provider/planning/versions";
 import { changesOf, startOf, type Change } from "./changes";
-import { assertCloudIsEmpty, assertConverges, assertOutcome } from "./convergence";
+import { Command } from "./command";
+import {
+  assertCloudIsEmpty,
+  assertMatches,
+  assertNoViolations,
+  assertOutcome,
+  assertPreviewIsEmpty,
+} from "./convergence";
 import { stateOf } from "./members";
-import { declarationOf, type Program } from "./programs";
-import type { Stack } from "./stack";
+import { declarationOf, membersOf, type Program } from "./programs";
+import { Stack, type Result } from "./stack";
+import { resourcesIn } from "./state";
 import type { DatastoreName, Event, Options } from "./world";
 
 const followUps = ["same", "previous", "third"] as const;
@@ -13,33 +21,51 @@ const followUps = ["same", "previous", "third"] as const;
 /** Selects cases by their names, such as `KILLS='after move.*previous'`. */
 const selected = new RegExp(process.env.KILLS ?? "");
 
+/** A stack after a kill, and why its case has failed, if it has. */
+interface Case {
+  name: string;
+  stack: Stack;
+  failure?: string;
+}
+
 /** Defines a test for each kind of change: it is killed at each step, and followed by each of three programs. */
 export function describeMatrix(datastore: DatastoreName): void {
-  const count = { kills: 0, cases: 0, refusals: 0, failures: 0 };
-  after(() =>
-    console.log(
-      `    ${datastore}: ${count.kills} kill points, ${count.cases} cases, ${count.refusals} expected refusals, ${count.failures} failures`,
-    ),
-  );
+  const count = {
+    "kill points": 0,
+    cases: 0,
+    "refused downgrades": 0,
+    "unrecorded deletions": 0,
+    failures: 0,
+    "runs of the engine": 0,
+  };
+  after(() => {
+    const figures = Object.entries(count).map(([what, number]) => `${number} ${what}`);
+    console.log(`      ${datastore}: ${figures.join(", ")}`);
+  });
   for (const change of changesOf(datastore))
     it(`converges after a kill at each step of: ${change.name}`, async () => {
+      const started = Command.started;
       const points = await killPointsOf(datastore, change);
       ok(points.size >= 2, `the change has only ${points.size} kill points`);
-      count.kills += points.size;
-      const failures: string[] = [];
-      for (const [point, stack] of points)
-        for (const followUp of followUps) {
-          const name = `${change.name}, killed ${point}, then the ${followUp} program`;
-          if (!selected.test(name)) continue;
-          count.cases++;
-          await follow(stack.copy(), change, change[followUp]).then(
-            (outcome) => (count.refusals += outcome === "refused" ? 1 : 0),
-            (error: Error) => failures.push(`CASE ${datastore}: ${name}\n${error.message}`),
-          );
-        }
-      count.failures += failures.length;
-      for (const failure of failures) console.log(failure);
-      equal(failures.length, 0, failures.map((failure) => failure.split("\n")[0]).join("\n"));
+      count["kill points"] += points.size;
+      const failed: Case[] = [];
+      for (const followUp of followUps) {
+        const cases = [...points]
+          .map(([point, stack]): Case => ({
+            name: `${change.name}, killed ${point}, then the ${followUp} program`,
+            stack: stack.copy(),
+          }))
+          .filter(({ name }) => selected.test(name));
+        count.cases += cases.length;
+        const { downgrades, unrecorded } = await follow(cases, change, change[followUp]);
+        count["refused downgrades"] += downgrades.length;
+        count["unrecorded deletions"] += unrecorded.length;
+        failed.push(...cases.filter(({ failure }) => failure !== undefined));
+      }
+      count.failures += failed.length;
+      count["runs of the engine"] += Command.started - started;
+      for (const { name, failure } of failed) console.log(`FAILED ${datastore}: ${name}\n${failure}`);
+      equal(failed.length, 0, failed.map(({ name }) => name).join("\n"));
     });
 }
 
@@ -68,20 +94,66 @@ async function killPointsOf(datastore: DatastoreName, change: Change): Promise<M
     if (change.cloudEvents!.test(label)) add(label, label.replace(/ \S+$/, ""));
   };
   const options = change.cloudEvents ? { listener: atCloud, flags: ["--parallel=1"] } : { listener: atStep };
-  await assertConverges(stack, change.same, options);
+  assertMatches(stack, change.same, await stack.up(change.same, options));
   return points;
 }
 
-async function follow(stack: Stack, change: Change, program: Program | undefined): Promise<"converged" | "refused"> {
+/** Runs a program in each case, and records the failures. Returns the cases that cannot converge in one run. */
+async function follow(cases: Case[], change: Change, program: Program | undefined) {
   if (!program) {
-    assertOutcome(await stack.up(undefined), "succeeded");
-    assertCloudIsEmpty(stack);
-  } else if (isDowngrade(stack, program)) {
-    await assertRefuses(stack, program, /set `version`/);
-    await assertConverges(stack, change.same);
-    return "refused";
-  } else await assertConverges(stack, program);
-  return "converged";
+    await upAll(cases, undefined, (stack, result) => {
+      assertOutcome(result, "succeeded");
+      assertCloudIsEmpty(stack);
+    });
+    return { downgrades: [], unrecorded: [] };
+  }
+  const downgrades = cases.filter(({ stack }) => isDowngrade(stack, program));
+  const unrecorded = cases.filter(({ stack }) => needsUnrecordedDeletion(stack, program));
+  const impossible = [...downgrades, ...unrecorded];
+  await converge(
+    cases.filter((each) => !impossible.includes(each)),
+    program,
+  );
+
+  await upAll(downgrades, program, (_, result) => {
+    assertOutcome(result, "failed");
+    match(result.output, /set `version`/);
+    deepEqual(result.actions, []);
+  });
+  await upAll(unrecorded, program, (stack, result) => {
+    assertOutcome(result, "failed");
+    match(result.output, /already attached|could not be found/);
+    assertNoViolations(stack);
+  });
+  // The remedy for both is to finish the killed change.
+  await converge(impossible, change.same);
+  await converge(unrecorded, program);
+  return { downgrades, unrecorded };
+}
+
+const converge = (cases: Case[], program: Program): Promise<void> =>
+  upAll(cases, program, async (stack, result) => {
+    assertMatches(stack, program, result);
+    await assertPreviewIsEmpty(stack, program);
+  });
+
+/** Runs a program in the cases that have not failed yet, and checks each result. */
+async function upAll(
+  cases: Case[],
+  program: Program | undefined,
+  check: (stack: Stack, result: Result) => void | Promise<void>,
+): Promise<void> {
+  const pending = cases.filter(({ failure }) => failure === undefined);
+  const results = await Stack.upAll(
+    pending.map(({ stack }) => stack),
+    program,
+  );
+  for (const each of pending)
+    try {
+      await check(each.stack, results.get(each.stack)!);
+    } catch (error) {
+      each.failure = (error as Error).message;
+    }
 }
 
 /** Whether a later version than the program's has opened the data of any member. */
@@ -90,10 +162,20 @@ function isDowngrade({ world }: Stack, program: Program): boolean {
   return Object.keys(world.model).some((name) => isOlder(version, stateOf(world, name).writtenBy ?? version));
 }
 
-/** Asserts that a run fails with a remedy, and changes nothing. */
-async function assertRefuses(stack: Stack, program: Program, remedy: RegExp): Promise<void> {
-  const result = await stack.up(program);
-  assertOutcome(result, "failed");
-  match(result.output, remedy);
-  deepEqual(result.actions, []);
+/**
+ * Whether the program needs a member whose deletion was killed while the state and the cloud disagreed: the state still
+ * has a deleted resource, or has dropped the attachment of a server that still exists. OpenStack then refuses the run.
+ */
+function needsUnrecordedDeletion({ world, checkpoint }: Stack, program: Program): boolean {
+  const ofMembers = ({ name }: { name: string }) => membersOf(world.datastore, program).includes(name);
+  const stored = resourcesIn(checkpoint)
+    .filter(({ type }) => type.startsWith("openstack:"))
+    .map(({ urn, id }) => ({ name: urn.split("::").at(-1)!, id }));
+  const existing = Object.entries(world.resources).map(([id, { name }]) => ({ name, id }));
+  const idsOf = (resources: typeof stored) =>
+    resources
+      .filter(ofMembers)
+      .map(({ id }) => id)
+      .sort();
+  return !isDeepStrictEqual(idsOf(stored), idsOf(existing));
 }

@@ -22,6 +22,7 @@ export type State = Prepared & {
   secured?: boolean;
   tuned?: boolean;
   release?: string;
+  tables?: string;
   features?: string;
   kSafety?: { is: number; wanted: number };
   /** What the models remember of a process that is down. */
@@ -183,7 +184,9 @@ function updateProcesses(world: World): void {
     const file = world.files[name];
     if (!file) throw new Error(`${name} cannot start without a configuration file`);
     world.processes[name] ??= { ...file, loaded: certificatesIn(file.bundle) };
-    if (self.release !== undefined) self.writtenBy = seriesOf(self.release);
+    if (world.datastore === "galera") self.tables ??= self.version;
+    const version = self.release === undefined ? self.version : seriesOf(self.release);
+    if (self.mounted) self.writtenBy = version;
     if (world.datastore === "mongodb" && ["primary", "secondary"].includes(self.state ?? ""))
       self.features ??= members.map(([, other]) => other.features).find(Boolean) ?? self.version;
   }

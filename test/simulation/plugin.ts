@@ -7,7 +7,7 @@ import * as proto from "@pulumi/pulumi/proto/provider_pb";
 import { Empty } from "google-protobuf/google/protobuf/empty_pb.js";
 import { Struct } from "google-protobuf/google/protobuf/struct_pb.js";
 import { createResource, deleteResource } from "./cloud";
-import type { Listener, World } from "./world";
+import type { Participant, World } from "./world";
 
 /** The answers to the components' questions. The cloud refuses all other questions, as a real one may. */
 const answers: Record<string, object> = {
@@ -24,9 +24,9 @@ const structOf = (value: object): Struct => Struct.fromJavaScript(value as never
 const typeAndName = (urn: string) => urn.split(":").filter(Boolean).slice(-2) as [string, string];
 
 /** Serves a fake of the OpenStack plugin on a loopback port, for PULUMI_DEBUG_PROVIDERS. */
-export async function servePlugin(world: World, listener: Listener): Promise<{ port: number; close(): void }> {
+export async function servePlugin(participants: Participant[]): Promise<{ port: number; close(): void }> {
   const server = new grpc.Server();
-  const handlers = Object.entries(methodsOf(world, listener)).map(([name, method]) => {
+  const handlers = Object.entries(methodsOf(participants)).map(([name, method]) => {
     const handler: grpc.handleUnaryCall<never, unknown> = ({ request }, respond) =>
       void (async () => method(request))().then(
         (response) => respond(null, response),
@@ -43,14 +43,23 @@ export async function servePlugin(world: World, listener: Listener): Promise<{ p
   return { port, close: () => server.forceShutdown() };
 }
 
-function methodsOf(world: World, listener: Listener): Record<string, (request: never) => unknown> {
-  async function announced<Result>(verb: string, urn: string, act: () => Result): Promise<Result> {
-    const action = [verb, ...typeAndName(urn)].join(" ");
-    await listener({ source: "cloud", when: "before", action });
-    const result = act();
-    await listener({ source: "cloud", when: "after", action });
-    return result;
+function methodsOf(participants: Participant[]): Record<string, (request: never) => unknown> {
+  /** Acts in all worlds, and returns the result of the first. */
+  async function inAll<Result>(act: (participant: Participant) => Promise<Result>): Promise<Result> {
+    const pending = participants.map(act);
+    const results = await Promise.all(pending.map((result) => result.then(JSON.stringify, String)));
+    for (const [index, result] of results.entries())
+      if (result !== results[0]) participants[index]!.divergence ??= String(result);
+    return pending[0]!;
   }
+  const change = <Result>(verb: string, urn: string, act: (world: World) => Result): Promise<Result> =>
+    inAll(async ({ world, listener }) => {
+      const action = [verb, ...typeAndName(urn)].join(" ");
+      await listener({ source: "cloud", when: "before", action });
+      const result = act(world);
+      await listener({ source: "cloud", when: "after", action });
+      return result;
+    });
   return {
     attach: () => new Empty(),
     cancel: () => new Empty(),
@@ -69,26 +78,27 @@ function methodsOf(world: World, listener: Listener): Record<string, (request: n
       const response = new proto.DiffResponse().setReplacesList(replaces);
       return replaces.length > 0 ? response.setChanges(proto.DiffResponse.DiffChanges.DIFF_SOME) : response;
     },
-    create: (request: proto.CreateRequest) =>
-      announced("create", request.getUrn(), () => {
+    create: async (request: proto.CreateRequest) => {
+      const properties = await change("create", request.getUrn(), (world) => {
         const id = createResource(world, ...typeAndName(request.getUrn()), request.getProperties()!.toJavaScript());
-        return new proto.CreateResponse().setId(id).setProperties(structOf(world.resources[id]!.properties));
-      }),
-    read: (request: proto.ReadRequest) => {
-      const resource = world.resources[request.getId()];
+        return world.resources[id]!.properties;
+      });
+      return new proto.CreateResponse().setId(String(properties.id)).setProperties(structOf(properties));
+    },
+    read: async (request: proto.ReadRequest) => {
+      const resource = await inAll(async ({ world }) => world.resources[request.getId()]);
       const response = new proto.ReadResponse();
       return resource ? response.setId(request.getId()).setProperties(structOf(resource.properties)) : response;
     },
-    update: (request: proto.UpdateRequest) =>
-      announced("update", request.getUrn(), () => {
-        const { properties } = world.resources[request.getId()]!;
-        Object.assign(properties, request.getNews()!.toJavaScript());
-        return new proto.UpdateResponse().setProperties(structOf(properties));
-      }),
-    delete: (request: proto.DeleteRequest) =>
-      announced("delete", request.getUrn(), () => {
-        deleteResource(world, request.getId());
-        return new Empty();
-      }),
+    update: async (request: proto.UpdateRequest) => {
+      const properties = await change("update", request.getUrn(), (world) =>
+        Object.assign(world.resources[request.getId()]!.properties, request.getNews()!.toJavaScript()),
+      );
+      return new proto.UpdateResponse().setProperties(structOf(properties));
+    },
+    delete: async (request: proto.DeleteRequest) => {
+      await change("delete", request.getUrn(), (world) => deleteResource(world, request.getId()));
+      return new Empty();
+    },
   };
 }

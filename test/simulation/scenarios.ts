@@ -118,8 +118,8 @@ const killedDestroy = (killAt: RegExp) => async (datastore: DatastoreName) => {
   return stack;
 };
 
-/** Cases beside the matrix, by the title of their test. */
-export const scenarios: Record<string, Scenario> = {
+/** Scenarios about the order in which the engine deletes resources, which no datastore influences. By test title. */
+export const deletionScenarios: Record<string, Scenario> = {
   ...Object.fromEntries(
     Object.entries(narrowings).flatMap(([flags, flagsOf]) => [
       [`keeps needed members when a killed grow is reverted with ${flags}`, narrowed(killedGrow, flagsOf)],
@@ -145,7 +145,10 @@ export const scenarios: Record<string, Scenario> = {
   "is destroyed after a killed grow, if it is not protected": destroys((datastore) =>
     killed(datastore, unprotected(base), unprotected(large), dataMoved[datastore]),
   ),
+};
 
+/** Scenarios in which the datastore's planner takes part. By test title. */
+export const revertScenarios: Record<string, Scenario> = {
   "reverts a killed grow after a refresh": async (datastore) => {
     const stack = await killedGrow(datastore);
     assertOutcome(await stack.refresh(), "succeeded");

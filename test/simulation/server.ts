@@ -5,18 +5,19 @@ import { text } from "node:stream/consumers";
 import { Nova } from "./cloud";
 import { Guests } from "./guests";
 import { vaultAnswer } from "./secrets";
-import type { Listener, World } from "./world";
+import type { Participant } from "./world";
 
 type Service = Record<string, (...args: unknown[]) => unknown>;
 
-/** Serves the world's guests, its Nova and the Vault mock on a loopback port, for one `pulumi` command. */
-export async function serveWorld(world: World, listener: Listener): Promise<{ url: string; close(): void }> {
-  const services: Record<string, object> = { guests: new Guests(world, listener), nova: new Nova(world) };
+/** Serves the guests and Nova of each world below `/INDEX`, and the Vault mock, on a loopback port. */
+export async function serveWorlds(participants: Participant[]): Promise<{ url: string; close(): void }> {
   async function answer(request: IncomingMessage): Promise<object> {
-    const [, service = "", method = ""] = request.url!.split("/");
+    const [, index, name, method = ""] = request.url!.split("/");
     const body = await text(request);
-    if (service === "v1") return vaultAnswer;
-    return { result: await (services[service] as Service)[method]!(...(JSON.parse(body) as unknown[])) };
+    if (index === "v1") return vaultAnswer;
+    const { world, listener } = participants[Number(index)]!;
+    const service: object = name === "nova" ? new Nova(world) : new Guests(world, listener);
+    return { result: await (service as Service)[method]!(...(JSON.parse(body) as unknown[])) };
   }
   const server = createServer((request, response) => {
     void answer(request)

@@ -1,4 +1,4 @@
-import { assertConverges, assertOutcome } from "./convergence";
+import { assertMatches, assertOutcome } from "./convergence";
 import { base, type Program } from "./programs";
 import { Stack } from "./stack";
 import type { DatastoreName } from "./world";
@@ -19,7 +19,7 @@ export const deployed = (datastore: DatastoreName, program: Program): Promise<St
   shared([datastore, program], async () => {
     const isStopped = program.state === "stopped";
     const stack = isStopped ? await deployed(datastore, { ...program, state: "running" }) : Stack.empty(datastore);
-    await assertConverges(stack, program);
+    assertMatches(stack, program, await stack.up(program));
     return stack;
   });
 

@@ -4,6 +4,7 @@ import { decrypt } from "./secrets";
 export interface StoredResource {
   urn: string;
   type: string;
+  id?: string;
   outputs?: Record<string, unknown>;
 }
 

@@ -1,7 +1,7 @@
 import { describeMatrix } from "./matrix";
-import { scenarios } from "./scenarios";
+import { deletionScenarios, revertScenarios } from "./scenarios";
 import { sharedEnvironment } from "./stack";
-import type { DatastoreName } from "./world";
+import { datastores, type DatastoreName } from "./world";
 
 /** Defines all tests of killed runs for one datastore. */
 export function describeKills(datastore: DatastoreName): void {
@@ -10,7 +10,12 @@ export function describeKills(datastore: DatastoreName): void {
     before(sharedEnvironment);
     describe("kill matrix", () => describeMatrix(datastore));
     describe("scenarios", () => {
-      for (const [title, scenario] of Object.entries(scenarios)) it(title, () => scenario(datastore));
+      // The datastores share the deletion scenarios among them.
+      const share = Object.entries(deletionScenarios).filter(
+        (_, index) => datastores[index % datastores.length] === datastore,
+      );
+      for (const [title, scenario] of [...share, ...Object.entries(revertScenarios)])
+        it(title, () => scenario(datastore));
     });
   });
 }

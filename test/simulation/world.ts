@@ -43,8 +43,8 @@ export interface Server {
   flavor: string;
   image: string;
   keyPair: string;
-  /** How often the server has been rebuilt. Each disk has its own host key. */
-  rebuilds: number;
+  /** How often the server has been rebuilt with each image. Each disk has its own host key. */
+  rebuilds: Record<string, number>;
   authorizedKeys: string;
   /** The ID of the attached volume. */
   volume?: string;
@@ -92,6 +92,14 @@ export interface Event {
 
 /** A listener that throws makes the action fail. */
 export type Listener = (event: Event) => void | Promise<void>;
+
+/** A world, and the listener to its events during one command. */
+export interface Participant {
+  world: World;
+  listener: Listener;
+  /** Set if the world has answered differently from the first world of the command. */
+  divergence?: string;
+}
 
 export const emptyWorld = (datastore: DatastoreName): World => ({
   datastore,

@@ -12,6 +12,7 @@ const { LanguageRuntimeService } = require("@pulumi/pulumi/proto/language_grpc_p
 const { ResourceProviderService } = require("@pulumi/pulumi/proto/provider_grpc_pb");
 const { Empty } = require("google-protobuf/google/protobuf/empty_pb");
 const declare = require("./program");
+const lockstep = require("./lockstep");
 const redirect = require("./redirect");
 
 // The SDK records a stack trace for each promise and sends debug messages that nobody reads, and parsing an SSH key
@@ -24,6 +25,8 @@ const parsedKeys = new Map();
 sshpk.parsePrivateKey = (key) => cached(parsedKeys, key, () => parsePrivateKey(key));
 
 const providerFolder = dirname(require.resolve("pulumi-openstack-datastores/provider"));
+// Each provider listens for the engine's request to cancel.
+require("events").defaultMaxListeners = 100;
 const compiled = new Map();
 const resolved = new Map();
 
@@ -55,9 +58,14 @@ function isolatedRequire(console) {
 }
 
 /** Returns the gRPC methods of the SDK's own dynamic provider, which the SDK does not export. */
-function dynamicProvider(world, console) {
+function dynamicProvider(world, console, authorities) {
   const load = isolatedRequire(console);
   redirect((path) => load(join(providerFolder, path)), world);
+  // The providers of one command create the same sequence of CAs. With random ones they could never answer alike.
+  const certificates = load(join(providerFolder, "security/certificates"));
+  const { newAuthority } = certificates;
+  let calls = 0;
+  certificates.newAuthority = (...args) => cached(authorities, [calls++, ...args].join(), () => newAuthority(...args));
   let service;
   class Server {
     addService = (_, implementation) => (service = implementation);
@@ -84,7 +92,8 @@ function dynamicProvider(world, console) {
 }
 
 let servers = [];
-let printed = [];
+let providers = [];
+let reports = [];
 
 function serve(service, implementation) {
   const server = new grpc.Server();
@@ -98,19 +107,24 @@ function serve(service, implementation) {
 }
 
 const requests = {
-  async begin({ cluster, world }) {
-    const lines = (printed = []);
-    const print = (...args) => void lines.push(format(...args));
-    const program = new LanguageServer(async () => declare(cluster));
+  async begin({ cluster, worlds }) {
+    const authorities = new Map();
+    reports = worlds.map(() => ({ printed: [] }));
+    providers = reports.map(({ printed }, index) => {
+      const print = (...args) => void printed.push(format(...args));
+      return dynamicProvider(worlds[index], { log: print, error: print, warn: print }, authorities);
+    });
     return {
-      language: await serve(LanguageRuntimeService, program),
-      provider: await serve(ResourceProviderService, dynamicProvider(world, { log: print, error: print, warn: print })),
+      language: await serve(LanguageRuntimeService, new LanguageServer(async () => declare(cluster))),
+      provider: await serve(ResourceProviderService, lockstep(providers, reports)),
     };
   },
   async end() {
     for (const server of servers) server.forceShutdown();
     servers = [];
-    return { printed };
+    // The SDK keeps references to the servers. Without this, the providers of past commands would fill the memory.
+    providers.length = 0;
+    return reports;
   },
 };
 
