@@ -17,14 +17,30 @@ interface Membership {
 type Filling = "bootstrap" | "initiate" | "remove" | "join";
 
 /** Sets aside what members took along when they left. A shard that was out of the cluster first stops for that. */
-export function cleanReturned({ sets, sharding, staying }: Membership): Step<"leave" | "clean">[] {
+export function cleanReturned(membership: Membership): Step<"leave" | "clean">[] {
+  const { sets, sharding, staying } = membership;
   const retired = sets.filter((set) => isRetired(set, sharding)).flatMap((set) => set.staying);
   const running = namesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
-  const left = namesWhere(staying, (sight) => sight.is === "down" && sight.left);
+  const former = formerMembers(membership);
+  const stopping = namesOf(ups(former));
+  const left = namesWhere([...staying, ...former], (sight) => sight.is === "down" && sight.left);
   return [
+    ...together("leave", stopping).map((step) => ({ ...step, what: "shard" })),
     ...together("leave", running).map((step) => ({ ...step, what: "shard", words: "they join anew" })),
-    ...together("clean", [...running, ...left]),
+    ...together("clean", [...running, ...stopping, ...left]),
   ];
+}
+
+/**
+ * Returns the unwanted members of shards that the cluster has removed and that are now initiated again with fewer
+ * members. They must stop and set their data aside first, because no replica set is initiated beside a member with data.
+ */
+function formerMembers({ sets, sharding, leaving }: Membership): Sights {
+  const isRemoved = (set: ReplicaSet) => set.isShard && sharding !== undefined && !(set.name in sharding.shards);
+  const returning = sets
+    .filter((set) => set.staying.length > 0 && isRemoved(set) && (isRetired(set, sharding) || !set.primary))
+    .map(({ name }) => name);
+  return leaving.filter(([name]) => returning.includes(groupOf(name)));
 }
 
 /**
@@ -75,8 +91,10 @@ export const addShards = ({ sets, sharding }: Membership): Step<"add">[] =>
     }));
 
 /** Members that are no longer wanted leave: of a replica set in turn, its primary last; a shard once others have its data. */
-export function letLeave({ sets, sharding, leaving }: Membership): Step<"drain" | "leave">[] {
-  const running = namesWhere(leaving, ({ is }) => is === "up");
+export function letLeave(membership: Membership): Step<"drain" | "leave">[] {
+  const { sets, sharding, leaving } = membership;
+  const stopped = namesOf(formerMembers(membership));
+  const running = namesWhere(leaving, ({ is }, name) => is === "up" && !stopped.includes(name));
   const primaries = sets.flatMap(({ primary }) => primary?.[0] ?? []);
   const shards = sets.filter(({ staying }) => staying.length === 0);
   const isAlone = (name: string) => !shards.some((set) => set.name === groupOf(name));
