@@ -250,8 +250,11 @@ function commitVersion({ wanted, staying, hop }: Outlook): Step<"commit">[] {
   const versions = new Set(running.map(([name, { version }]) => hop[name]?.to ?? version));
   const [version] = versions;
   const late = running.find(([name, { features }]) => isBehind(name, { features, version }));
-  if (versions.size !== 1 || !late) return [];
-  const words = `to the features of ${version}: there is no way back to ${late[1].features} after this`;
+  // A preview does not know the features if no config server answered last time. They are old until all are upgraded.
+  const isKnown = running.some(([name, { features }]) => roleOf(name) === "config" && features !== undefined);
+  const former = isKnown ? late?.[1].features : Object.values(hop)[0]?.from;
+  if (versions.size !== 1 || former === undefined) return [];
+  const words = `to the features of ${version}: there is no way back to ${former} after this`;
   return [{ do: "commit", on: wanted.members.filter((name) => !hasVolume(name)).slice(0, 1), what: version, words }];
 }
 

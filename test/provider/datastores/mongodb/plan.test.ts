@@ -77,6 +77,13 @@ describe("mongodb: what a preview remembers", () => {
     deepEqual(answer({ members: cluster }, recalled(seenAs("db-1=elects"))), []);
   });
 
+  it("lists the commit of an upgrade although all config servers were starting", () => {
+    const seen = seenAs("all=is:7.0", "db-config=is:8.0:7.0", "db-config=down", "db-config=cut-in:start:0");
+    const outdated = cluster.filter((name) => !name.includes("config"));
+    const due = { resize: {}, rebuild: Object.fromEntries(outdated.map((name) => [name, "debian-13"])) };
+    match(answer({ members: cluster, version: "8.0", due }, recalled(seen)).join("; "), /commit db-router-1/);
+  });
+
   it("of a member of which nothing is known beside others is that it is one of them", () => {
     const { "db-2-3": _, ...others } = running(cluster);
     deepEqual(answer({ members: cluster }, recall(cluster, others)), []);
