@@ -313,9 +313,11 @@ function restartMembers(outlook: Outlook): Step<Do>[] {
 /** Members write their files anew in the format of another major version, once all have that. */
 function upgradeFiles({ hop, wanted, staying }: Outlook): Step<"upgrade">[] {
   const [change] = Object.values(hop);
-  const isOld = (sight: Sight) => "files" in sight && sight.files !== undefined && sight.files !== sight.version;
+  // A new server has no version installed yet. It gets the one that last opened the data on its volume.
+  const installed = ({ version, writtenBy }: Prepared) => version ?? writtenBy;
+  const isOld = (sight: Sight) => "files" in sight && sight.files !== undefined && sight.files !== installed(sight);
   const on = change ? wanted.members : namesWhere(staying, isOld);
-  const versionOf = (name: string) => change?.to ?? (new Map(staying).get(name) as Prepared).version;
+  const versionOf = (name: string) => change?.to ?? installed(new Map(staying).get(name) as Prepared);
   return oneByOne("upgrade", on).map((step) => ({ ...step, words: `files of ${versionOf(step.on[0]!)}` }));
 }
 

@@ -24,6 +24,18 @@ const answer = (want: Wanted, seen: Seen): string[] => answerOf(cassandra, want,
 const seenAs = (count: number, ...words: string[]): Seen => words.reduce(happened, running(named(count)));
 const nothingIsToDo = (seen: Record<string, Sight>) => deepEqual(answer({ members: Object.keys(seen) }, seen), []);
 
+describe("cassandra: a new server over the volume of a member that had left", () => {
+  it("gets no upgrade of files that already have the cluster's version", () => {
+    const seen = seenAs(4, "all=is:5.0", "db-4=left");
+    const steps = answer({ members: named(4), version: "5.0" }, { ...seen, "db-4": underNew(seen["db-4"]!) });
+    match(steps.join("; "), /install db-4.*join db-4/);
+    deepEqual(
+      steps.filter((step) => step.startsWith("upgrade")),
+      [],
+    );
+  });
+});
+
 describe("cassandra: what a preview remembers", () => {
   const recalled = (seen: Seen) => recall(Object.keys(seen), kept(seen));
 
