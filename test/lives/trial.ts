@@ -1,5 +1,5 @@
 import { deepEqual, ok } from "node:assert/strict";
-import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
@@ -12,6 +12,7 @@ import { connect } from "../../provider/guest/ssh";
 import { chapters, pass } from "../../tools/chapters";
 import { inOrder } from "../support/inOrder";
 import { today, upCutAt, type Kind, type Moment } from "./cuts";
+import { endedSteps, killAfter } from "./kill";
 import { mostASecond, Writer, type Database } from "./writer";
 
 const folder = `${devcloud}.trial`;
@@ -190,6 +191,20 @@ export abstract class Trial {
     await this.up();
   }
 
+  /** Kills a run and all its processes once it has finished a step `times` times. Fails if it never gets there. */
+  killAfter(step: string, times = 1): Promise<void> {
+    return killAfter(this.stack, step, times, this.runMinutes);
+  }
+
+  /** Runs `pulumi up`, and returns the steps that it finished, such as `leave orders-4`. */
+  async stepsOfUp(): Promise<string[]> {
+    const before = endedSteps(this.stack).length;
+    await this.up();
+    const steps = endedSteps(this.stack).slice(before);
+    console.log(`        then: ${steps.join("; ")}`);
+    return steps;
+  }
+
   /** Cuts one run in each of these steps, as today's seed draws it. `first` is the place of the first in the life. */
   async cutEach(steps: string[], first: number): Promise<void> {
     for (const [index, step] of steps.entries())
@@ -233,6 +248,16 @@ export abstract class Trial {
         return false;
       },
     );
+  }
+
+  /** Runs a command on a member over a new connection, which also works after a reboot or while other members are off. */
+  async runOn(name: string, command: string): Promise<string> {
+    const access = { user: "debian", privateKey: readFileSync(this.stack.keyFile, "utf8") };
+    const { guest, close } = await connect(
+      { name, address: this.cluster.address(name) },
+      { run: "", seconds: 20, access, secrets: [], say: () => undefined },
+    );
+    return (await guest.look(command).finally(close)).trim();
   }
 
   /** What the cloud itself says of its servers and volumes, by their names. */
@@ -289,6 +314,11 @@ export abstract class Trial {
   async untilItWrites(): Promise<void> {
     const before = this.writer!.soFar().length;
     await until("the client to write again", async () => this.writer!.soFar().length > before, 300);
+  }
+
+  /** Returns the time at which the client's first write after `time` was acknowledged, in milliseconds. */
+  firstWriteAfter(time: number): number {
+    return this.writer!.firstAfter(time);
   }
 
   private lost = (): Promise<Lost[]> => this.lostOf(this.writer!.soFar());
@@ -359,7 +389,7 @@ export abstract class Trial {
     );
     await this.again();
     deepEqual(await this.lost(), []);
-    const steps = existsSync(compared) ? readFileSync(compared, "utf8").trim().split("\n") : [];
+    const steps = endedSteps(this.stack);
     console.log(`        ${steps.length} steps ended as the simulated guests predict`);
     ok(steps.length > 0);
   }

@@ -29,6 +29,8 @@ export const mostASecond = 1000 / pause;
  */
 export class Writer {
   private acknowledged: number[] = [];
+  /** The time of each acknowledgement, in milliseconds. */
+  private readonly times: number[] = [];
   private id = 0;
   private running = true;
   /** Milliseconds after which it gives a row up. */
@@ -60,6 +62,13 @@ export class Writer {
     return [...this.acknowledged];
   }
 
+  /** Returns the time of the first acknowledgement after `time`. */
+  firstAfter(time: number): number {
+    const first = this.times.find((each) => each > time);
+    if (first === undefined) throw new Error(`no row was acknowledged since ${new Date(time).toISOString()}`);
+    return first;
+  }
+
   /** These are known to be gone. */
   forget(lost: { id: number }[]): void {
     const ids = new Set(lost.map(({ id }) => id));
@@ -87,6 +96,7 @@ export class Writer {
         this.phase.rows += 1;
         this.last = now;
         this.acknowledged.push(id);
+        this.times.push(now);
         await sleep(this.database.pause ?? pause);
       } catch (error) {
         this.lastFailure = String(error);

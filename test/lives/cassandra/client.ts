@@ -1,4 +1,4 @@
-import { auth, Client as Driver, types } from "cassandra-driver";
+import { auth, Client as Driver, policies, types } from "cassandra-driver";
 import type { Database } from "../writer";
 
 export interface Access {
@@ -71,5 +71,7 @@ export const driverOf = (
     localDataCenter: dataCenter,
     authProvider: new auth.PlainTextAuthProvider(name, password),
     sslOptions: { ca: authorities, rejectUnauthorized: true },
+    // The default backs off for up to ten minutes, which would count as an outage of the cluster.
+    policies: { reconnection: new policies.reconnection.ConstantReconnectionPolicy(1000) },
     queryOptions: { consistency: consistencies.localQuorum },
   });

@@ -153,6 +153,12 @@ export class RedisTrial extends Trial {
       );
   }
 
+  /** Returns how many of the keys that `fill` wrote are there. */
+  async countFilled(keys: number): Promise<number> {
+    const found = await inPieces(keys, (index) => this.writing!.cluster.exists(`filled:${index}`));
+    return found.filter(Boolean).length;
+  }
+
   /** So many keys of this many bytes, which no compression makes fewer. */
   async fillWithBlobs(keys: number, bytes: number): Promise<void> {
     const { cluster } = this.writing!;
