@@ -158,7 +158,7 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
       change({ secured: true });
       break;
     case "clean":
-      change({ hasHadData: false, id: undefined });
+      change({ data: false, hasHadData: false, left: false, id: undefined });
       break;
     // One that read its data may answer before it comes to that.
     case "start":
@@ -205,7 +205,7 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
       on.forEach((name) => {
         const id = (next[name] as Up).id;
         for (const [, view] of ups(next)) view.knows = view.knows.filter((each) => each !== id);
-        next[name] = { is: "down", data: true, id, ...prepared, ...marks(next[name]!), left: true };
+        next[name] = { is: "down", data: true, id, ...prepared, ...marks(next[name]!), hasHadData: true, left: true };
       });
       break;
     case "rebuild":
