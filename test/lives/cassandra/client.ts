@@ -19,11 +19,11 @@ export class Client implements Database {
     private readonly authorities: string[],
   ) {}
 
-  static async start(access: Access): Promise<Client> {
+  static async start(access: Access, copies = 3): Promise<Client> {
     const authorities = [access.caCertificate];
     const driver = driverOf(access, "admin", access.password, authorities);
     await driver.execute(
-      `CREATE KEYSPACE IF NOT EXISTS written WITH replication = {'class': 'NetworkTopologyStrategy', '${access.dataCenter}': 3}`,
+      `CREATE KEYSPACE IF NOT EXISTS written WITH replication = {'class': 'NetworkTopologyStrategy', '${access.dataCenter}': ${copies}}`,
     );
     await driver.execute("CREATE TABLE IF NOT EXISTS written.rows_ (id int PRIMARY KEY, filler text)");
     return new Client(driver, authorities);

@@ -18,7 +18,11 @@ export class CassandraTrial extends Trial {
   protected override readonly runMinutes = 40;
   private writing: Client | undefined;
 
-  constructor(suite: Mocha.Suite) {
+  /** `copies` is the replication factor of the rows that the client writes. */
+  constructor(
+    suite: Mocha.Suite,
+    private readonly copies = 3,
+  ) {
     super(suite, { program: join(__dirname, "program"), cluster: "events", model: join(__dirname, "compared") });
     // A member joins in minutes, and a change may have each member restart.
     suite.timeout("60m");
@@ -140,7 +144,7 @@ export class CassandraTrial extends Trial {
     });
 
   protected override async client(): Promise<Database> {
-    return (this.writing = await Client.start(await this.outputs<Access>()));
+    return (this.writing = await Client.start(await this.outputs<Access>(), this.copies));
   }
 
   protected override async lostOf(acknowledged: number[]): Promise<Lost[]> {

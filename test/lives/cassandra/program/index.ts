@@ -23,7 +23,7 @@ const events = new CassandraCluster("events", {
   upgradeTrigger: config.get("upgradeTrigger"),
   state: config.get("state") as State | undefined,
   password: config.get("password"),
-  allowUnsafe: [Unsafe.UnevenRacks],
+  allowUnsafe: [Unsafe.UnevenRacks, Unsafe.UnderThreeMembers],
   allowedCidrs: [`${config.require("client")}/32`],
   access: { user: "debian", privateKey: readFileSync(config.require("privateKeyFile"), "utf8") },
   deletionProtection: config.getBoolean("deletionProtection"),

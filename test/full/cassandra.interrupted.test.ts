@@ -1,0 +1,61 @@
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { CassandraTrial } from "../lives/cassandra/trial";
+import { recoversFromReboot } from "../lives/reboots";
+
+const rows = 2000;
+const two = ["events-1", "events-2"];
+
+// The reverts run no `pulumi refresh`, and each `pulumi up` has `--skip-preview`.
+describe("a Cassandra cluster on real guests after killed and reverted runs, and after reboots", function () {
+  // With one copy of each row, no other member can stand in for one that is deleted too early.
+  const trial = new CassandraTrial(this, 1);
+  const ringSize = async () => Object.keys(await trial.ring("events-1")).length;
+
+  async function hasTwoMembersAndAllRows(): Promise<void> {
+    deepEqual(await trial.servers(), two);
+    deepEqual((await trial.whereabouts()).volumes, two);
+    deepEqual(trial.cluster.names, two);
+    equal(await trial.count("single"), rows);
+    await trial.nothingToDo();
+  }
+
+  it(`is created with two members and ${rows} rows, and a client starts to write`, async () => {
+    await trial.want({ members: 2, zones: ["az1"], deletionProtection: true });
+    await trial.up();
+    await trial.whole(two);
+    await trial.write();
+    await trial.fill("single", { copies: 1, rows, bytes: 200 });
+  });
+
+  it("moves the rows of a third member back before it deletes that member's server", async () => {
+    const grow = async () => {
+      await trial.want({ members: 3 });
+      // After these steps the other members no longer have the rows that the new one took over.
+      await trial.killAfter("tidy", 2);
+      equal(await ringSize(), 3);
+      await trial.want({ members: 2 });
+      ok((await trial.stepsOfUp()).includes("leave events-3"));
+    };
+    await trial.during("grow 2 to 3, killed and reverted", grow, { within: 120 });
+    await hasTwoMembersAndAllRows();
+  });
+
+  it("takes a member back that had left the ring", async () => {
+    const shrink = async () => {
+      await trial.want({ members: 1 });
+      await trial.killAfter("leave");
+      equal(await ringSize(), 1);
+      await trial.want({ members: 2 });
+      ok((await trial.stepsOfUp()).includes("join events-2"));
+    };
+    await trial.during("shrink 2 to 1, killed and reverted", shrink, { within: 120 });
+    await hasTwoMembersAndAllRows();
+  });
+
+  it("serves again by itself after all members reboot", () => recoversFromReboot(trial, "reboot of all members"));
+
+  it("has lost no acknowledged row", async () => {
+    await trial.nothingLost();
+    equal(await trial.count("single"), rows);
+  });
+});
