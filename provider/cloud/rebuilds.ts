@@ -4,10 +4,10 @@ import type { Member } from "../planning/topology";
 import { givenBefore, noCloud, unsettled } from "./machines";
 import { UnknownImage, type Cloud } from "./nova";
 
-/** What the state records about the images of a cluster's servers. */
+/** The stored state's record of the images of a cluster's servers. */
 export type Recorded = Pick<Outputs, "known" | "servers" | "images">;
 
-/** What only `pulumi up` knows. */
+/** Information that is available only during `pulumi up`. */
 export interface Change {
   /** The state as Pulumi stored it, before the journal marked any image as unsettled. */
   stored: Recorded;

@@ -1,6 +1,6 @@
 import type { NodeSSH } from "node-ssh";
 
-/** How each connection ended, if it has. The first cause counts. */
+/** The first cause of each ended connection. */
 const endings = new WeakMap<NodeSSH, "dropped" | "closed">();
 
 function noteEnding(ssh: NodeSSH, ending: "dropped" | "closed"): void {

@@ -20,7 +20,7 @@ export type KeysAfterRebuild = (member: Member) => Promise<string[] | undefined>
  */
 export class Guests {
   private readonly connections = new Map<string, Promise<Connection>>();
-  /** Those of `connections` that were established. */
+  /** The entries of `connections` that connected successfully. */
   private readonly established = new Map<string, Connection>();
   private readonly pins: Record<string, string>;
   /** Host keys that the cloud has told of guests with a new disk. */

@@ -8,7 +8,7 @@ import type { MemberSight } from "../member/sight";
 import type { Approved } from "../planning/approval";
 import { reconcile } from "./reconcile";
 
-/** How many times a run reconnects, and how many seconds it waits for the members each time. */
+/** The maximum number of reconnections in a run, and the seconds to wait for the members each time. */
 export const limits = { reconnections: 5, seconds: 120 };
 
 /**

@@ -39,7 +39,7 @@ RestartSec=5
 WantedBy=multi-user.target
 `;
 
-/** What the database's unit gains. The plus runs a command as root; the minus ignores its failure. */
+/** A drop-in for the database's unit. The prefix `+` runs a command as root, and `-` ignores its failure. */
 const databaseUnitText = `[Service]
 ExecCondition=+${script} may-start
 ExecStartPost=-+${script} started

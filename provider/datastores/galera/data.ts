@@ -5,7 +5,7 @@ import { isKnown, type Data } from "./sight";
 import { isTransferred } from "./transfer";
 import type { Vendor } from "./vendor";
 
-/** What Galera's own files and InnoDB's tell of the data below the volume's root. */
+/** Reads the state of the data from Galera's and InnoDB's files below the volume's root. */
 export const lookAtData = `
 data=$root/${dataDirectory}
 [ ! -e "$data/ibdata1" ] || echo tablespace=yes
@@ -34,7 +34,7 @@ ${isReplaying} || ${start} || ${isReplaying}`;
 
 const unknown = "00000000-0000-0000-0000-000000000000";
 
-/** What a data directory's files say, by name. */
+/** The values read from a data directory's files, by name. */
 export type Files = Record<string, string | undefined>;
 
 /** Judges from the files in a data directory what the data are. */
