@@ -37,7 +37,7 @@ export interface Trying {
 /** A cluster on real guests: a stack of a program, its members as a person reaches them, a client that writes. */
 export abstract class Trial {
   stack!: Stack;
-  /** The longest that a run which is to be cut may take. */
+  /** The time limit of one `pulumi up`. */
   protected readonly runMinutes: number = 18;
   /** When, in milliseconds; 0 until it has. */
   private begun = 0;
@@ -119,7 +119,9 @@ export abstract class Trial {
     this.reached = await members(this.stack);
   }
 
-  readonly up = () => this.stack.pulumi(["up", "--yes", "--skip-preview"]);
+  /** Runs `pulumi up`. A run that hangs is killed before the test times out, so that the failure shows its output. */
+  readonly up = () =>
+    this.stack.pulumi(["up", "--yes", "--skip-preview"], { timeout: this.runMinutes * 60_000, killSignal: "SIGKILL" });
   readonly refresh = () => this.stack.pulumi(["refresh", "--yes", "--skip-preview"]);
   readonly nothingToDo = () => this.stack.pulumi(["preview", "--expect-no-changes"]);
 

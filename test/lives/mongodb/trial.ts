@@ -23,6 +23,7 @@ async function ownPackages(version: Major): Promise<{ source: string; key: strin
 
 /** The cluster `catalog` of the program beside this file. */
 export class MongoDbTrial extends Trial {
+  protected override readonly runMinutes = 40;
   private writing: Client | undefined;
 
   constructor(suite: Mocha.Suite, version: Major = "8.0") {

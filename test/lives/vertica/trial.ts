@@ -13,6 +13,7 @@ const rowsPerMib = 256;
 
 /** The cluster `warehouse` of the program beside this file, with the stand-in for Vertica. */
 export class VerticaTrial extends Trial {
+  protected override readonly runMinutes = 28;
   private writing: Client | undefined;
 
   constructor(suite: Mocha.Suite) {
