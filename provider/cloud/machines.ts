@@ -1,7 +1,7 @@
 import { isSettled, type Cloud } from "./nova";
 import { reason, Refused } from "../errors";
 import { eventually } from "../eventually";
-import { flavorOf, imageOf } from "../document/servers";
+import { flavorOf, imageOf, unsettled } from "../document/servers";
 import type { Due, Member } from "../planning/topology";
 
 /**
@@ -12,9 +12,6 @@ export interface Given {
   flavors: Record<string, string>;
   images: Record<string, string>;
 }
-
-/** No flavor's and no image's name, so it is none that is asked for: whatever is, Nova is asked what the server has. */
-export const unsettled = "";
 
 /** Seconds for a server to boot as far as to tell its host keys. */
 const keysSeconds = 120;

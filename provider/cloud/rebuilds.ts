@@ -1,7 +1,7 @@
 import type { Outputs } from "../document/inputs";
-import { imageOf } from "../document/servers";
+import { imageOf, unsettled } from "../document/servers";
 import type { Member } from "../planning/topology";
-import { givenBefore, noCloud, unsettled } from "./machines";
+import { givenBefore, noCloud } from "./machines";
 import { UnknownImage, type Cloud } from "./nova";
 
 /** The stored state's record of the images of a cluster's servers. */

@@ -1,6 +1,6 @@
 import type { Document, Raw } from "./changes";
 import type { Authority, Inputs, JournalEntry, Outputs } from "./inputs";
-import { flavorOf, imageOf } from "./servers";
+import { flavorOf, imageOf, unsettled } from "./servers";
 import { plain } from "./unknowns";
 
 /** The arguments with which a run may have changed members. */
@@ -74,9 +74,6 @@ export function possibleMembers(
   const unwanted = runs.flatMap((run) => run.members).filter(({ name }) => !wanted.some((each) => each.name === name));
   return [...new Map([...known, ...unwanted].map((member) => [member.name, member])).values()];
 }
-
-/** The value in `flavors` and `images` for a server whose flavor or image only Nova can tell. */
-const unsettled = "";
 
 /**
  * Returns the stored state as it would be if the interrupted runs had failed in order: it lists their members and SSH

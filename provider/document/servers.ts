@@ -69,6 +69,9 @@ export const resized = (was: Raw, wanted: Raw, members: string[]): string[] =>
     return before !== undefined && then !== undefined && before !== then;
   });
 
+/** Stored in `flavors` and `images` when only Nova can tell what a server has. It equals no flavor or image name. */
+export const unsettled = "";
+
 /** The flavor that a member's server is asked to have; undefined while it is not known. */
 export function flavorOf(servers: Raw, name: string): string | undefined {
   if (isUnknown(servers) || isUnknown(servers.memberOverrides)) return undefined;
