@@ -26,7 +26,7 @@ export interface RunOptions {
 
 export interface Result {
   outcome: "succeeded" | "failed" | "killed";
-  /** What the CLI and the provider printed. */
+  /** The output of the CLI and the provider. */
   output: string;
   /** The actions that were completed in the world, in order. */
   actions: string[];
@@ -146,7 +146,7 @@ export class Command {
 /** Holds a killed run until its processes are gone. */
 const never = new Promise<void>(() => undefined);
 
-/** What the host reports about the provider of one world. */
+/** The host's report on the provider of one world. */
 interface Report {
   printed: string[];
   divergence?: string;

@@ -56,7 +56,7 @@ const unmet = (expectations: Expectation[]): string[] =>
     .filter(([, actual, expected]) => !isDeepStrictEqual(actual, expected))
     .map(([what, actual, expected]) => `${what} is ${JSON.stringify(actual)}, not ${JSON.stringify(expected)}`);
 
-/** How the world differs from the program. Only the CA certificates, which no program names, come from the state. */
+/** Lists the differences between the world and the program. Only the CA certificates come from the state. */
 export function differences(stack: Stack, program: Program): string[] {
   const { world } = stack;
   const members = membersOf(world.datastore, program);

@@ -25,7 +25,7 @@ export type State = Prepared & {
   tables?: string;
   features?: string;
   kSafety?: { is: number; wanted: number };
-  /** What the models remember of a process that is down. */
+  /** The state that the models keep for a process that is down. */
   was?: { features?: string };
   catalog?: unknown;
 };
@@ -55,7 +55,7 @@ function rejectsRun(world: World, { authority }: Desired, name: string): boolean
   return !certificatesIn(process.bundle).some((certificate) => bundle(authority).includes(certificate));
 }
 
-/** What the datastore's `observe` reports for a member. */
+/** Returns the status that the datastore's `observe` reports for a member. */
 export function observe(world: World, desired: Desired, name: string): MemberSight {
   const isRejected = rejectsRun(world, desired, name);
   if (isRejected && stateOf(world, name).hasHadData)
@@ -192,7 +192,7 @@ function updateProcesses(world: World): void {
   }
 }
 
-/** Why the cluster still needs a member's server and volume; undefined if it does not. */
+/** Returns the reason why the cluster still needs a member's server and volume, if it does. */
 export function whyNeeded(world: World, name: string): string | undefined {
   const self = world.model[name] as State | undefined;
   if (!self) return undefined;

@@ -23,7 +23,7 @@ export interface Model<State = Record<string, MemberSight>> {
   during(state: State, step: Step, wanted: string[]): State[];
   /** Whether the other members still count this one as part of the cluster. */
   isListed(state: State, name: string): boolean;
-  /** Why the running cluster is not a healthy one of exactly these members. */
+  /** Returns the reasons why the running cluster is not a healthy one of exactly these members. */
   problems(state: State, members: string[]): string[];
   /** The members that a member's configuration file names. */
   peers(members: Member[], name: string): Member[];

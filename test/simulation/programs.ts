@@ -134,7 +134,7 @@ export function privateKeyOf(name: string): string {
   return createPrivateKey({ key, format: "der", type: "pkcs8" }).export({ format: "pem", type: "pkcs8" }) as string;
 }
 
-/** What `processes/program.js` declares. Volumes are deleted with their members. */
+/** The cluster that `processes/program.js` declares. Volumes are deleted with their members. */
 export function declarationOf(datastore: DatastoreName, program: Program): { component: string; args: object } {
   const { component, versions, sizes, args } = datastores[datastore];
   const { flavor, image, authorities, state } = program;

@@ -10,7 +10,7 @@ export interface World {
   datastore: DatastoreName;
   /** The cloud's resources, by ID. */
   resources: Record<string, Resource>;
-  /** How many resources of each type and name have been created. IDs are derived from it. */
+  /** The number of created resources of each type and name. IDs are derived from it. */
   generations: Record<string, number>;
   /** By ID. */
   servers: Record<string, Server>;
@@ -43,7 +43,7 @@ export interface Server {
   flavor: string;
   image: string;
   keyPair: string;
-  /** How often the server has been rebuilt with each image. Each disk has its own host key. */
+  /** The number of rebuilds with each image. Each disk has its own host key. */
   rebuilds: Record<string, number>;
   authorizedKeys: string;
   /** The ID of the attached volume. */
@@ -66,7 +66,7 @@ export interface Process extends Configuration {
   loaded: string[];
 }
 
-/** What the provider asks of the members. */
+/** A request from the provider to the members. */
 export interface Desired {
   want: Topology<Options>;
   passwords: string[];

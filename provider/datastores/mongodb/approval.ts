@@ -1,7 +1,7 @@
 import { commonRules, disruptive, irreversible, unrestricted, type ApprovalRules } from "../../planning/approval";
 import type { Do } from "./plan";
 
-/** Which steps a run may perform only if its preview listed them. */
+/** Says for each step whether a run may perform it only if its preview listed it. */
 export const approval: ApprovalRules<Do> = {
   ...commonRules,
   // A member starts on its own data, as it does at a boot.

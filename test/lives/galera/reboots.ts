@@ -41,7 +41,7 @@ systemctl enable --quiet --no-reload boot-delay`,
     return until("all members to have rebooted", areBack, seconds);
   }
 
-  /** How often the agent of each member has logged this since the member's boot. */
+  /** Counts the lines with this text that each member's agent has logged since the boot. */
   logged(text: string, names = this.trial.cluster.names): Promise<number[]> {
     return Promise.all(names.map((name) => this.trial.told(name, text, "-b -t datastores-recovery")));
   }

@@ -61,7 +61,7 @@ describe("a run whose SSH connection drops", () => {
   let fleet: Fleet;
   let boxes: Record<string, Box>;
   let servers: Record<string, Sshd>;
-  /** What happens the next times that a member is observed or gets a step, by keys such as `restart orders-2`. */
+  /** Actions to run the next times that a member is observed or gets a step, by keys such as `restart orders-2`. */
   let hooks: Record<string, Hook[]>;
   let renew: () => void;
 

@@ -14,7 +14,7 @@ const other = uuid.replace("6a1f", "7b2f");
 const mostly = <T>(usual: T, ...rare: T[]) =>
   fc.oneof({ weight: 12, arbitrary: fc.constant(usual) }, { weight: 2, arbitrary: fc.constantFrom(...rare) });
 
-/** What lies on the volume of a member that is down, and what its database answers when asked for its position. */
+/** The files on the volume of a member that is down, and the position that its database reports. */
 const disks = fc.record({
   files: fc.record({
     tablespace: mostly<string | undefined>("yes", "yes", "yes", undefined),

@@ -30,7 +30,7 @@ describe("the connections between Galera's recovery agents", () => {
     writeFileSync(join(folder, "server.key"), key, { mode: 0o600 });
   }
 
-  /** What db-2 gets when it expects this member at the server's address. */
+  /** Returns the answer that db-2 gets when it expects this member at the server's address. */
   const ask = <T = string>(name = "db-1") =>
     modules().evaluate<T>("import peers\nresult = peers.ask(*given)", [
       name,
