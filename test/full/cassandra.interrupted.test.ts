@@ -1,14 +1,18 @@
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { memberPort, optionsFile } from "../../provider/datastores/cassandra/configuration";
 import { CassandraTrial } from "../lives/cassandra/trial";
 import { recoversFromReboot } from "../lives/reboots";
+import { until } from "../lives/trial";
 
 const rows = 2000;
 const two = ["events-1", "events-2"];
+const retry = "datastores-cassandra-retry.service";
 
 // The reverts run no `pulumi refresh`, and each `pulumi up` has `--skip-preview`.
 describe("a Cassandra cluster on real guests after killed and reverted runs, and after reboots", function () {
   // With one copy of each row, no other member can stand in for one that is deleted too early.
   const trial = new CassandraTrial(this, 1);
+  const onSecond = (command: string) => trial.runOn("events-2", command);
   const ringSize = async () => Object.keys(await trial.ring("events-1")).length;
 
   async function hasTwoMembersAndAllRows(): Promise<void> {
@@ -52,7 +56,33 @@ describe("a Cassandra cluster on real guests after killed and reverted runs, and
     await hasTwoMembersAndAllRows();
   });
 
+  it("installs the retry service on a member that lacks it, and restarts no server", async () => {
+    const before = await trial.starts();
+    await onSecond(`systemctl disable --quiet ${retry}; rm /etc/systemd/system/${retry}`);
+    await trial.refresh();
+    ok((await trial.stepsOfUp()).includes("configure events-2"));
+    equal(await onSecond(`systemctl is-enabled ${retry}`), "enabled");
+    deepEqual(await trial.starts(), before);
+  });
+
   it("serves again by itself after all members reboot", () => recoversFromReboot(trial, "reboot of all members"));
+
+  it("serves again by itself when the seed returns after another member has reached its start limit", async () => {
+    // The second member is then not a seed, like the fourth and later members of a larger cluster.
+    await onSecond(`sed -i 's/,${trial.cluster.address("events-2")}:${memberPort}//' ${optionsFile}`);
+    // Each of its five starts then waits 4 seconds for another member, instead of 60.
+    const setting = "[Service]\\nEnvironment=JVM_EXTRA_OPTS=-Dcassandra.ring_delay_ms=2000\\n";
+    const file = "/etc/systemd/system/cassandra.service.d/impatient.conf";
+    await onSecond(`printf '${setting}' >${file}`);
+    const hasGivenUp = async () => (await onSecond("systemctl show -P ActiveState cassandra")) === "failed";
+    const meanwhile = async () => {
+      await until("events-2 to reach its start limit", hasGivenUp, 600);
+      match(await onSecond("journalctl -q -b -o cat -n 200 -u cassandra"), /Unable to gossip with any peers/);
+      await onSecond(`rm ${file}; systemctl daemon-reload`);
+    };
+    await recoversFromReboot(trial, "reboot, the seed late", { names: ["events-1"], meanwhile });
+    match(await onSecond(`journalctl -q -b -o cat -u ${retry}`), /a seed is back/);
+  });
 
   it("has lost no acknowledged row", async () => {
     await trial.nothingLost();

@@ -35,6 +35,7 @@ import { letsIn, NoLogins, type Cassandra } from "./cql";
 import { filesMark } from "./files";
 import { closedAmong, nameOf } from "./gates";
 import { answerTo, ask, copiesIn, type Told } from "./nodetool";
+import { tellRetry } from "./retry";
 import { seedsOf } from "./seeds";
 import type { Prepared, Sight, View } from "./sight";
 import { isJoining } from "./streams";
@@ -62,7 +63,7 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Sight
     ...(!down && { server: `Cassandra is ${state}` }),
   });
   if ("is" in volume) return volume;
-  const { current, ...software } = await softwareOf(guest, cluster, member, volume.marks.hasHadData);
+  const { current, hasRetry, ...software } = await softwareOf(guest, cluster, member, volume.marks.hasHadData);
   const { data, surplus, files } = assignments(volume.answer);
   const { held, ...marks } = volume.marks;
   const prepared: Prepared = {
@@ -80,7 +81,11 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Sight
       withdrawn: true,
       ...prepared,
     };
-  if (told) return { is: "up", ...(await viewOf(cluster, member, told, state === "activating")), current, ...prepared };
+  if (told) {
+    const view = await viewOf(cluster, member, told, state === "activating");
+    // Only a member that answers needs the retry service to count as configured: a silent one would be restarted for it.
+    return { is: "up", ...view, current, ...prepared, configured: prepared.configured && hasRetry };
+  }
   if (state !== "active") return { is: "starting", ...prepared };
   return { is: "silent", why: `Cassandra is ${state} and does not answer nodetool: ${why}`, ...prepared };
 }
@@ -190,6 +195,7 @@ async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasH
         tellInstalled(server.name),
         tellUnheld([server.name]),
         tellUpgraded,
+        tellRetry,
         `echo "options=$(base64 -w 0 ${optionsFile} 2>/dev/null)"`,
         `echo "rack=$(base64 -w 0 ${rackFile} 2>/dev/null)"`,
         `echo "running=$(head -n 1 ${runningFile} 2>/dev/null)"`,
@@ -204,6 +210,7 @@ async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasH
       !answers.keyless &&
       decoded(answers.options) === optionsText(want, member, authority, seedsOf(want.members, member, hasHadData)) &&
       decoded(answers.rack) === rackText(want.options, member.name),
+    hasRetry: answers.retry === "yes",
     current: answers.running === header(want.options) && isUpgraded(answers, cluster),
     ...certificatesIn(answers, cluster),
   };

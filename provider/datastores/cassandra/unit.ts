@@ -4,6 +4,7 @@ import { sh } from "../../guest/shell";
 import type { Cassandra } from "./cql";
 import { dataDirectory, optionsFile, port, rackFile, runningFile, server } from "./configuration";
 import { mibOf } from "./options";
+import { installRetry } from "./retry";
 
 export const unit = `${server.name}.service`;
 /** Options of the server's JVM for one start alone. A boot knows them no more. */
@@ -58,5 +59,6 @@ export async function guarded(cluster: Cassandra, guest: Guest, address: string)
     data: `${dataDirectory}/data`,
     first: `/bin/sh -c "${first}"`,
   });
+  await installRetry(guest);
   await guest.run(sh`systemctl daemon-reload`);
 }

@@ -1,4 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
+import { optionsText, rackText } from "../../../../provider/datastores/cassandra/configuration";
 import { observe } from "../../../../provider/datastores/cassandra/observe";
 import type { Up } from "../../../../provider/datastores/cassandra/sight";
 import { fast } from "../../../support/clock";
@@ -35,5 +36,20 @@ describe("a look at a member of Cassandra", () => {
     const sight = (await observe(ring, member("db-2"))) as Up;
     equal(sight.is, "up");
     equal(sight.secured, false);
+  });
+
+  it("counts a missing retry service as a pending `configure` only on a member that answers", async () => {
+    const observed = async (retry: string, nodetool: Server["answers"] = {}) => {
+      const { ring, second } = servers({ mode: "NORMAL", unit: "active", letters: "UN" });
+      const encoded = (text: string) => Buffer.from(text).toString("base64");
+      const options = encoded(optionsText(ring.want, member("db-2"), ring.authority, [member("db-1")]));
+      const rack = encoded(rackText(ring.want.options, "db-2"));
+      second.answers = { "retry=yes": `options=${options}\nrack=${rack}\n${retry}`, ...nodetool };
+      const { is, configured } = (await observe({ ...ring, glance: true }, member("db-2"))) as Up;
+      return [is, configured];
+    };
+    deepEqual(await observed("retry=yes"), ["up", true]);
+    deepEqual(await observed(""), ["up", false]);
+    deepEqual(await observed("", { "echo ---": "" }), ["silent", true]);
   });
 });
