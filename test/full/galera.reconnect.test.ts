@@ -1,9 +1,9 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
-import { exec } from "../../devcloud";
 import { dropConnections } from "../lives/cuts";
 import { GaleraTrial } from "../lives/galera/trial";
+import { createImage } from "../lives/image";
 import { until } from "../lives/trial";
 
 const three = ["orders-1", "orders-2", "orders-3"];
@@ -57,12 +57,7 @@ describe("a Galera cluster on real guests whose run loses connections and host k
   it("has lost no acknowledged row", () => trial.nothingLost());
 
   it("is reached by the command line after a killed rebuild", async () => {
-    await exec([
-      "bash",
-      "-c",
-      `head -c 4096 /dev/zero | openstack --os-cloud devcloud-admin image create debian-12-next --public --disk-format raw --container-format bare --min-disk 1 \
-      --property os_distro=debian --property os_version=12 --property devcloud_tree=debian-12`,
-    ]);
+    await createImage("debian-12-next");
     await trial.want({ image: "debian-12-next" });
     equal(await trial.cutAt(["install"], "kill -9 of the CLI", 0), "install");
     const { stdout, stderr } = await trial.cli("status", "--json");

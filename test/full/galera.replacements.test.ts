@@ -1,7 +1,7 @@
 import { deepEqual, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { exec } from "../../devcloud";
 import { GaleraTrial } from "../lives/galera/trial";
+import { createImage } from "../lives/image";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
@@ -91,12 +91,7 @@ describe("a Galera cluster whose key pair, zones and volume type change, on real
   });
 
   it("has it let in by servers that are rebuilt after that, too", async () => {
-    await exec([
-      "bash",
-      "-c",
-      `head -c 4096 /dev/zero | openstack --os-cloud devcloud-admin image create debian-12-next --public --disk-format raw --container-format bare --min-disk 1 \
-      --property os_distro=debian --property os_version=12 --property devcloud_tree=debian-12`,
-    ]);
+    await createImage("debian-12-next");
     await trial.want({ image: "debian-12-next" });
     await trial.during("rebuild", () => trial.up(), { within: 10 });
     await trial.whole(three);

@@ -1,6 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { exec } from "../../devcloud";
 import { GaleraTrial } from "../lives/galera/trial";
+import { createImage } from "../lives/image";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
@@ -72,12 +73,7 @@ describe("a Galera cluster whose servers get another flavor, and another image, 
   });
 
   it("rebuilds all with another image, one at a time, over their volumes, and the writes that they miss come incrementally", async () => {
-    await exec([
-      "bash",
-      "-c",
-      `head -c 4096 /dev/zero | openstack --os-cloud devcloud-admin image create debian-12-next --public --disk-format raw --container-format bare --min-disk 1 \
-      --property os_distro=debian --property os_version=12 --property devcloud_tree=debian-12`,
-    ]);
+    await createImage("debian-12-next");
     const tablespaces = await trial.tablespaces();
     await trial.want({ image: "debian-12-next" });
     const anew = (name: string) => [

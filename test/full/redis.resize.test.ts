@@ -1,5 +1,6 @@
 import { equal, match, ok } from "node:assert/strict";
 import { exec } from "../../devcloud";
+import { createImage } from "../lives/image";
 import { named, RedisTrial } from "../lives/redis/trial";
 
 const three = named(3, 1);
@@ -46,12 +47,7 @@ describe("a Redis cluster whose servers get another flavor, and another image, o
   });
 
   it("rebuilds all with another image, over their volumes", async () => {
-    await exec([
-      "bash",
-      "-c",
-      `head -c 4096 /dev/zero | openstack --os-cloud devcloud-admin image create debian-12-next --public --disk-format raw --container-format bare --min-disk 1 \
-      --property os_distro=debian --property os_version=12 --property devcloud_tree=debian-12`,
-    ]);
+    await createImage("debian-12-next");
     await trial.want({ image: "debian-12-next" });
     match(
       (await trial.previewed()).join("; "),

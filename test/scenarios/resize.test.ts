@@ -4,13 +4,13 @@ import type { Outputs } from "../../provider/document/inputs";
 import { fingerprintsOf } from "../../provider/guest/ssh";
 import { create, diff, update } from "../../provider/lifecycle";
 import { nothingDue } from "../../provider/planning/topology";
-import { anna, withAccess } from "../support/access";
+import { withFakeNova } from "../support/access";
 import { fast } from "../support/clock";
 import { member } from "../support/cluster";
 import { all, sight } from "../provider/datastores/galera/model";
 import { known } from "../support/document";
 import { Fleet } from "../support/fleet";
-import { keysOf, StandIn } from "../support/nova";
+import { keysOf } from "../support/nova";
 
 const names = known.members.map(({ name }) => name);
 const large = { ...known, servers: { ...known.servers, flavor: "large" }, plan: { "flavor to large": [] } };
@@ -79,13 +79,7 @@ describe("flavors", () => {
 
 describe("a resize", function () {
   this.timeout(20_000);
-  const nova = new StandIn();
-  const variables: Record<string, string> = { ...anna, OS_PASSWORD: "the-password" };
-  before(async () => {
-    variables.OS_AUTH_URL = `${await nova.start()}/identity`;
-  });
-  withAccess(variables);
-  after(() => nova.stop());
+  const nova = withFakeNova();
 
   let fleet: Fleet;
   beforeEach(() => {

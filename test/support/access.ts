@@ -1,4 +1,5 @@
 import { after, before } from "mocha";
+import { StandIn } from "./nova";
 
 /** Has the tests of a suite run with these variables of OpenStack's, and no others. */
 export function withAccess(variables: Record<string, string> = {}): void {
@@ -18,3 +19,15 @@ export const anna = {
   OS_PASSWORD: "not-a-secret",
   OS_PROJECT_NAME: "shop",
 };
+
+/** Serves a fake Nova during the enclosing suite, and puts its credentials into the environment. */
+export function withFakeNova(): StandIn {
+  const nova = new StandIn();
+  const variables: Record<string, string> = { ...anna, OS_PASSWORD: "the-password" };
+  before(async () => {
+    variables.OS_AUTH_URL = `${await nova.start()}/identity`;
+  });
+  withAccess(variables);
+  after(() => nova.stop());
+  return nova;
+}

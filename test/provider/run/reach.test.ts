@@ -5,9 +5,9 @@ import * as ssh from "../../../provider/guest/ssh";
 import { read, update } from "../../../provider/lifecycle";
 import { reach } from "../../../provider/run/reach";
 import { orders, Terminal } from "../../cli/terminal";
-import { anna, withAccess } from "../../support/access";
+import { withFakeNova } from "../../support/access";
 import { known } from "../../support/document";
-import { keysOf, StandIn } from "../../support/nova";
+import { keysOf } from "../../support/nova";
 import { all, sight } from "../datastores/galera/model";
 import { newKey, publicHalf, Reachable } from "../guest/sshd";
 
@@ -16,13 +16,7 @@ const [first, second] = known.members as [(typeof known.members)[0], (typeof kno
 const fingerprintOf = (keys: string) => ssh.fingerprintsOf(keys, "keys")[0]!;
 
 describe("the host key of a member after an interrupted rebuild", () => {
-  const nova = new StandIn();
-  const variables: Record<string, string> = { ...anna, OS_PASSWORD: "the-password" };
-  before(async () => {
-    variables.OS_AUTH_URL = `${await nova.start()}/identity`;
-  });
-  withAccess(variables);
-  after(() => nova.stop());
+  const nova = withFakeNova();
   beforeEach(() => {
     Object.assign(nova.images, { "image-12": "debian-12", "image-14": "debian-14" });
     nova.noConsole = undefined;

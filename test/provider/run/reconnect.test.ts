@@ -14,10 +14,9 @@ import { update } from "../../../provider/lifecycle";
 import type { Cluster } from "../../../provider/member/cluster";
 import { limits } from "../../../provider/run/reconnect";
 import { isSameKey } from "../../../provider/security/keys";
-import { anna, withAccess } from "../../support/access";
+import { withAccess, withFakeNova } from "../../support/access";
 import { known } from "../../support/document";
 import { Fleet } from "../../support/fleet";
-import { StandIn } from "../../support/nova";
 import { all, sight } from "../datastores/galera/model";
 import { Box, needsRoot } from "../guest/box";
 import { newKey, publicHalf, Sshd } from "../guest/sshd";
@@ -354,13 +353,7 @@ describe("a run whose SSH connection drops", () => {
 });
 
 describe("a run whose SSH connection drops around a change in the cloud", () => {
-  const nova = new StandIn();
-  const variables: Record<string, string> = { ...anna, OS_PASSWORD: "the-password" };
-  before(async () => {
-    variables.OS_AUTH_URL = `${await nova.start()}/identity`;
-  });
-  withAccess(variables);
-  after(() => nova.stop());
+  const nova = withFakeNova();
 
   let fleet: Fleet;
   beforeEach(() => {

@@ -4,12 +4,11 @@ import { runtime } from "@pulumi/pulumi";
 import { publicHalf } from "../../../provider/guest/ssh";
 import { admitting, changesKey, dismissing, formerKeys, isSameKey } from "../../../provider/security/keys";
 import { diff, update } from "../../../provider/lifecycle";
-import { anna, withAccess } from "../../support/access";
+import { withFakeNova } from "../../support/access";
 import { all, sight } from "../datastores/galera/model";
 import { known } from "../../support/document";
 import { Fleet } from "../../support/fleet";
 import { newKey } from "../guest/sshd";
-import { StandIn } from "../../support/nova";
 
 const [first, second, third] = [
   "ssh-ed25519 AAAAfirst cloud",
@@ -98,13 +97,7 @@ describe("a key", () => {
 
 describe("a change of the key pair", function () {
   this.timeout(10_000);
-  const nova = new StandIn();
-  const variables: Record<string, string> = { ...anna, OS_PASSWORD: "the-password" };
-  before(async () => {
-    variables.OS_AUTH_URL = `${await nova.start()}/identity`;
-  });
-  withAccess(variables);
-  after(() => nova.stop());
+  const nova = withFakeNova();
 
   const names = known.members.map(({ name }) => name);
   const privateKeys = [newKey(), newKey(), newKey()] as const;
