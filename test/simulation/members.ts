@@ -102,7 +102,8 @@ function observeVertica({ catalog }: World, desired: Desired, self: State, hasPa
 /** Applies a whole step to the world. */
 export function applyStep(world: World, desired: Desired, step: Step): void {
   prepareModel(world, desired, step);
-  world.model = models[world.datastore].after(world.model, step, names(desired.want));
+  const [members, orphans] = splitOrphans(world);
+  world.model = { ...models[world.datastore].after(members, step, names(desired.want)), ...orphans };
   for (const name of step.on) applyToMember(world, desired, step, name);
   if (world.datastore === "vertica") applyToCatalog(world, desired, step);
   updateProcesses(world);
@@ -112,8 +113,9 @@ export function applyStep(world: World, desired: Desired, step: Step): void {
 export function partialSteps(before: World, desired: Desired, step: Step): World[] {
   const world = structuredClone(before);
   prepareModel(world, desired, step);
-  return models[world.datastore].during(world.model, step, names(desired.want)).map((model) => {
-    const partial = structuredClone({ ...world, model });
+  const [members, orphans] = splitOrphans(world);
+  return models[world.datastore].during(members, step, names(desired.want)).map((model) => {
+    const partial = structuredClone({ ...world, model: { ...model, ...orphans } });
     // A model may finish the step on some members. Those members then have what the step writes.
     const finished = step.on.filter((name) => !isSame(model[name], world.model[name]));
     if (["install", "configure"].includes(step.do) || (step.do === "secure" && world.datastore === "redis"))
@@ -122,6 +124,14 @@ export function partialSteps(before: World, desired: Desired, step: Step): World
     updateProcesses(partial);
     return partial;
   });
+}
+
+/** Separates the members that have left and lost their servers. A killed run leaves their volumes, which no step sees. */
+function splitOrphans({ model, servers }: World): [members: World["model"], orphans: World["model"]] {
+  const hasServer = (name: string) => Object.values(servers).some((server) => server.name === name);
+  const entries = Object.entries(model);
+  const orphans = entries.filter(([name, self]) => (self as State).left && !hasServer(name));
+  return [Object.fromEntries(entries.filter((entry) => !orphans.includes(entry))), Object.fromEntries(orphans)];
 }
 
 function prepareModel(world: World, desired: Desired, step: Step): void {
