@@ -11,9 +11,10 @@ import {
 } from "pulumi-openstack-datastores";
 
 const config = new pulumi.Config();
+const size = config.getNumber("members") ?? 3;
 
 const orders = new GaleraCluster("orders", {
-  members: config.getNumber("members") ?? 3,
+  members: size,
   allowUnsafe: config.getObject<Unsafe[]>("allowUnsafe"),
   without: config.getObject<string[]>("without"),
   replace: config.getObject<string[]>("replace"),
@@ -28,7 +29,7 @@ const orders = new GaleraCluster("orders", {
   volume: { size: config.getNumber("volumeSize") ?? 1, type: config.get("volumeType"), keep: false },
   availabilityZones: config.getObject<string[]>("availabilityZones") ?? ["az1", "az2", "az2"],
   locality: Locality.AntiAffinity,
-  memberOverrides: { "orders-2": { flavor: "m1.medium", zone: "az3" } },
+  memberOverrides: size > 1 ? { "orders-2": { flavor: "m1.medium", zone: "az3" } } : undefined,
   configuration: config.getObject<Record<string, string>>("configuration") ?? { max_connections: "321" },
   authorities: config.getObject<string[]>("authorities"),
   gcacheSize: config.get("gcacheSize"),
