@@ -1,5 +1,6 @@
 import { only } from "../../../provider/security/authorities";
 import type { Step } from "../../../provider/planning/step";
+import { seedsAmong } from "../../../provider/datastores/cassandra/seeds";
 import { ups, type Sight } from "../../../provider/datastores/cassandra/sight";
 import { after as simulated, upOf } from "../../provider/datastores/cassandra/model";
 import { cameWithBoot } from "../booted";
@@ -20,8 +21,16 @@ function withVolumes(seen: Seen): Seen {
 }
 
 /** What the simulated guests show once the step is done. */
-export const after = (seen: Seen, step: Step, wanted: string[], authorities = only): Seen =>
-  certifiedAfter(seen, step, simulated(withVolumes(seen), step as never, wanted), authorities, true);
+export function after(seen: Seen, step: Step, wanted: string[], authorities = only): Seen {
+  const expected = certifiedAfter(seen, step, simulated(withVolumes(seen), step as never, wanted), authorities, true);
+  // A seed without data must not list itself, so `clean` outdates its options file. `join` writes that file again.
+  for (const name of seedsAmong(wanted).filter((seed) => step.on.includes(seed))) {
+    const hadData = "hasHadData" in seen[name]! && seen[name].hasHadData;
+    if (step.do === "clean" && hadData) Object.assign(expected[name]!, { configured: false });
+    if (step.do === "join") Object.assign(expected[name]!, { configured: true });
+  }
+  return expected;
+}
 
 /** What nothing tells before: which version an image has, what a ring holds that was down, and what a server turns out to be that was starting. */
 export function untold(before: Seen, step: Step, expected: Seen, seen: Seen): void {
