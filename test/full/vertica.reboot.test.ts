@@ -44,6 +44,7 @@ describe("a cluster of Vertica's stand-in on real guests whose members all reboo
   it('starts without a decision if it had `state: "stopped"` during the reboot', async () => {
     const reboot = async () => {
       await trial.stack.pulumi(["config", "rm", "recovery"]);
+      await trial.up();
       await trial.want({ state: "stopped" });
       await trial.up();
       await rebootAll(trial);
