@@ -1,6 +1,6 @@
 // Runs the tests: those that are named, else all, two jobs at a time. Quick ones go first, those on real guests last:
-// as many chapters of their lives as there is time for. With `--full` the ones that take hours, and draw no lots, in
-// their place. The failures come again at the end, and the last line adds up all tests.
+// as many chapters of their lives as there is time for, one at a time. With `--full` the ones that take hours, and draw
+// no lots, in their place. The failures come again at the end, and the last line adds up all tests.
 import { closeSync, openSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { join, relative, resolve } from "node:path";
@@ -62,7 +62,7 @@ function long() {
   return [...files.filter((file) => !isAlone(file)).map((file) => [file]), within("vertica")];
 }
 
-/** Chapters of lives on real guests. The worst exit status. */
+/** Runs the chapters on real guests one at a time, because two cause false timeouts. Returns the worst exit status. */
 async function chapters() {
   const { Dealer, passes } = createRequire(import.meta.url)("./chapters");
   const dealer = new Dealer(passes(), began + patience * 60_000);
@@ -70,6 +70,7 @@ async function chapters() {
   const status = await sideBySide(
     () => fileOf(dealer.next()),
     ([file], minutes) => dealer.ended(file.slice("test/lives/".length, -".test.ts".length), minutes),
+    [1],
   );
   if (dealer.rest) console.log(`left to another run, for want of time: ${dealer.rest}`);
   return status;
@@ -90,10 +91,10 @@ async function inOrder(files) {
 }
 
 /**
- * Two jobs at a time, each of some files, beside a devcloud of its own; what one prints comes in one piece, once it has
- * ended. `next` gives the next one, and `ended` is told what each took. The worst exit status.
+ * Runs one job at a time in each lane, and returns the worst exit status. Each lane has its own devcloud, and a job's
+ * output is printed when the job ends. `next` returns the files of the next job, and `ended` gets each job's minutes.
  */
-async function sideBySide(next, ended = () => undefined) {
+async function sideBySide(next, ended = () => undefined, lanes = [1, 2]) {
   let worst = 0;
   const lane = async (number) => {
     const env = { ...process.env, DEVCLOUD: `.devcloud.${number}` };
@@ -114,6 +115,6 @@ async function sideBySide(next, ended = () => undefined) {
     }
     await statusOf("node", down, { env });
   };
-  await Promise.all([lane(1), lane(2)]);
+  await Promise.all(lanes.map(lane));
   return worst;
 }
