@@ -84,15 +84,14 @@ interface Cut {
 
 /**
  * Runs `pulumi up`, and cuts it `after` so long into the first of these steps, such as `join` or `join orders-5`,
- * or at its end when it is shorter: what is named first may have been done by a run that was cut before, or its orphan.
- * Says which step it was; nothing when the run came to its end. The engine's events tell of each step at once; what it
- * prints leaves out those that are short.
+ * or at its end when it is shorter. Returns the step, and fails if the run ends without being interrupted. It reads the
+ * engine's events, because the printed output omits short steps.
  */
 export async function upCutAt(
   stack: Stack,
   steps: string[],
   { kind, after, runMinutes }: Cut,
-): Promise<string | undefined> {
+): Promise<string> {
   const events = join(stack.program, "..", "events.json");
   rmSync(events, { force: true });
   const held = stack.env.PROBE_HELD!;
@@ -121,8 +120,7 @@ export async function upCutAt(
     if (step !== undefined) await (typeof after === "number" ? sleep(after) : after());
     if (ended) {
       const { exitCode, all } = await run;
-      if (exitCode !== 0) throw new Error(`the run failed before ${steps[0]} was cut:\n${all}`);
-      return undefined;
+      throw new Error(`the run exited with ${exitCode} before it was interrupted in ${steps.join(" or ")}:\n${all}`);
     }
     writeFileSync(end, "");
     const then = await kinds[kind]({ run, member: on.at(-1)!, stack });
@@ -133,7 +131,7 @@ export async function upCutAt(
     // The events have every line, and the output leaves some out.
     if (expectedOutput[kind]?.test(readFileSync(events, "utf8")) === false)
       throw new Error(`after ${kind} the run did not print ${expectedOutput[kind]}:\n${all}`);
-    return step;
+    return step!;
   } finally {
     for (const file of [held, end]) rmSync(file, { force: true });
     await stack.pulumi(["cancel", "--yes"], { reject: false });

@@ -41,10 +41,14 @@ function compared(it, look) {
   let expected;
   let wanted = [];
   let authorities;
+  let interrupted;
   const done = new Map();
   // A canary is planned from what those that are kept back are taken for.
   const shown = new Map();
   const act = (what) => async (cluster, member, step) => {
+    // The provider outlives a killed engine by a second. It must leave the next step for the test to interrupt.
+    if (interrupted && interrupted !== step) throw new Error("the test ends this run, which it has interrupted");
+    if (new RegExp(named()).test(`${what} ${member.name}`)) interrupted = step;
     await it.steps[what](cluster, member, step);
     await cut(`${what} ${member.name}`);
     const ended = done.get(step) ?? { members: 0, all: undefined };
@@ -95,6 +99,6 @@ function named() {
 }
 
 const model = () => {
-  require("ts-node/register/transpile-only");
+  require("../../tools/transpile");
   return require(process.env.PROBE_MODEL);
 };

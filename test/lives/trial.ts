@@ -177,13 +177,11 @@ export abstract class Trial {
     return all!;
   }
 
-  /**
-   * Cuts the first of these steps that a run comes to, and returns which: none when runs that were cut had done them.
-   */
-  async cutAt(steps: string[], kind: Kind, after: Moment): Promise<string | undefined> {
+  /** Interrupts a run in the first of these steps that it reaches, and returns that step. Fails if it reaches none. */
+  async cutAt(steps: string[], kind: Kind, after: Moment): Promise<string> {
     const cut = await upCutAt(this.stack, steps, { kind, after, runMinutes: this.runMinutes });
     const when = typeof after === "number" ? `after ${after} ms` : "once it had acted";
-    console.log(`        ${cut ? `${cut}: ${kind}, ${when}` : `${steps[0]}: runs that were cut had done it`}`);
+    console.log(`        ${cut}: ${kind}, ${when}`);
     return cut;
   }
 

@@ -16,7 +16,7 @@ interface Life {
   /** The steps of a grow that are cut too, though a create has met them. */
   inGrow: string[];
   /** Cuts the first of these steps that a run comes to. */
-  cutAt(steps: string[], place: number): Promise<string | undefined>;
+  cutAt(steps: string[], place: number): Promise<string>;
 }
 type Part = (life: Life) => void;
 

@@ -13,7 +13,7 @@ interface Life {
   trial: RedisTrial;
   cuts: Cuts;
   /** Cuts the first of these steps that a run comes to. */
-  cutAt(steps: string[], place: number): Promise<string | undefined>;
+  cutAt(steps: string[], place: number): Promise<string>;
   /**
    * How many seconds of writes a cut may cost. A guest that loses power loses with it what it had not written to its
    * disk yet, each second, or not told its replica. No other cut loses anything.
