@@ -36,7 +36,7 @@ export const cassandraRepository = (major: Major, progress: Progress): Promise<R
       ...majors[major],
       scripts,
       from: [pom(""), java11],
-      programs: { mvn: "maven", javac: "default-jdk-headless" },
+      programs: { mvn: "maven" },
       build: async (pool, folder, run) => {
         const { java } = majors[major];
         if (java === "11") await packageJava(pool, folder, run);

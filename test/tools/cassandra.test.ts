@@ -89,7 +89,7 @@ describe("the apt repository with Cassandra", function () {
     await withPrograms(["sh", "rm", "flock"], scratch, () =>
       rejects(
         cassandraRepository("5.0", () => undefined),
-        /^Error: .* lacks mvn, javac, gpg, dpkg-deb: run "sudo apt-get install maven default-jdk-headless gnupg dpkg"\.$/,
+        /^Error: .* lacks mvn, gpg, dpkg-deb: run "sudo apt-get install maven gnupg dpkg"\.$/,
       ),
     );
   });

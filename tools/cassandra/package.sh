@@ -18,7 +18,6 @@ cp --recursive "$jars" "$share/lib"
 rm -f "$share"/lib/*-{osx,windows}-*.jar
 mv "$share/lib/cassandra-all-$version.jar" "$share/apache-cassandra-$version.jar"
 ln -s "apache-cassandra-$version.jar" "$share/apache-cassandra.jar"
-javac --release 11 -proc:none -cp "$share/apache-cassandra.jar:$share/lib/*" -d "$share/warm" "$here/WarmNodetool.java"
 
 # Whatever the umask is here, the user `cassandra` reads all of it. Jars are compressed already.
 chmod --recursive u=rwX,go=rX "$tree"

@@ -76,8 +76,7 @@ export async function gate(
   if (idle) await Promise.all(on.map((name) => cluster.guest(name).then(waitForStreams)));
   await eventually(
     `${on.join(", ")} to be one ring`,
-    // Each look starts a JVM on each member.
-    { seconds: startSeconds, steady: 2, every: 5000, say: teller.say },
+    { seconds: startSeconds, steady: 2, every: 2000, say: teller.say },
     async () => {
       await refuseFailed(teller);
       const closed = await closedAmong(cluster, on);

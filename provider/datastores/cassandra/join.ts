@@ -63,7 +63,7 @@ export const join: Step = async (cluster, member, step) => {
 const waitForRows = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to get its rows`,
-    { seconds: stillSeconds, every: 5000, say: guest.say, progress: () => progressOn(guest) },
+    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => progressOn(guest) },
     async () => {
       await refuseFailed(guest);
       if ((await stateOf(guest, unit)) === "active") return true;

@@ -62,7 +62,7 @@ async function forgetEarlierTries({ authority }: Cassandra, guest: Guest, member
 const waitUntilOut = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to hand over its rows`,
-    { seconds: stillSeconds, every: 5000, say: guest.say, progress: () => progressOn(guest) },
+    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => progressOn(guest) },
     async () => {
       await refuseFailed(guest);
       const mode = await modeOf(guest);

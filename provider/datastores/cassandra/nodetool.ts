@@ -1,5 +1,6 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
+import { runQuery, type Query } from "./queries";
 
 /** What a server says of its ring. */
 export interface Told {
@@ -19,33 +20,30 @@ const systemKeyspaces = [...ownKeyspaces, "system", "system_schema", "system_vie
 /** Has `nodetool` say or do something on a member. It starts a JVM each time, which takes a second. */
 export const nodetool = (...words: string[]): string => sh`nodetool ${words}`;
 
-/** Seconds after which a server that hangs is not waited for. `nodetool` itself has no deadline, and a look ends after 60. */
-const answerSeconds = 50;
-
-const question = (word: string): string => `timeout ${answerSeconds} ${nodetool(word)}`;
-
-const underWay = new WeakMap<Guest, Map<string, Promise<string>>>();
+const underWay = new WeakMap<Guest, Map<Query, Promise<string>>>();
 
 /**
- * What `nodetool` prints on a member; nothing if its server does not answer. Callers that ask at the same time share one
- * answer: else a step that acts on 50 members side by side would start 50 JVMs on each of them.
+ * Returns what `nodetool` prints on a member, or an empty string if its server does not answer. Concurrent callers share
+ * one answer: otherwise a step on 50 members would send 50 queries to each of them.
  */
-export function answerTo(word: string, guest: Guest): Promise<string> {
-  const asked = underWay.get(guest) ?? new Map<string, Promise<string>>();
+export function answerTo(query: Query, guest: Guest): Promise<string> {
+  const asked = underWay.get(guest) ?? new Map<Query, Promise<string>>();
   const answer =
-    asked.get(word) ?? guest.look(`${question(word)} 2>/dev/null || true`).finally(() => asked.delete(word));
-  underWay.set(guest, asked.set(word, answer));
+    asked.get(query) ??
+    runQuery(guest, query)
+      .then(({ output }) => output)
+      .finally(() => asked.delete(query));
+  underWay.set(guest, asked.set(query, answer));
   return answer;
 }
 
-/** What a server says of its ring; or why it says nothing. */
+/** Returns a server's view of its ring, or the reason why it does not answer. */
 export async function ask(guest: Guest): Promise<{ told?: Told; why: string }> {
-  const answer = await guest.look(
-    `{ ${question("status")} && echo --- && ${question("describecluster")}; } 2>&1 || echo "failed"`,
-  );
-  const [status = "", description] = answer.split(/^---\n/m);
-  if (description === undefined || /^failed$/m.test(answer)) return { why: reasonIn(answer) };
-  return { told: { ring: ringIn(status), ...clusterIn(description) }, why: "" };
+  const status = await runQuery(guest, "status");
+  if (status.error !== undefined) return { why: reasonIn(status.output + status.error) };
+  const description = await runQuery(guest, "describecluster");
+  if (description.error !== undefined) return { why: reasonIn(description.output + description.error) };
+  return { told: { ring: ringIn(status.output), ...clusterIn(description.output) }, why: "" };
 }
 
 /** The ring alone, as a server sees it: half the work. Undefined where it says nothing. */

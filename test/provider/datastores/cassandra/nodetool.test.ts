@@ -25,7 +25,8 @@ Keyspaces:
 	shop -> Replication class: NetworkTopologyStrategy {dc1=3, dc2=5}
 	notes -> Replication class: SimpleStrategy {replication_factor=1}
 `;
-const guestThat = (answers: string) => ({ look: async () => answers }) as never;
+const reply = (output: string) => `ok ${Buffer.from(output).toString("base64")}\n`;
+const guestThat = (...outputs: string[]) => ({ look: async () => reply(outputs.shift() ?? "") }) as never;
 const ring = {
   "198.18.2.205": { letters: "UN", id: "1d63c46a-6cf8-4f05-8824-8bdcf25f1031", rack: "az2" },
   "198.18.2.164": { letters: "DN", id: "a2792996-1ffe-423e-a8ca-25d2b3593f4a", rack: "az1" },
@@ -34,7 +35,7 @@ const ring = {
 
 describe("what nodetool of Cassandra 5.0.9 prints", () => {
   it("says who is in the ring, how many versions of the schema there are, and how many copies", async () => {
-    const { told } = await ask(guestThat(`${status}---\n${cluster}`));
+    const { told } = await ask(guestThat(status, cluster));
     deepEqual(told!.ring, ring);
     equal(told!.schemas, 1);
     deepEqual(copiesIn(told!), { copies: 5, fewest: 1, own: 2 });
@@ -43,7 +44,7 @@ describe("what nodetool of Cassandra 5.0.9 prints", () => {
 
   it("counts the copies of a client's keyspace whose name begins with `system`", async () => {
     const renamed = cluster.replace("notes ->", "system_notes ->").replace("shop ->", "systems ->");
-    const { told } = await ask(guestThat(`${status}---\n${renamed}`));
+    const { told } = await ask(guestThat(status, renamed));
     deepEqual(copiesIn(told!), { copies: 5, fewest: 1, own: 2 });
   });
 
@@ -53,15 +54,14 @@ describe("what nodetool of Cassandra 5.0.9 prints", () => {
   });
 
   it("is asked for once by callers at the same time, and again by a later one", async () => {
-    let asked = 0;
-    const guest = { look: async () => (asked++ === 0 ? status : "") } as never;
+    const guest = guestThat(status);
     deepEqual(await Promise.all([ringOn(guest), ringOn(guest)]), [ring, ring]);
     equal(await ringOn(guest), undefined);
   });
 
   it("says why it says nothing", async () => {
     const refused = "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
-    deepEqual(await ask(guestThat(`${refused}\nfailed\n`)), { why: refused });
+    deepEqual(await ask({ look: async () => `--- failed: ${refused}\n` } as never), { why: refused });
     equal(await ringOn(guestThat("")), undefined);
   });
 });

@@ -50,6 +50,6 @@ describe("a look at a member of Cassandra", () => {
     };
     deepEqual(await observed("retry=yes"), ["up", true]);
     deepEqual(await observed(""), ["up", false]);
-    deepEqual(await observed("", { "echo ---": "" }), ["silent", true]);
+    deepEqual(await observed("", { "nodetool status": "--- failed: " }), ["silent", true]);
   });
 });

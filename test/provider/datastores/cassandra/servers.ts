@@ -32,7 +32,6 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
   const status = () => line("db-1", "UN") + (second.letters ? line("db-2", second.letters, second.rack) : "");
   const answersOf = ({ mode, unit, answers }: Server): Record<string, string | Error> => ({
     "blkid -p": "disk=blank\n",
-    "echo ---": `${status()}---\n`,
     "nodetool netstats": `Mode: ${mode}\nNot sending any streams.\n`,
     "nodetool status": status(),
     "nodetool describecluster": "\t\td03783d7-b468-3c1a-82f1-8e30b2edde8b: [198.18.0.11]\n",
@@ -43,7 +42,9 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
   const guest = async (name: string) => ({
     name,
     say: () => undefined,
-    look: async (command: string, input = "") => {
+    look: async (command: string, input = "", { keep } = { keep: false }) => {
+      // queries.test.ts covers the shared JVM. Here every query falls back to the command.
+      if (keep) return "failed\n";
       const answers = answersOf(name === "db-2" ? second : { mode: "NORMAL", unit: "active" });
       const answer = Object.entries(answers).find(([words]) => (command + input).includes(words))?.[1] ?? "";
       if (answer instanceof Error) throw answer;

@@ -15,7 +15,8 @@ describe("a member of Cassandra", () => {
       name,
       say: () => undefined,
       // The other one answers at first, and then no more.
-      look: async (command: string) => (!command.includes("status") || (name === "db-1" && asked++ > 0) ? "" : ring),
+      look: async (command: string) =>
+        !command.includes("nodetool status") || (name === "db-1" && asked++ > 0) ? "" : ring,
       run: async (command: string) => void done.push(command),
       write: async (path: string) => void done.push(path),
     });
