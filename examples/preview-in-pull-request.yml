@@ -3,11 +3,6 @@
 #
 # The comment has each step in the order in which `pulumi up` does it, and each resource. Of `members: 3` made `5`, shortened:
 #
-#   ~ members: 3 => 5
-#   + openstack:blockstorage/volume:Volume: (create)
-#   + openstack:networking/port:Port: (create)
-#   + openstack:compute/instance:Instance: (create)
-#   + openstack:compute/volumeAttach:VolumeAttach: (create)
 #   [orders] install orders-4 orders-5
 #   [orders] mount orders-4 orders-5
 #   [orders] configure orders-1 orders-2 orders-3 orders-4 orders-5
@@ -50,7 +45,7 @@ jobs:
         with:
           command: preview
           stack-name: production
-          diff: true
+          # Do not set `diff: true`: Pulumi then prints the steps on standard error, which the comment leaves out.
           comment-on-pr: true
           cloud-url: ${{ vars.PULUMI_BACKEND_URL }} # where the state is, such as s3://state; leave it out for Pulumi Cloud, with a PULUMI_ACCESS_TOKEN below
         env:

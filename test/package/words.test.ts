@@ -8,6 +8,7 @@ import { installSafeguards } from "./safeguards";
 
 const root = dirname(dirname(__dirname));
 const text = (file: string) => readFileSync(join(root, file), "utf8");
+const workflow = text("examples/preview-in-pull-request.yml");
 
 /** What people read of a grow, here and there, against what the engine shows of one. */
 describe("the words of a grow", function () {
@@ -24,7 +25,10 @@ describe("the words of a grow", function () {
     await program.pulumi(["stack", "import", "--file", join(root, `${stored}.json`)]);
     await installSafeguards(program, text(`${stored}.json`));
     writeFileSync(join(program.folder, "index.ts"), text(`${stored}.ts`).replace("members: 3", "members: 5"));
-    shown = (await program.pulumi(["preview", "--diff"], { all: true })).all!.split("\n").map((line) => line.trim());
+    // `pulumi/actions` posts standard output only. With `diff: true`, Pulumi prints the steps on standard error.
+    const { diff } = parse(workflow).jobs.preview.steps.at(-1).with;
+    const { stdout } = await program.pulumi(diff ? ["preview", "--diff"] : ["preview"]);
+    shown = stdout.split("\n").map((line) => line.trim());
   });
 
   /** Resources come in any order, steps in theirs. */
@@ -43,7 +47,6 @@ describe("the words of a grow", function () {
   });
 
   it("in the workflow for pull requests are those of a preview", () => {
-    const workflow = text("examples/preview-in-pull-request.yml");
     const [, comment = ""] = /shortened:\n#\n([^]*?)#\n# To read it/.exec(workflow) ?? [];
     areShown(
       comment
