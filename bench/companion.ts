@@ -17,7 +17,7 @@ export class Companion {
     args: string[] = [],
   ) {
     this.child = begin(() =>
-      fork(file, args, { execArgv: file.endsWith(".ts") ? ["-r", "ts-node/register/transpile-only"] : [] }),
+      fork(file, args, { execArgv: file.endsWith(".ts") ? ["-r", require.resolve("../tools/transpile")] : [] }),
     );
     this.child.on("message", (message: object) => Object.assign(this.said, message));
     // Who cannot be told anything has ended: the next wait says so.

@@ -34,4 +34,4 @@ export async function run(command, args) {
 }
 
 /** What node needs to run a program of this repository. */
-export const program = (file) => ["-r", "ts-node/register/transpile-only", file];
+export const program = (file) => ["-r", "./tools/transpile.js", file];

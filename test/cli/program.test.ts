@@ -66,7 +66,7 @@ describe("the command line", () => {
   describe("as a program", function () {
     this.timeout(60_000);
     const main = (command: string) =>
-      execa("sh", ["-c", `node -r ts-node/register/transpile-only cli/main.ts ${command}`], {
+      execa("sh", ["-c", `node -r ./tools/transpile.js cli/main.ts ${command}`], {
         cwd: join(__dirname, "../.."),
         reject: false,
       });

@@ -132,7 +132,7 @@ describe("devcloud's life", function () {
 
 const program = (folder: string, name: string) => [
   "-r",
-  "ts-node/register/transpile-only",
+  require.resolve("../../tools/transpile"),
   join(folder, "devcloud/main.ts"),
   name,
 ];

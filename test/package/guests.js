@@ -9,7 +9,7 @@ Module._resolveFilename = function (request, ...rest) {
   if (request !== "pulumi-openstack-datastores/provider") return resolve.call(this, request, ...rest);
   Module._resolveFilename = (again, ...others) =>
     again === request ? lifecycle : resolve.call(Module, again, ...others);
-  require("ts-node").register({ transpileOnly: true, cwd: __dirname });
+  require("../../tools/transpile");
   const { galera } = require("../../provider/datastores/galera");
   const { Fleet } = require("../support/fleet");
   const blank = Object.fromEntries(process.env.GUESTS.split(" ").map((name) => [name, galera.blank]));

@@ -65,7 +65,7 @@ describe("the cache of what is built", function () {
   const sleeper = (seconds: number) =>
     execa(
       "node",
-      ["-r", "ts-node/register/transpile-only", join(__dirname, "cached-sleep.ts"), log(), String(seconds)],
+      ["-r", require.resolve("../../tools/transpile"), join(__dirname, "cached-sleep.ts"), log(), String(seconds)],
       { reject: false },
     );
 

@@ -26,7 +26,7 @@ describe("the provider process", function () {
       "node",
       [
         "-r",
-        "ts-node/register/transpile-only",
+        require.resolve("../../../tools/transpile"),
         "-e",
         `require(${JSON.stringify(join(__dirname, "../../../provider/run/engine"))}).endWithEngine(process.argv[1]); console.log("at work"); setTimeout(() => process.exit(0), ${seconds * 1000});`,
         address,
