@@ -5,7 +5,7 @@ import { fingerprintsOf } from "../../provider/guest/ssh";
 import { create, diff, update } from "../../provider/lifecycle";
 import { nothingDue } from "../../provider/planning/topology";
 import { withFakeNova } from "../support/access";
-import { fast } from "../support/clock";
+import { fast, shortPauses } from "../support/clock";
 import { member } from "../support/cluster";
 import { all, sight } from "../provider/datastores/galera/model";
 import { known } from "../support/document";
@@ -80,6 +80,7 @@ describe("flavors", () => {
 describe("a resize", function () {
   this.timeout(20_000);
   const nova = withFakeNova();
+  shortPauses();
 
   let fleet: Fleet;
   beforeEach(() => {

@@ -1,4 +1,5 @@
 import { mock } from "node:test";
+import timers from "node:timers/promises";
 
 /**
  * Whose the clock is. A test that mocha gave up on goes on, and may neither drive the clock of the next nor leave it
@@ -30,4 +31,11 @@ export async function fast<T>(body: () => Promise<T>): Promise<T> {
   } finally {
     if (owner === own) mock.timers.reset();
   }
+}
+
+/** Shortens the pauses between polls in the current suite. Unlike `fast`, it leaves the clock alone, so sockets work. */
+export function shortPauses(): void {
+  const { setTimeout: sleep } = timers;
+  before(() => Object.assign(timers, { setTimeout: (milliseconds = 0) => sleep(milliseconds / 50) }));
+  after(() => Object.assign(timers, { setTimeout: sleep }));
 }

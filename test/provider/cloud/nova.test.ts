@@ -6,8 +6,10 @@ import { text } from "node:stream/consumers";
 import { cloudOf, type Cloud } from "../../../provider/cloud/nova";
 import { OpenStack } from "../../../provider/cloud/openstack";
 import { keysOf, StandIn } from "../../support/nova";
+import { shortPauses } from "../../support/clock";
 
 describe("the cloud", () => {
+  shortPauses();
   const nova = new StandIn();
   let cloud: Cloud;
   let url: string;
