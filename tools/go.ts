@@ -67,6 +67,8 @@ async function build(
     GOFLAGS: flags.join(" "),
     GOWORK: "off",
     CGO_ENABLED: "0",
+    // The compiler collects garbage less often, which trades memory for time.
+    GOGC: "400",
   };
   const args = [
     "build",
