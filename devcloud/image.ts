@@ -23,3 +23,28 @@ export function guestImage(name: string, progress: Progress): Promise<string> {
     progress,
   );
 }
+
+/** The packages that the databases depend on. The databases themselves are still installed by the product. */
+const dependencies = {
+  all: ["xfsprogs", "python3", "openssl", "tzdata", "adduser"],
+  cassandra: ["openjdk-17-jre-headless", "python3-cassandra"],
+  percona: ["libdbd-mysql-perl", "mysql-common", "psmisc", "socat", "lsof", "rsync"],
+  perconaStandIn: ["libaio1", "liburing2", "libnuma1", "libncurses6", "libsnappy1v5"],
+  redis: ["libatomic1", "libjemalloc2", "liblzf1"],
+  vertica: ["dialog"],
+};
+
+/** Returns the root of guests without OpenStack: Debian 12 with the databases' dependencies, and without cloud-init. */
+export function preparedImage(progress: Progress): Promise<string> {
+  const files = ["prepare", "customize"].map((file) => readFileSync(join(place, file), "utf8"));
+  return debianTree(
+    {
+      name: "guest-image",
+      title: "the image of guests without OpenStack",
+      release: "bookworm",
+      packages: [...packages.filter((name) => name !== "cloud-init"), ...Object.values(dependencies).flat()],
+      customize: { program: join(place, "prepare"), files },
+    },
+    progress,
+  );
+}

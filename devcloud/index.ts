@@ -6,12 +6,13 @@ import { cassandraRepository, type Major as CassandraMajor } from "../tools/cass
 import { type Major, mongoDbRepository } from "../tools/mongodb";
 import type { Progress } from "../tools/progress";
 import type { Repository } from "../tools/repository";
+import { BareGuests, bareImage } from "./bare";
 import { configure } from "./configuration";
 import { type Container, exec as execIn, running, start, stop } from "./container";
 import { databases } from "./databases";
 import * as faults from "./faults";
 import { Front } from "./front";
-import { guestImage, images } from "./image";
+import { guestImage, images, preparedImage } from "./image";
 import { removeLeftovers } from "./leftovers";
 import { mirror } from "./mirror";
 import { claim, connect, disconnect, linkOf, type Place } from "./network";
@@ -51,6 +52,15 @@ export async function up(progress: Progress): Promise<void> {
     const container = await wholeContainer(progress);
     await startAll(container, existsSync(complete), progress);
     writeFileSync(complete, `${container.place.number}`);
+  });
+}
+
+/** Replaces the devcloud with one that runs guests and no OpenStack. It starts in seconds, and `down` removes it. */
+export function upWithoutOpenStack(progress: Progress): Promise<BareGuests> {
+  return alone(progress, async () => {
+    await remove();
+    const { container } = await newContainer([bareImage], () => preparedImage(progress), progress);
+    return BareGuests.start(container, folder);
   });
 }
 
@@ -198,12 +208,20 @@ async function wholeContainer(progress: Progress): Promise<Container> {
   const found = running(folder);
   if (found && existsSync(complete)) return found;
   await end();
+  const { container, tree } = await newContainer(Object.keys(images), (name) => guestImage(name, progress), progress);
+  if (!existsSync(complete)) await databases(container, tree, state, progress);
+  return container;
+}
+
+/** Starts a container that has the named guest images and runs no daemon yet. `tree` is its root. */
+async function newContainer(
+  names: string[],
+  imageOf: (name: string) => Promise<string>,
+  progress: Progress,
+): Promise<{ container: Container; tree: string }> {
   await requireRoom(folder, progress);
   await requireKernel();
-  const [tree, ...trees] = await Promise.all([
-    controlPlaneTree(progress),
-    ...Object.keys(images).map((name) => guestImage(name, progress)),
-  ]);
+  const [tree, ...trees] = await Promise.all([controlPlaneTree(progress), ...names.map(imageOf)]);
   await requireKernel(tree);
   if (!existsSync(complete)) rmSync(folder, { recursive: true, force: true });
   for (const name of ["state", "log", "root"]) mkdirSync(join(folder, name), { recursive: true, mode: 0o700 });
@@ -211,12 +229,11 @@ async function wholeContainer(progress: Progress): Promise<Container> {
   configure(join(folder, "etc"), cloudsYaml, place, await mirror());
   const container = await start(folder, place, {
     tree,
-    images: Object.keys(images).map((name, index) => `${name}=${trees[index]}`),
+    images: names.map((name, index) => `${name}=${trees[index]}`),
     packages: await packageCache(place),
   });
   await connect(place, container.pid);
-  if (!existsSync(complete)) await databases(container, tree, state, progress);
-  return container;
+  return { container, tree };
 }
 
 /**

@@ -60,6 +60,8 @@ export async function debianTree(
       "path-exclude=/usr/share/man/*",
       "path-exclude=/usr/share/locale/*",
     ].map((line) => `--dpkgopt=${line}`),
+    // Manuals are excluded, but Debian's Java cannot be installed without this folder.
+    '--essential-hook=mkdir -p "$1/usr/share/man/man1"',
     ...(customize ? [`--customize-hook=${customize.program} "$1"`] : []),
   ];
   return cached(
