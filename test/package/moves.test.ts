@@ -2,6 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import { PropertyDiff, type DiffResponse } from "@pulumi/pulumi/proto/provider_pb";
 import { pretended } from "./pretence";
 import { ofProject, project, type Program } from "./project";
+import { variants } from "../support/depth";
 
 const guests = ["orders-1", "orders-2", "orders-3"];
 
@@ -43,7 +44,7 @@ describe("another volume type", function () {
     });
   });
 
-  for (const [plugin, differently] of Object.entries({ "that is installed": undefined, "5.x": inPlace }))
+  for (const [plugin, differently] of variants(Object.entries({ "that is installed": undefined, "5.x": inPlace })))
     it(`comes with a new volume to the member in \`replace\` alone, whose former volume outlives its server: plugin ${plugin}`, async () => {
       await program.pulumi(["stack", "import"], { input: made, stdin: "pipe" });
       // The guests of each run are new ones, so the cluster itself refuses. Until then all servers and volumes are as

@@ -3,11 +3,12 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { programs } from "./cluster";
 import { ofProject, project } from "./project";
+import { slow, variants } from "../support/depth";
 
 describe("a program of the published package", function () {
   ofProject(this);
 
-  for (const [kind, files] of Object.entries(programs))
+  for (const [kind, files] of variants(Object.entries(programs)))
     it(`may be ${kind}: it previews a cluster, and what goes into its state is the same`, async () => {
       const { pulumi } = await (await project()).program(kind.replaceAll(" ", "-"), files);
       const { steps, changeSummary, diagnostics } = JSON.parse((await pulumi(["preview", "--json"])).stdout) as Preview;
@@ -24,7 +25,7 @@ describe("a program of the published package", function () {
       );
     });
 
-  it("is refused by its preview for a setting with a typing error", async () => {
+  slow("is refused by its preview for a setting with a typing error", async () => {
     const files = {
       ...programs.TypeScript,
       "index.ts": programs.TypeScript["index.ts"]!.replace(

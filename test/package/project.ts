@@ -1,10 +1,11 @@
 import { createPrivateKey } from "node:crypto";
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import execa from "execa";
 import { devDependencies } from "../../package.json";
 import { engine, type Engine } from "../../tools/engine";
+import { isQuick } from "../support/depth";
 
 const root = dirname(dirname(__dirname));
 
@@ -48,8 +49,7 @@ async function make(): Promise<Project> {
   const tools = await engine((line) => console.log(`    ${line}`));
   const folder = mkdtempSync(join(tmpdir(), "datastores-package-"));
   process.once("exit", () => rmSync(folder, { recursive: true, force: true }));
-  const packed = await execa("npm", ["pack", "--silent", "--pack-destination", folder], { cwd: root });
-  const tarball = join(folder, packed.stdout.trim().split("\n").at(-1)!);
+  const tarball = await pack(folder);
   const beside = ["@pulumi/pulumi", "@pulumi/openstack", "typescript"] as const;
   writeFileSync(join(folder, "package.json"), JSON.stringify({ private: true }));
   await npm(
@@ -64,6 +64,18 @@ async function make(): Promise<Project> {
     tarball,
     program: (name, files, cloud = noCloud) => program(tools, join(folder, name), files, cloud),
   };
+}
+
+/** Packs a copy of the repository: `npm pack` deletes and rebuilds `dist`, which other tests use at the same time. */
+async function pack(destination: string): Promise<string> {
+  const copy = join(destination, "repository");
+  const isGenerated = (name: string) => /^(node_modules|dist|\.git|\.test-logs|\.demo|\.devcloud.*)$/.test(name);
+  for (const name of readdirSync(root))
+    if (!isGenerated(name)) cpSync(join(root, name), join(copy, name), { recursive: true });
+  symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
+  const { stdout } = await execa("npm", ["pack", "--silent", "--pack-destination", destination], { cwd: copy });
+  rmSync(copy, { recursive: true });
+  return join(destination, stdout.trim().split("\n").at(-1)!);
 }
 
 /** As users run it, but for scripts: that of `@pulumi/openstack` would get a plugin that the engine has. */
@@ -87,6 +99,8 @@ async function program(
     ...env,
     ...cloud,
     PATH: path,
+    // Checking a program's types takes most of a run. Quick runs leave that to types.test.ts and `npm run check`.
+    PULUMI_NODEJS_TRANSPILE_ONLY: String(isQuick),
     PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
     PULUMI_CONFIG_PASSPHRASE: "nothing to hide",
   };

@@ -3,6 +3,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pretended } from "./pretence";
 import { ofProject, privateKey, project, type Program } from "./project";
+import { variants } from "../support/depth";
 
 const [first, second, third] = ["first-pass-w0rd", "second-pass-w0rd", "third-pass-w0rd"];
 
@@ -22,10 +23,10 @@ new ${type}("orders", {
 describe("a state", function () {
   ofProject(this);
 
-  for (const [type, size, password, guests] of [
+  for (const [type, size, password, guests] of variants([
     ["GaleraCluster", 'members: 3, vendor: "mariadb"', "rootPassword", ["orders-1", "orders-2", "orders-3"]],
     ["RedisCluster", 'shards: 3, vendor: "redis"', "password", []],
-  ] as const)
+  ] as const))
     it(`of a ${type} holds no password in plain text, and no key: once it is made, and after a run that failed with former passwords`, async () => {
       const made = await (
         await project()

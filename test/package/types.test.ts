@@ -3,6 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import * as ts from "typescript";
 import { ofProject, project } from "./project";
+import { variants } from "../support/depth";
 
 /** All that a program may say, and lines that must not compile: one that does is an error, too. */
 const program = `
@@ -59,7 +60,7 @@ describe("the types of the published package", function () {
     node16: { module: ModuleKind.Node16, moduleResolution: ModuleResolutionKind.Node16 },
     nodenext: { module: ModuleKind.NodeNext, moduleResolution: ModuleResolutionKind.NodeNext },
   };
-  for (const [name, resolution] of Object.entries(resolutions))
+  for (const [name, resolution] of variants(Object.entries(resolutions)))
     it(`with moduleResolution ${name} take what is right, and nothing else`, async () => {
       const folder = join((await project()).folder, `types-${name}`);
       mkdirSync(folder);

@@ -5,6 +5,7 @@ import { deletionScenarios } from "./scenarios";
 import { sharedEnvironment, type Stack } from "./stack";
 import { deployed } from "./starts";
 import type { Event } from "./world";
+import { isQuick } from "../support/depth";
 
 describe("a killed run, with the real engine and simulated guests", function () {
   this.timeout("5m");
@@ -19,13 +20,13 @@ describe("a killed run, with the real engine and simulated guests", function () 
     let held: Stack | undefined;
     const killAt = /^after move db-2-1 to db-5-1/;
     const listener = ({ when, action }: Event) => void (killAt.test(`${when} ${action}`) && (held = stack.copy()));
-    assertOutcome(await stack.up(withShards(5), { killAt, listener, ownProcesses: true }), "killed");
+    assertOutcome(await stack.up(withShards(5), { killAt, listener, ownProcesses: !isQuick }), "killed");
     // The kill matrix takes such copies in place of killing a run for each step.
     equal(held!.checkpoint, stack.checkpoint);
     deepEqual(held!.world, stack.world);
 
     const preview = await stack.preview(withShards(4));
-    const { actions } = await assertConverges(stack, withShards(4), { ownProcesses: true });
+    const { actions } = await assertConverges(stack, withShards(4), { ownProcesses: !isQuick });
     match(preview.output, /leave db-5-1/);
     match(actions.join("; "), /move db-5-1 to .*leave db-5-1.*delete Instance db-5-1/);
   });

@@ -4,6 +4,7 @@ import { base } from "./programs";
 import { sharedEnvironment, Stack } from "./stack";
 import { deployed, killed, killedGrow, large } from "./starts";
 import { resourcesIn } from "./state";
+import { slow } from "../support/depth";
 
 /** Returns a copy whose state lacks the resources of these types, and all references to them. */
 function without(stack: Stack, types: string[]): Stack {
@@ -64,7 +65,7 @@ describe("refusals and their remedies, with the real engine", function () {
     await assertConverges(stack, base);
   });
 
-  it("destroys a stack that has guards but no journal once the guards are removed from the state", async () => {
+  slow("destroys a stack that has guards but no journal once the guards are removed from the state", async () => {
     const stack = without(await deployed("galera", base), ["Cluster", "Journal"]);
     match((await stack.destroy()).output, /remove this MemberGuard with `pulumi state delete`/);
     const first = urnsOf(stack, "MemberGuard")[0]!;
@@ -73,7 +74,7 @@ describe("refusals and their remedies, with the real engine", function () {
     assertCloudIsEmpty(stack);
   });
 
-  it("fails refresh --expect-no-changes while no member can be reached, and then `pulumi up`", async () => {
+  slow("fails refresh --expect-no-changes while no member can be reached, and then `pulumi up`", async () => {
     const stack = await deployed("galera", base);
     const check = () =>
       stack["run"](["refresh", "--preview-only", "--expect-no-changes"], undefined, { ownProcesses: true });

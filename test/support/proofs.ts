@@ -4,6 +4,7 @@ import { Refused } from "../../provider/errors";
 import type { MemberSight } from "../../provider/member/sight";
 import { describe as lines, type Step } from "../../provider/planning/step";
 import type { Wanted } from "../../provider/planning/topology";
+import { scaled } from "./depth";
 
 type Seen<Sight> = Record<string, Sight>;
 
@@ -65,7 +66,7 @@ export function proofs<Sight extends MemberSight>(name: string, model: Model<Sig
     deepEqual(lines(stepsOf(members, end)), []);
   };
   const always = (numRuns: number, holds: (change: Change<Sight>, ...at: [number, number]) => void) =>
-    fc.assert(fc.property(changes, fc.nat(), fc.nat(), holds), { numRuns });
+    fc.assert(fc.property(changes, fc.nat(), fc.nat(), holds), { numRuns: scaled(numRuns) });
   /** Every step of every plan, with what is seen before it. */
   const eachStep = (holds: (step: Step, seen: Seen<Sight>) => void) =>
     always(300, ({ members, seen }) => {
@@ -115,7 +116,7 @@ export function proofs<Sight extends MemberSight>(name: string, model: Model<Sig
         cleaned++;
         for (const member of step.on) ok(model.isSpare?.(seen[member]!), `${member} has data`);
       });
-      ok(!model.isSpare || cleaned > 20, `only ${cleaned} were`);
+      ok(!model.isSpare || cleaned > scaled(20), `only ${cleaned} were`);
     });
 
     it("names in each refusal its rule, what was seen, and the way forward", () => {
@@ -135,9 +136,9 @@ export function proofs<Sight extends MemberSight>(name: string, model: Model<Sig
             ok(/^refused: .{20,}\. Seen: .+\. Way forward: .{20,}\.$/.test(error.message), error.message);
           }
         }),
-        { numRuns: 500 },
+        { numRuns: scaled(500) },
       );
-      ok(refused > 100, `only ${refused} were refused`);
+      ok(refused > scaled(100), `only ${refused} were refused`);
     });
   });
 }

@@ -14,6 +14,7 @@ import { join } from "node:path";
 import { version as openstack } from "@pulumi/openstack/package.json";
 import execa from "execa";
 import { engine, type Engine } from "../../tools/engine";
+import { slow } from "../support/depth";
 
 const root = join(__dirname, "../..");
 const greeting = `
@@ -72,7 +73,7 @@ describe("the Pulumi engine", function () {
   it("is got by several runs at the same time", async () => {
     const get = [
       "-r",
-      "ts-node/register/transpile-only",
+      require.resolve("../../tools/transpile"),
       "-e",
       "(async () => { for (let i = 0; i < 50; i++) await require('./tools/engine').engine(() => undefined); })()",
     ];
@@ -90,7 +91,7 @@ describe("the Pulumi engine", function () {
     assert.deepEqual([plugin?.name, `v${plugin?.version}`], ["openstack", openstack]);
   });
 
-  it("runs a TypeScript program with a dynamic resource, and its second run is empty", async () => {
+  slow("runs a TypeScript program with a dynamic resource, and its second run is empty", async () => {
     await program(greeting);
     await pulumi("config", "set", "who", "world");
     const up = await pulumi("up", "--yes");
@@ -101,14 +102,14 @@ describe("the Pulumi engine", function () {
     assert.doesNotMatch(up.all!, /warning/i);
   });
 
-  it("tells a program's error, and fails", async () => {
+  slow("tells a program's error, and fails", async () => {
     await program(`throw new Error("no such luck");`);
     const { exitCode, all } = await pulumi("preview");
     assert.notEqual(exitCode, 0);
     assert.match(all!, /no such luck/);
   });
 
-  it("reaches the OpenStack plugin, which misses a cloud", async () => {
+  slow("reaches the OpenStack plugin, which misses a cloud", async () => {
     await program(`import { compute } from "@pulumi/openstack"; new compute.Keypair("key");`);
     const { exitCode, all } = await pulumi("preview");
     assert.notEqual(exitCode, 0);

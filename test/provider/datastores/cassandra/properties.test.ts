@@ -10,6 +10,7 @@ import { happened } from "./happened";
 import { after, blank, named, placesIn, running, type Seen, type Sight } from "./model";
 import { isWell, run } from "./run";
 import { lose, move, noRows, unread, write, type Rows } from "./rows";
+import { scaled } from "../../../support/depth";
 
 /** What a member says of its ring, or would if it ran. */
 const toldIn = (seen: Seen): Up =>
@@ -93,9 +94,9 @@ describe("cassandra plan, while clients write", () => {
         refused += end.refused;
         done += life.events.length - end.refused;
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     );
-    ok(done > 200, `only ${done} changes were made, and ${refused} refused`);
+    ok(done > scaled(200), `only ${done} changes were made, and ${refused} refused`);
   });
 
   it("would lose some if members did not compare their rows first", () => {
@@ -153,7 +154,7 @@ describe("cassandra plan, after power was lost", () => {
         const end = steps.filter(({ on }) => on.length > 0).reduce((now, step) => after(now, step, members), dark);
         deepEqual(isWell(members, end), []);
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     ));
 });
 
@@ -197,7 +198,7 @@ describe("cassandra plan, while servers are to have another flavor or image", ()
           deepEqual(isWell(members, now), []);
         },
       ),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     ));
 });
 
@@ -217,7 +218,7 @@ describe("cassandra plan, of a cluster that is to be stopped", () => {
         ok(Object.values(held).every((sight) => sight.is === "down" && sight.held));
         for (const halfway of [cut, held]) deepEqual(isWell(members, end({ members }, halfway)), []);
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     ));
 });
 
@@ -288,9 +289,9 @@ describe("cassandra plan, whatever may have happened", () => {
           refused++;
         }
       }),
-      { numRuns: 1500 },
+      { numRuns: scaled(1500) },
     );
-    ok(ended > 300 && refused > 100, `${ended} ended, ${refused} were refused`);
+    ok(ended > scaled(300) && refused > scaled(100), `${ended} ended, ${refused} were refused`);
   });
 });
 
@@ -327,8 +328,8 @@ describe("cassandra plan, while no member serves", () => {
           if (!(error instanceof Refused)) throw error;
         }
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     );
-    ok(begun > 100, `only ${begun} were begun`);
+    ok(begun > scaled(100), `only ${begun} were begun`);
   });
 });

@@ -7,6 +7,7 @@ import { describe as lines, type Step } from "../../../../provider/planning/step
 import type { Wanted } from "../../../../provider/planning/topology";
 import { under } from "../../../support/cluster";
 import { after, during, sight, type Seen } from "./model";
+import { scaled } from "../../../support/depth";
 
 type Case = Wanted & { seen: Seen };
 type Sight = Seen[string];
@@ -129,7 +130,7 @@ describe("galera plan, whatever is seen", () => {
         const steps = planned(it);
         if (!(steps instanceof Refused)) holds(it, steps);
       }),
-      { numRuns: 5000 },
+      { numRuns: scaled(5000) },
     );
   const on = (steps: Step<Do>[], ...what: Do[]) =>
     steps.filter((step) => what.includes(step.do)).flatMap((step) => step.on);
@@ -231,7 +232,7 @@ describe("galera plan, whatever is seen", () => {
         deepEqual([stop!.do, [...stop!.on].sort(), start!.on, rest], ["stop", alive, [], []]);
         ok(["bootstrap", "recover"].includes(start!.do));
       }),
-      { numRuns: 5000 },
+      { numRuns: scaled(5000) },
     ));
 
   it("keeps the order of its steps, joins as wanted, the highest name leaves first, and ends by verifying all wanted", () =>
@@ -303,7 +304,7 @@ describe("galera plan, whatever is seen", () => {
         );
         deepEqual(on(steps, "bootstrap", "recover"), []);
       }),
-      { numRuns: 5000 },
+      { numRuns: scaled(5000) },
     ));
 
   it("starts, joins, restarts and lets leave one member at a time", () =>
@@ -445,7 +446,7 @@ describe("galera plan, whatever is seen", () => {
       fc.property(all, (it) => {
         if (!mayReplace(it)) ok(refusal(it));
       }),
-      { numRuns: 5000 },
+      { numRuns: scaled(5000) },
     ));
 
   it("a cluster that runs is refused only when a member cannot be seen and is not forgotten, or a server may not be taken away, whoever else is beside it", () =>
@@ -458,7 +459,7 @@ describe("galera plan, whatever is seen", () => {
           refusal(it)?.message,
         );
       }),
-      { numRuns: 5000 },
+      { numRuns: scaled(5000) },
     ));
 
   it("a refusal names its rule, what was seen, and the way forward", () =>
@@ -468,7 +469,7 @@ describe("galera plan, whatever is seen", () => {
         if (refused)
           ok(/^refused: .{20,}\. Seen: db-\d .+\. Way forward: .{20,}\.$/.test(refused.message), refused.message);
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     ));
 });
 
@@ -537,7 +538,7 @@ describe("galera plan, while servers are to have another flavor or image", () =>
         deepEqual(lines(plan({ members, due: left }, now)), []);
         for (const name of members) equal(now[name]!.is, "up");
       }),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     ));
 });
 
@@ -576,7 +577,7 @@ describe("galera plan, of a cluster that is to be stopped", () => {
         ok(Object.values(held).every(isHeld));
         deepEqual(plan({ members: it.members, state: "stopped" }, held), []);
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     ));
 
   it("begins of a cluster that runs only while all are in it, and nobody else", () =>
@@ -589,7 +590,7 @@ describe("galera plan, of a cluster that is to be stopped", () => {
           );
         if (running(it.seen).length > 0) equal(stops(it) !== undefined, isWhole);
       }),
-      { numRuns: 2000 },
+      { numRuns: scaled(2000) },
     ));
 
   it("cut anywhere, and cut again, is gone on from, or taken back; and the start after it is from who was last, and cut anywhere ends whole or stopped again", () =>
@@ -618,7 +619,7 @@ describe("galera plan, of a cluster that is to be stopped", () => {
             JSON.stringify(started),
           );
       }),
-      { numRuns: 150 },
+      { numRuns: scaled(150) },
     ));
 });
 
@@ -702,7 +703,7 @@ describe("galera plan, while the major version is to be another", () => {
         );
         for (const name of members) equal(now[name]!.is, "up");
       }),
-      { numRuns: 1000 },
+      { numRuns: scaled(1000) },
     ));
 
   it("is never an older one, where any member's data were opened by a later, nor one that no vendor names", () =>
@@ -720,7 +721,7 @@ describe("galera plan, while the major version is to be another", () => {
         const refused = refusal({ members, seen, due: { resize: {}, rebuild }, version });
         equal(refused === undefined, isBack || isNext, refused?.message);
       }),
-      { numRuns: 1000 },
+      { numRuns: scaled(1000) },
     ));
 });
 
@@ -769,6 +770,6 @@ describe("galera plan, while members let nobody in", () => {
         deepEqual(lines(plan({ members }, now)), []);
         for (const name of members) ok(runs(now[name]!), name);
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     ));
 });

@@ -13,6 +13,7 @@ import { happened } from "./happened";
 import { after, named, running } from "./model";
 import { isWell, run } from "./run";
 import { blank, type Seen } from "./server";
+import { scaled } from "../../../support/depth";
 
 const pick = <Each>(from: Each[], at: number): Each => from[at % from.length]!;
 const done = (steps: Step[]): Step[] => steps.filter(({ on }) => on.length > 0);
@@ -65,7 +66,7 @@ describe("mongodb plan, at any moment of a change", () => {
             ok(away.length <= (loses ? 2 : 1), `${away.join()} of ${voters.join()} are away`);
           }
       }),
-      { numRuns: 150 },
+      { numRuns: scaled(150) },
     ));
 });
 
@@ -87,7 +88,7 @@ describe("mongodb plan, after power was lost", () => {
         }
         deepEqual(isWell(members, endOf({ members }, dark)), []);
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     ));
 });
 
@@ -111,7 +112,7 @@ describe("mongodb plan, where more is seen only later", () => {
           now = done(steps).reduce((each, step) => after(each, step, members), now);
         }
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     ));
 });
 
@@ -147,7 +148,7 @@ describe("mongodb plan, while servers are to have another flavor or image", () =
         deepEqual(all.rebuild.sort(), Object.keys(wanted.rebuild).sort());
         deepEqual(isWell(members, now), []);
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     ));
 });
 
@@ -163,7 +164,7 @@ describe("mongodb plan, of a cluster that is to be stopped", () => {
         ok(Object.values(held).every((sight) => sight.is === "down" && sight.held));
         for (const halfway of [cut, held]) deepEqual(isWell(members, endOf({ members }, halfway)), []);
       }),
-      { numRuns: 100 },
+      { numRuns: scaled(100) },
     ));
 });
 
@@ -196,9 +197,9 @@ describe("mongodb plan, whatever may have happened", () => {
           refused++;
         }
       }),
-      { numRuns: 600 },
+      { numRuns: scaled(600) },
     );
-    ok(ended > 100 && refused > 100, `${ended} ended, ${refused} were refused`);
+    ok(ended > scaled(100) && refused > scaled(100), `${ended} ended, ${refused} were refused`);
   });
 
   it("never goes on by itself without most of the votes of a set, and says what each member has", () =>
@@ -219,6 +220,6 @@ describe("mongodb plan, whatever may have happened", () => {
           if (best) ok(error.message.includes(`go on with what ${best} has`), error.message);
         }
       }),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     ));
 });

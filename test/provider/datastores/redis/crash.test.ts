@@ -8,6 +8,7 @@ import { afterCrashText, lastWords } from "../../../../provider/datastores/redis
 import type { Options } from "../../../../provider/datastores/redis/options";
 import { canHaveLab, Lab, programOf, until, type Build } from "./lab";
 import { keyIn } from "./moving";
+import { variants } from "../../../support/depth";
 
 const [own, other] = ["a".repeat(40), "b".repeat(40)];
 const primary = `${own} 198.18.0.1:6379@16379 myself,master - 0 0 1 connected 0-5460\n`;
@@ -233,7 +234,7 @@ describe("a redis primary whose process ends", function () {
   const configuration = { "cluster-node-timeout": 3000, "repl-backlog-size": "16kb" };
   const sizeOf = async (lab: Lab, name: string) => Number(await lab.ask(name, "DBSIZE"));
 
-  for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as Build[])
+  for (const build of variants<Build>(["redis 7.0", "redis 8.0", "valkey 8.1"]))
     it(`comes back at once with all keys where its replica is still getting its data, and lets one that follows take over (${build})`, async () => {
       const lab = await Lab.cluster({ build, members, configuration });
       try {
@@ -270,7 +271,7 @@ describe("a redis primary whose process ends", function () {
       }
     });
 
-  for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as Build[])
+  for (const build of variants<Build>(["redis 7.0", "redis 8.0", "valkey 8.1"]))
     it(`comes back at once with all keys where its replica still reads the data that it got (${build})`, async () => {
       const lab = await Lab.cluster({
         build,

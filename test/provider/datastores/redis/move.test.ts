@@ -6,6 +6,7 @@ import { read, written, type Slots } from "../../../../provider/datastores/redis
 import type { Writer } from "../../../lives/writer";
 import { canHaveLab, Lab, until, type Wanted } from "./lab";
 import { keyIn, moving } from "./moving";
+import { variants } from "../../../support/depth";
 
 const made = "for i = 1, ARGV[1] do redis.call('SET', KEYS[1] .. i, ARGV[2] or string.rep('x', 100)) end";
 
@@ -169,7 +170,7 @@ except Failure as failure:
     ["takes dies", "db-4-1", "db-4-2"],
     ["gives hangs", "db-1-1", "db-1-2"],
   ] as const;
-  for (const [who, fails, heir] of failures)
+  for (const [who, fails, heir] of variants(failures))
     it(`loses nothing when the server that ${who} and another takes over`, async () => {
       lab = await Lab.cluster({
         members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1", "db-4-1", "db-4-2"],

@@ -10,6 +10,7 @@ import { describe as lines, type Step } from "../../../../provider/planning/step
 import { under } from "../../../support/cluster";
 import { changes, isWell, sizes } from "./changes";
 import { after, blank, during, isCovered, named, outage, running, silence, ups, type Seen } from "./model";
+import { scaled } from "../../../support/depth";
 
 const wanted = (members: string[], seen: Seen) => plan({ members }, seen);
 const done = (members: string[], seen: Seen): Seen =>
@@ -28,7 +29,7 @@ function planned(members: string[], seen: Seen) {
 }
 
 describe("redis plan", () => {
-  const holds = (check: (members: string[], seen: Seen) => void, numRuns = 300, among = changes) =>
+  const holds = (check: (members: string[], seen: Seen) => void, numRuns = scaled(300), among = changes) =>
     fc.assert(
       fc.property(among, ({ members, seen }) => check(members, seen)),
       { numRuns },
@@ -68,7 +69,7 @@ describe("redis plan", () => {
           deepEqual(lines(wanted(members, now)), []);
         },
       ),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     ));
 
   it("takes back settings that silenced any of them, from wherever it is cut, in as many plans as a run may make", () =>
@@ -96,7 +97,7 @@ describe("redis plan", () => {
           for (const [, view] of ups(now)) ok(view.configured);
         },
       ),
-      { numRuns: 500 },
+      { numRuns: scaled(500) },
     ));
 
   it("gives servers another flavor or image, each once, of one member at a time where it runs, and of who is no primary that another follows", () =>
@@ -134,7 +135,7 @@ describe("redis plan", () => {
           [{ resize: {}, rebuild: {} }, Object.keys(due.resize).sort(), Object.keys(due.rebuild).sort(), []],
         );
       }),
-      { numRuns: 300 },
+      { numRuns: scaled(300) },
     ));
 
   it("upgrades, from wherever it was cut and whatever else is then asked for, and never moves slots to an older version", () =>
@@ -183,12 +184,12 @@ describe("redis plan", () => {
           for (const [name, view] of ups(now)) deepEqual([name, view.version], [name, "8.0"]);
         },
       ),
-      { numRuns: 200 },
+      { numRuns: scaled(200) },
     ));
 
   it("does nothing grave after a power cut that the preview did not announce which could not see who lost power", () => {
     let compared = 0;
-    const numRuns = 500;
+    const numRuns = scaled(500);
     fc.assert(
       fc.property(
         changes,
@@ -227,7 +228,7 @@ describe("redis plan", () => {
 
   it("does nothing grave that the preview did not announce which remembers some as down, whoever of them is back by now, or reads its data", () => {
     let compared = 0;
-    const numRuns = 500;
+    const numRuns = scaled(500);
     fc.assert(
       fc.property(
         changes,
@@ -478,6 +479,6 @@ describe("redis plan, while the major version is to be another", () => {
         deepEqual([left, lines(plans())], [{}, []]);
         for (const [name, view] of ups(now)) deepEqual([view.version, view.writtenBy], [wanted, wanted], name);
       }),
-      { numRuns: 150 },
+      { numRuns: scaled(150) },
     ));
 });

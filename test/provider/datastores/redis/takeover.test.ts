@@ -8,6 +8,7 @@ import { steps } from "../../../../provider/datastores/redis/steps";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster } from "../../../support/cluster";
 import { canHaveLab, Lab, until, type Build } from "./lab";
+import { slow, variants } from "../../../support/depth";
 
 /** How the package runs a lab's servers: where it asks for more than these, it is told that all is well. */
 function cared(lab: Lab, persistence: Redis["want"]["options"]["persistence"] = "every-second"): Redis {
@@ -50,7 +51,7 @@ describe("a redis replica that takes over by the package's word", function () {
     if (!canHaveLab()) this.skip();
   });
 
-  for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as Build[])
+  for (const build of variants<Build>(["redis 7.0", "redis 8.0", "valkey 8.1"]))
     it(`has all of the data after a crash, though its last full sync was just before (${build})`, async () => {
       const lab = await Lab.cluster({ build, members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1"] });
       try {
@@ -199,7 +200,7 @@ describe("a redis replica that never comes to its end with a full sync", functio
     if (!canHaveLab()) this.skip();
   });
 
-  it("is given up with what helps, and then takes over", async () => {
+  slow("is given up with what helps, and then takes over", async () => {
     // Microseconds for each key that a server reads.
     const slow = { "key-load-delay": 100_000 };
     const configuration = {
@@ -241,7 +242,7 @@ describe("a redis slot whose giver fails in the middle of its move", function ()
     if (!canHaveLab()) this.skip();
   });
 
-  for (const build of ["redis 7.0", "valkey 8.1"] as Build[])
+  for (const build of variants<Build>(["redis 7.0", "valkey 8.1"]))
     it(`is named, and keeps no step from its end (${build})`, async () => {
       const lab = await Lab.cluster({
         build,
@@ -285,7 +286,7 @@ describe("a redis primary that hung until another took over in the middle of a m
     if (!canHaveLab()) this.skip();
   });
 
-  for (const build of ["redis 7.0", "redis 8.0"] as Build[])
+  for (const build of variants<Build>(["redis 7.0", "redis 8.0"]))
     it(`follows that one in the end (${build})`, async () => {
       const members = ["db-1-1", "db-1-2", "db-2-1", "db-3-1"];
       const lab = await Lab.cluster({ build, members, configuration: { "cluster-node-timeout": 2000 } });
