@@ -20,7 +20,6 @@ describe("tests that are interrupted", () => {
       });`,
     );
     const run = execa("node", [resolve("node_modules/mocha/bin/mocha.js"), file], {
-      env: { TESTS_ENDED: "" },
       reject: false,
     });
     run.stdout!.on("data", (text) => String(text).includes("begun") && run.kill("SIGINT"));

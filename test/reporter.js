@@ -1,13 +1,30 @@
-const { appendFileSync } = require("fs");
+const { writeFileSync } = require("fs");
+const { relative } = require("path");
 const { reporters } = require("mocha");
+
+// A Mocha process that a test starts must not write to the same file.
+const reportFile = process.env.TEST_REPORT;
+delete process.env.TEST_REPORT;
 
 /**
  * The spec report, closed by one line that says what ran: machines read it too. Interrupted once it lets the test that
  * runs end, and what was made be taken away.
  */
 module.exports = class extends reporters.Spec {
+  skipped = [];
+  secondsByFile = {};
+
   constructor(runner, options) {
     super(runner, options);
+    runner.on("pending", (test) => this.skipped.push(test.fullTitle()));
+    // Tests may replace `Date`, but not the uptime.
+    let last = process.uptime();
+    runner.on("suite end", (suite) => {
+      if (!suite.parent?.root) return;
+      const file = relative(process.cwd(), suite.file);
+      this.secondsByFile[file] = (this.secondsByFile[file] ?? 0) + process.uptime() - last;
+      last = process.uptime();
+    });
     let interrupted = false;
     // It stays: where nobody else listens, a library that runs programs ends this process at the first signal.
     const interrupt = () => {
@@ -28,10 +45,10 @@ module.exports = class extends reporters.Spec {
     super.epilogue();
     const { passes, failures, pending } = this.stats;
     console.log(`${passes} passed, ${failures} failed, ${pending} skipped`);
-    if (!process.env.TESTS_ENDED) return;
-    // Who runs several adds them up: `tools/summary.mjs`.
-    const ended = { passed: passes, failed: failures, skipped: pending, failures: this.failures.map(reasonOf) };
-    appendFileSync(process.env.TESTS_ENDED, `${JSON.stringify(ended)}\n`);
+    if (!reportFile) return;
+    const { skipped, secondsByFile } = this;
+    const report = { passed: passes, failures: this.failures.map(reasonOf), skipped, secondsByFile };
+    writeFileSync(reportFile, JSON.stringify(report));
   }
 };
 

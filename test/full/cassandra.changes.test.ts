@@ -42,7 +42,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
 
   it("gets the rows of a member again whose server and volume are gone", async () => {
     await trial.during("a lost member", async () => {
-      await trial.loseMember("events-2");
+      await trial.lose("events-2");
       deepEqual(await trial.previewed(), [
         "install events-2",
         "mount events-2",

@@ -56,7 +56,7 @@ describe("a Cassandra cluster on real guests, each step cut", function () {
     await trial.during(
       "a lost member, cut",
       async () => {
-        await trial.loseMember("events-3");
+        await trial.lose("events-3");
         await cutAt(["repair"], 13);
         await cutAt(["join"], 14);
         await trial.up();

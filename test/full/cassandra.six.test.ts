@@ -42,7 +42,7 @@ describe("a Cassandra cluster that grows to six members and shrinks again, on re
 
   it("goes on without a member that is gone for good, and shrinks to three, though the run is killed", async () => {
     await trial.during("forget one, shrink to 3", async () => {
-      await trial.loseMember("events-6");
+      await trial.lose("events-6");
       await trial.want({ members: 3, forget: ["events-6"] });
       match((await trial.previewed()).join("; "), /repair .*remove .*events-6.*leave events-5; .*leave events-4/);
       await trial.cutAndUp("remove", "kill -9 of the CLI", 5000);

@@ -85,7 +85,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     await trial.during(
       "a lost member, a giver killed",
       async () => {
-        await trial.loseMember("events-3");
+        await trial.lose("events-3");
         match(await breakStream("events-1", "events-1"), /events-3 did not get all its rows/);
         await trial.up();
       },

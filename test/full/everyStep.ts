@@ -5,7 +5,7 @@ import { life as ofRedis } from "../lives/redis/life";
 const after = (place: number) => [0, 200, 700, 2000][place % 4]!;
 
 /**
- * Clusters' lives with each of their steps cut, one kind of cut a life: a file each, so that lives run side by side.
+ * Clusters' lives with each of their steps cut, one kind of cut a life: a file each, so that each can run alone.
  */
 export const everyStepCutBy = {
   galera: (kind: Kind) =>

@@ -35,7 +35,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     await trial.changeOver();
     equal((await trial.outputs<{ endpoints: string[] }>()).endpoints.length, 2);
     deepEqual([await gibOn("catalog-config-2"), await gibOn("catalog-1-2")], [3, 8]);
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("gets another password, and lets nobody in with the former", async () => {
@@ -58,7 +58,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
       await trial.changeOver();
     }
     await rejects(pingWith(former), /certificate/);
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("gets another flavor for its shard, though the run is killed", async () => {
@@ -66,7 +66,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     match((await trial.previewed()).join("; "), /^pause .*(resize catalog-1-\d \(m1.medium\); ){3}resume /);
     await trial.during("another flavor, killed", () => trial.cutAndUp("resize", "kill -9 of the CLI", 15_000));
     equal(await trial.said("catalog-router-1", "sh.getBalancerState()"), "true");
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("gets 8.0 with another image though the run is killed, and the features of 8.0 last", async () => {
@@ -83,7 +83,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     });
     for (const name of trial.cluster.names) ok((await trial.said(name, "db.version()")).startsWith("8.0."), name);
     equal(await trial.said("catalog-1-1", features), "8.0");
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("lost no acknowledged document in all that", () => trial.nothingLost());

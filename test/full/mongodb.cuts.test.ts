@@ -30,7 +30,7 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
   it("grows by two members, though a join is cut", async () => {
     await trial.want({ membersPerShard: 5 });
     await trial.during("grow 3 to 5, cut", () => cutEach(["join"], 10), { within: 120 });
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("takes back a shrink after two members have left, though a leave and a clean are cut", async () => {
@@ -49,7 +49,7 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     };
     await trial.during("shrink 5 to 3 taken back, cut", thereAndBack, { within: 120 });
     deepEqual(await trial.said("catalog-1-3", "rs.conf().members.filter(({ votes }) => votes > 0).length"), "5");
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("shrinks by a router, a member that runs and one that is gone, though its removal is cut", async () => {
@@ -62,14 +62,14 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await trial.during("shrink 5 to 3, one gone, cut", shrink, { within: 120 });
     deepEqual(await membersOfShard(), stay);
     deepEqual((await trial.outputs<{ endpoints: string[] }>()).endpoints.length, 1);
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("restarts its config servers, though the pause, a restart and the resumption are cut", async () => {
     await trial.want({ configuration: JSON.stringify({ config: { "net.maxIncomingConnections": 500 } }) });
     await trial.during("a setting, cut", () => cutEach(["pause", "restart", "resume"], 12), { within: 120 });
     deepEqual(await trial.said("catalog-router-1", "sh.getBalancerState()"), "true");
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("gets another password, though that is cut", async () => {
@@ -80,7 +80,7 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
       await trial.untilItWrites();
     };
     await trial.during("another password, cut", change, { within: 300 });
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("stops and starts, though both are cut", async () => {
@@ -92,7 +92,7 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
       await trial.untilItWrites();
     };
     await trial.during("stop and start, cut", pause, { within: 1200 });
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("lost no acknowledged document in all that", () => trial.nothingLost());

@@ -34,7 +34,7 @@ describe("a MongoDB cluster on real guests", function () {
     await rejects(stranger.db("shop").collection("things").findOne(), /requires authentication/).finally(() =>
       stranger.close(),
     );
-    await trial.isWell();
+    await trial.assertHealthy();
     const concern = "db.adminCommand({ getDefaultRWConcern: 1 }).defaultReadConcern.level";
     equal(await trial.said("catalog-router-1", concern), "majority");
     await trial.write();
@@ -115,7 +115,7 @@ describe("a MongoDB cluster on real guests", function () {
       match((await trial.previewed()).join("; "), /join catalog-1-2 \(gets all data from the others\)/);
       await trial.up();
     });
-    await trial.isWell();
+    await trial.assertHealthy();
   });
 
   it("goes on without most of a shard only by a person's decision, though the run is killed", async () => {
@@ -133,7 +133,7 @@ describe("a MongoDB cluster on real guests", function () {
       await trial.untilItWrites();
     };
     await trial.during("two of three lost, decided, killed", recover, { within: 1200 });
-    await trial.isWell();
+    await trial.assertHealthy();
     await hasBallast();
   });
 

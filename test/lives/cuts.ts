@@ -87,11 +87,7 @@ interface Cut {
  * or at its end when it is shorter. Returns the step, and fails if the run ends without being interrupted. It reads the
  * engine's events, because the printed output omits short steps.
  */
-export async function upCutAt(
-  stack: Stack,
-  steps: string[],
-  { kind, after, runMinutes }: Cut,
-): Promise<string> {
+export async function upCutAt(stack: Stack, steps: string[], { kind, after, runMinutes }: Cut): Promise<string> {
   const events = join(stack.program, "..", "events.json");
   rmSync(events, { force: true });
   const held = stack.env.PROBE_HELD!;

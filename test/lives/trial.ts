@@ -1,4 +1,4 @@
-import { deepEqual, ok } from "node:assert/strict";
+import { deepEqual, equal, ok } from "node:assert/strict";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -9,10 +9,10 @@ import { engine } from "../../tools/engine";
 import { members, type Members } from "../../demo/members";
 import { stack, type Stack } from "../../demo/stack";
 import { connect } from "../../provider/guest/ssh";
-import { chapters, pass } from "../../tools/chapters";
 import { inOrder } from "../support/inOrder";
 import { today, upCutAt, type Kind, type Moment } from "./cuts";
 import { endedSteps, killAfter } from "./kill";
+import { deleteResources, kinds, resourcesOf, type ResourceKind } from "./resources";
 import { mostASecond, Writer, type Database } from "./writer";
 
 const folder = `${devcloud}.trial`;
@@ -39,8 +39,7 @@ export abstract class Trial {
   stack!: Stack;
   /** The time limit of one `pulumi up`. */
   protected readonly runMinutes: number = 18;
-  /** When, in milliseconds; 0 until it has. */
-  private begun = 0;
+  private hasBegun = false;
   private release: () => void = () => undefined;
   private reached: Members | undefined;
   private writer: Writer | undefined;
@@ -62,16 +61,11 @@ export abstract class Trial {
       console.log("    skipped: guests need root");
       this.skip();
     });
-    suite.afterAll(async () => {
-      await this.end();
-      const chapter = chapters.find((each) => suite.file?.endsWith(`test/lives/${each}.test.ts`));
-      if (process.env.GOLDEN && chapter && suite.tests.every(({ state }) => state === "passed"))
-        pass(chapter, (Date.now() - this.begun) / 60_000);
-    });
+    suite.afterAll(() => this.end());
   }
 
   private async begin(): Promise<void> {
-    this.begun = Date.now();
+    this.hasBegun = true;
     rmSync(folder, { recursive: true, force: true });
     const tools = await engine(quiet);
     this.release = await reserve((line) => console.log(`    ${line}`));
@@ -99,7 +93,7 @@ export abstract class Trial {
 
   /** Also of one that did not begin well. */
   private async end(): Promise<void> {
-    if (this.begun === 0) return;
+    if (!this.hasBegun) return;
     await this.writer?.end();
     this.reached?.close();
     // Servers and volumes go with their cloud, also those of a cluster that a failed test left protected.
@@ -125,22 +119,39 @@ export abstract class Trial {
   readonly refresh = () => this.stack.pulumi(["refresh", "--yes", "--skip-preview"]);
   readonly nothingToDo = () => this.stack.pulumi(["preview", "--expect-no-changes"]);
 
-  /** Destroys the cluster. What of it the cloud still has then. */
+  /** Turns off `deletionProtection`, and then does `destroyUnprotected`. */
   async destroy(): Promise<string[]> {
     await this.want({ deletionProtection: false });
     await this.up();
+    return this.destroyUnprotected();
+  }
+
+  /** Runs `pulumi destroy`, and returns the resources of the cluster that the cloud still has. */
+  async destroyUnprotected(): Promise<string[]> {
     await this.stack.pulumi(["destroy", "--yes", "--skip-preview"]);
-    const left: string[] = [];
-    for (const kind of ["server", "port", "volume", "keypair", "server group"]) {
-      const { stdout } = await exec(["openstack", "--os-cloud", "devcloud", ...kind.split(" "), "list", "-f", "value"]);
-      left.push(
-        ...stdout
-          .split("\n")
-          .filter((line) => line.includes(this.trying.cluster))
-          .map((line) => `${kind} ${line}`),
-      );
-    }
-    return left;
+    const left = await Promise.all(
+      kinds.map(async (kind) => (await this.namesOf(kind)).map((name) => `${kind} ${name}`)),
+    );
+    return left.flat();
+  }
+
+  private async namesOf(kind: ResourceKind): Promise<string[]> {
+    const names = (await resourcesOf(kind)).map(({ name }) => name);
+    return names.filter((name) => name.includes(this.trying.cluster)).sort();
+  }
+
+  /** Deletes the servers and volumes of members behind Pulumi's back, and refreshes the stack. */
+  async lose(...names: string[]): Promise<void> {
+    await deleteResources("servers", names);
+    await deleteResources("volumes", names);
+    await this.refresh();
+  }
+
+  /** Checks that `status` reports a healthy cluster, and that a preview has nothing to do. */
+  async assertHealthy(): Promise<void> {
+    const { exitCode, all } = await this.cli("status");
+    equal(exitCode, 0, all);
+    await this.nothingToDo();
   }
 
   /**
@@ -280,22 +291,8 @@ export abstract class Trial {
   }
 
   /** The cluster's servers that the cloud has. */
-  async servers(): Promise<string[]> {
-    const { stdout } = await exec([
-      "openstack",
-      "--os-cloud",
-      "devcloud",
-      "server",
-      "list",
-      "-f",
-      "value",
-      "-c",
-      "Name",
-    ]);
-    return stdout
-      .split("\n")
-      .filter((name) => name.startsWith(`${this.trying.cluster}-`))
-      .sort();
+  servers(): Promise<string[]> {
+    return this.namesOf("servers");
   }
 
   /** Waits until all members take part again. */

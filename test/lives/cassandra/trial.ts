@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { concurrent, type Client as Driver } from "cassandra-driver";
-import { exec, serveCassandra } from "../../../devcloud";
+import { serveCassandra } from "../../../devcloud";
 import type { Major } from "../../../tools/cassandra";
 import { Trial, until, type Lost } from "../trial";
 import type { Database } from "../writer";
@@ -59,15 +59,6 @@ export class CassandraTrial extends Trial {
       await this.cluster.guest(name).look("systemctl show -P InvocationID cassandra"),
     ];
     return Object.fromEntries(await Promise.all(this.cluster.names.map(started))) as Record<string, string>;
-  }
-
-  /** Deletes a member's server and its volume, as a cloud loses them, and has the stack see that. */
-  async loseMember(name: string): Promise<void> {
-    const { volumes } = await this.whereabouts();
-    await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", name]);
-    for (const volume of volumes.filter((each) => each.startsWith(name)))
-      await exec(["openstack", "--os-cloud", "devcloud", "volume", "delete", volume]);
-    await this.refresh();
   }
 
   /** Acts as the administrator, on a connection of its own. */

@@ -38,19 +38,6 @@ const created: Part = ({ trial }) => {
   it("takes rows from a client over TLS, from now on all the time", () => trial.write());
 };
 
-const growthAndBack: Part = ({ trial }) => {
-  it("grows to five members, and shrinks to three again", async () => {
-    await trial.want({ members: 5 });
-    await trial.during("grow 3 to 5", () => trial.up());
-    await trial.whole(five);
-    await trial.want({ members: 3 });
-    await trial.during("shrink 5 to 3", () => trial.up());
-    deepEqual(await trial.servers(), three);
-    await trial.whole(three);
-    await trial.nothingToDo();
-  });
-};
-
 const growth: Part = ({ trial, cuts, inGrow, cutAt }) => {
   it("grows from 3 to 5, as the preview says, without a restart, with one SSH connection to each guest and no donor that takes writes", async () => {
     await trial.want({ members: 5 });
@@ -309,7 +296,6 @@ export const life = (title: string, cuts: Cuts): Mocha.Suite =>
   );
 
 const chapters = {
-  "a short life": [created, growthAndBack, nothingLost, destroyed],
   "its creation, cut": [creationCut, created, nothingLost],
   "what it is and bears": [created, ({ trial }) => qualities(trial), nothingLost],
   "other sizes, cut": [created, growth, nothingLost],
@@ -317,6 +303,6 @@ const chapters = {
   "lost members": [created, losses, nothingLost],
 } satisfies Record<string, Part[]>;
 
-/** A part of a life, with a cluster of its own, so that those that take turns in `npm test` can be dealt. */
+/** Defines one part of the suite with a cluster of its own, so that it can run alone. */
 export const chapter = (name: keyof typeof chapters): Mocha.Suite =>
   lived(`a Galera cluster on real guests: ${name} (SEED=${seed})`, today, chapters[name]);

@@ -6,6 +6,13 @@ import { GaleraTrial } from "./trial";
 const repositories = { "8.0": "pxc-80", "8.4": "pxc-84-lts" } as const;
 type Major = keyof typeof repositories;
 
+/** Serves the stand-in's packages to guests, and returns the argument `packages`. */
+export async function servePercona(version: Major): Promise<{ source: string; key: string }> {
+  const { address, key } = await servePackages("percona", await perconaRepositories(console.log), console.log);
+  const source = `deb ${address.replace(/^deb /, "")}/${placeOf(repositories[version])} ${debian} main`;
+  return { source, key };
+}
+
 /** The cluster `orders`, with the packages that stand in for those of Percona XtraDB Cluster. */
 export class PerconaTrial extends GaleraTrial {
   constructor(suite: Mocha.Suite, version: Major) {
@@ -15,8 +22,6 @@ export class PerconaTrial extends GaleraTrial {
 
   /** The program names this major version and its package source from now on. */
   async wantVersion(version: Major): Promise<void> {
-    const { address, key } = await servePackages("percona", await perconaRepositories(console.log), console.log);
-    const source = `deb ${address.replace(/^deb /, "")}/${placeOf(repositories[version])} ${debian} main`;
-    await this.want({ vendor: "percona", version, packages: { source, key } });
+    await this.want({ vendor: "percona", version, packages: await servePercona(version) });
   }
 }

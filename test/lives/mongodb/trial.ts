@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { join } from "node:path";
 import type { MongoClient } from "mongodb";
-import { exec, serveMongoDb } from "../../../devcloud";
+import { serveMongoDb } from "../../../devcloud";
 import { vendors } from "../../../provider/datastores/mongodb/vendor";
 import type { Major } from "../../../tools/mongodb";
 import { Trial, until, type Lost } from "../trial";
@@ -45,13 +45,6 @@ export class MongoDbTrial extends Trial {
     return stdout.trimEnd();
   }
 
-  /** Each member is well, and a preview has nothing to do. */
-  async isWell(): Promise<void> {
-    const { exitCode, all } = await this.cli("status");
-    equal(exitCode, 0, all);
-    await this.nothingToDo();
-  }
-
   /** Acts as the administrator, through a router, on a connection of its own. */
   async asClient<T>(act: (driver: MongoClient) => Promise<T>): Promise<T> {
     const driver = driverOf(await this.outputs<Access>());
@@ -72,13 +65,6 @@ export class MongoDbTrial extends Trial {
   /** The client takes the password and the authorities that the cluster tells now. */
   async changeOver(): Promise<void> {
     await this.writing!.changeOver(await this.outputs<Access>());
-  }
-
-  /** Deletes the servers and volumes of members, as a cloud loses them, and has the stack see that. */
-  async lose(...names: string[]): Promise<void> {
-    await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", ...names]);
-    await exec(["openstack", "--os-cloud", "devcloud", "volume", "delete", ...names]);
-    await this.refresh();
   }
 
   override readonly settled = (): Promise<void> =>

@@ -57,19 +57,6 @@ const created: Part = ({ trial }) => {
   });
 };
 
-const growthAndBack: Part = ({ trial }) => {
-  it("grows to four shards, and shrinks to three again", async () => {
-    await trial.want({ shards: 4 });
-    await trial.during("grow 3 to 4 shards", () => trial.up());
-    await trial.whole(four);
-    await trial.want({ shards: 3 });
-    await trial.during("shrink 4 to 3 shards", () => trial.up());
-    deepEqual(await trial.servers(), three);
-    await trial.whole(three);
-    await trial.nothingToDo();
-  });
-};
-
 const growth: Part = ({ trial, cuts, cutAt, lost }) => {
   it(`grows to four shards, as the preview says, though a move is cut by ${cuts.kind("move", 10)}; its slots go on from where they are`, async () => {
     await trial.want({ shards: 4 });
@@ -236,7 +223,6 @@ export const life = (title: string, cuts: Cuts): Mocha.Suite =>
   lived(title, cuts, [creationCut, created, growth, settings, losses, nothingLost, destroyed]);
 
 const chapters = {
-  "a short life": [created, growthAndBack, nothingLost, destroyed],
   "its creation, cut": [creationCut, created, nothingLost],
   "what it is and bears": [created, ({ trial }) => qualities(trial), nothingLost],
   "other sizes, cut": [created, growth, nothingLost],
@@ -244,6 +230,6 @@ const chapters = {
   "lost keys and servers": [created, losses, nothingLost],
 } satisfies Record<string, Part[]>;
 
-/** A part of a life, with a cluster of its own, so that those that take turns in `npm test` can be dealt. */
+/** Defines one part of the suite with a cluster of its own, so that it can run alone. */
 export const chapter = (name: keyof typeof chapters): Mocha.Suite =>
   lived(`a Redis cluster on real guests: ${name} (SEED=${seed})`, today, chapters[name]);

@@ -1,7 +1,7 @@
-import { deepEqual, equal, ok } from "node:assert/strict";
+import { deepEqual, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { exec, powerCut, powerOn, servePackages } from "../../../devcloud";
+import { powerCut, powerOn, servePackages } from "../../../devcloud";
 import { vsql } from "../../../provider/datastores/vertica/vsql";
 import { verticaPackages, type Release } from "../../vertica/packages";
 import { Trial, until, type Lost } from "../trial";
@@ -10,6 +10,13 @@ import { Client, rowsOf, type Access } from "./client";
 
 const quiet = () => undefined;
 const rowsPerMib = 256;
+
+/** Serves the stand-in's packages to guests, and returns the URL of one release. */
+export async function serveVertica(release: Release): Promise<string> {
+  const { folder, debs } = await verticaPackages(quiet);
+  const { address } = await servePackages("vertica", { folder, key: "" }, quiet);
+  return `${address}/${basename(debs[release])}`;
+}
 
 /** The cluster `warehouse` of the program beside this file, with the stand-in for Vertica. */
 export class VerticaTrial extends Trial {
@@ -24,9 +31,7 @@ export class VerticaTrial extends Trial {
 
   /** The program names this release from now on, and the package of `packaged`. */
   async wantRelease(version: Release, packaged: Release = version): Promise<void> {
-    const { folder, debs } = await verticaPackages(quiet);
-    const { address } = await servePackages("vertica", { folder, key: "" }, quiet);
-    await this.want({ version, deb: `${address}/${basename(debs[packaged])}` });
+    await this.want({ version, deb: await serveVertica(packaged) });
   }
 
   /** The program has the licence for 16 nodes from now on. Returns its file. */
@@ -60,9 +65,7 @@ export class VerticaTrial extends Trial {
     const holders = await this.column("SELECT DISTINCT node_name FROM projection_storage WHERE row_count > 0");
     deepEqual([(await this.servers()).length, holders.length], [count, count]);
     deepEqual(await this.column("SELECT designed_fault_tolerance FROM system"), [String(kSafety)]);
-    const { exitCode, all } = await this.cli("status");
-    equal(exitCode, 0, all);
-    await this.nothingToDo();
+    await this.assertHealthy();
   }
 
   /** Commits so many MiB of rows to a new table. The stand-in takes four seconds to move one. */
@@ -88,13 +91,6 @@ COPY ballast FROM STDIN ABORT ON ERROR;\n${rows}\\.\n`;
     const [, from, evidence] = /recovery: \{ from: "(.*?)", evidence: "(.*?)" \}/.exec(said) ?? [];
     ok(from && evidence, said);
     return { said, recovery: { from, evidence } };
-  }
-
-  /** Deletes a member's server and its volume, as a cloud loses them, and has the stack see that. */
-  async lose(name: string): Promise<void> {
-    await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", name]);
-    await exec(["openstack", "--os-cloud", "devcloud", "volume", "delete", name]);
-    await this.refresh();
   }
 
   override readonly settled = (): Promise<void> =>

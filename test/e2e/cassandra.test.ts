@@ -1,0 +1,24 @@
+import { match } from "node:assert/strict";
+import { CassandraTrial } from "../lives/cassandra/trial";
+import { endToEnd } from "./scenario";
+
+const members = ["events-1", "events-2", "events-3"];
+
+describe("a Cassandra cluster, end to end", function () {
+  const trial = new CassandraTrial(this);
+
+  endToEnd(trial, {
+    members,
+    grow: { config: { members: 4 }, preview: /join events-4; .*tidy events-1/, adds: ["events-4"], killAfter: "join" },
+    shrink: { config: { members: 3 }, preview: /leave events-4; verify/ },
+    lost: "events-2",
+    setting: {
+      config: { configuration: { concurrent_writes: 24 } },
+      preview: /(restart events-\d; ){3}verify/,
+      async assertApplied() {
+        for (const name of members)
+          match(await trial.runOn(name, "nodetool getconcurrency MutationStage"), /^MutationStage .* 24$/m, name);
+      },
+    },
+  });
+});

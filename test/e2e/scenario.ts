@@ -1,0 +1,79 @@
+import { deepEqual, match } from "node:assert/strict";
+import type { Trial } from "../lives/trial";
+
+/** A change of the program's configuration. */
+interface Change {
+  config: Parameters<Trial["want"]>[0];
+  /** The steps that its preview must list. */
+  preview: RegExp;
+}
+
+/** The parts of the scenario that differ between datastores. */
+export interface Scenario {
+  /** The members after the creation, and again after the shrink. */
+  members: string[];
+  /** The run is killed after the step `killAfter`, and then repeated. */
+  grow: Change & { adds: string[]; killAfter: string };
+  /** Runs on the grown cluster, for example to put data on the new members. */
+  afterGrow?(): Promise<void>;
+  shrink: Change;
+  /** The member whose server and volume are deleted. */
+  lost: string;
+  /** `assertApplied` asks the running servers for the value. */
+  setting: Change & { assertApplied(): Promise<void> };
+}
+
+/** Defines the end-to-end tests of a datastore. A client writes throughout, and each test looks for all its rows. */
+export function endToEnd(trial: Trial, { members, grow, afterGrow, shrink, lost, setting }: Scenario): void {
+  async function assertHealthy(names: string[]): Promise<void> {
+    deepEqual(await trial.servers(), [...names].sort());
+    await trial.assertHealthy();
+  }
+
+  async function preview(change: Change): Promise<void> {
+    await trial.want(change.config);
+    match((await trial.previewed()).join("; "), change.preview);
+  }
+
+  it("is created, and a client starts to write", async () => {
+    await trial.up();
+    await trial.again();
+    await assertHealthy(members);
+    await trial.write();
+  });
+
+  it("grows, although the first run is killed", async () => {
+    await preview(grow);
+    await trial.during("grow, killed and run again", async () => {
+      await trial.killAfter(grow.killAfter);
+      await trial.up();
+    });
+    await assertHealthy([...members, ...grow.adds]);
+    await afterGrow?.();
+  });
+
+  it("shrinks", async () => {
+    await preview(shrink);
+    await trial.during("shrink", trial.up);
+    await assertHealthy(members);
+  });
+
+  it("replaces a member whose server and volume are lost", async () => {
+    await trial.during("replace a lost member", async () => {
+      await trial.lose(lost);
+      match((await trial.stepsOfUp()).join("; "), new RegExp(`join ${lost}`));
+    });
+    await assertHealthy(members);
+  });
+
+  it("changes a setting with a rolling restart", async () => {
+    await preview(setting);
+    await trial.during("change a setting", trial.up);
+    await setting.assertApplied();
+    await assertHealthy(members);
+  });
+
+  it("has lost no acknowledged write", () => trial.nothingLost());
+
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroy(), []));
+}

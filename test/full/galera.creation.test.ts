@@ -1,0 +1,3 @@
+import { chapter } from "../lives/galera/life";
+
+chapter("its creation, cut");

@@ -1,0 +1,3 @@
+import { chapter } from "../lives/galera/life";
+
+chapter("lost members");

@@ -1,0 +1,3 @@
+import { chapter } from "../lives/redis/life";
+
+chapter("lost keys and servers");

@@ -1,3 +1,0 @@
-import { chapter } from "./life";
-
-chapter("lost members");

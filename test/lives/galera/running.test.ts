@@ -1,3 +1,0 @@
-import { chapter } from "./life";
-
-chapter("what it is and bears");

@@ -1,0 +1,162 @@
+import { deepEqual, equal, ok } from "node:assert/strict";
+import { mock } from "node:test";
+import * as sshpk from "sshpk";
+import { down, reserve, upWithoutOpenStack } from "../../devcloud";
+import type { BareGuest, BareGuests } from "../../devcloud/bare";
+import type { Raw } from "../../provider/document/changes";
+import type { Outputs } from "../../provider/document/inputs";
+import { connect } from "../../provider/guest/ssh";
+import * as lifecycle from "../../provider/lifecycle";
+import { rootOnly, until } from "../devcloud/cloud";
+import { Writer, type Database } from "../lives/writer";
+import { news } from "../support/document";
+import { inOrder } from "../support/inOrder";
+import { unwrapped } from "../support/wire";
+
+const key = sshpk.generatePrivateKey("ed25519");
+const access = { user: "root", privateKey: key.toString("ssh-private") };
+const volumeSize = 8;
+
+interface Spec {
+  datastore: string;
+  /** The clients' port. */
+  port: number;
+  /** Returns the first options. The devcloud is up, so it can serve packages. */
+  options(): Promise<object>;
+  hasVolume?(member: string): boolean;
+  /** Additional files on each guest, by path. */
+  files?: Record<string, string>;
+}
+
+/** Returns the names `db-1`, `db-2` and so on. */
+export const numbered = (count: number) => Array.from({ length: count }, (_, index) => `db-${index + 1}`);
+
+/**
+ * The cluster `db` on real guests, without OpenStack and Pulumi's engine: this class boots the guests and calls the
+ * provider.
+ */
+export class Cluster {
+  private hypervisor!: BareGuests;
+  private readonly guests = new Map<string, BareGuest>();
+  private options: object = {};
+  private inputs: Raw | undefined;
+  private outputs!: Outputs;
+  private client: { writer: Writer; missing(ids: number[]): Promise<number[]> } | undefined;
+
+  /** The tests of `suite` run in order on one cluster. */
+  constructor(
+    suite: Mocha.Suite,
+    private readonly spec: Spec,
+  ) {
+    let release: (() => void) | undefined;
+    suite.timeout("6m");
+    inOrder(suite);
+    suite.beforeAll(function () {
+      rootOnly(this);
+    });
+    const start = async () => {
+      release = await reserve(console.log);
+      await this.start();
+    };
+    suite.beforeAll(function () {
+      this.timeout("30m");
+      return start();
+    });
+    suite.afterAll(async () => {
+      if (!release) return;
+      await this.client?.writer.end();
+      await down(console.log).finally(release);
+    });
+  }
+
+  private async start(): Promise<void> {
+    // The provider must not ask the contributor's own cloud about these guests.
+    for (const name of Object.keys(process.env)) if (name.startsWith("OS_")) delete process.env[name];
+    this.hypervisor = await upWithoutOpenStack(console.log);
+    this.options = await this.spec.options();
+  }
+
+  get names(): string[] {
+    return this.outputs.members.map(({ name }) => name);
+  }
+
+  /** The values that a client needs to connect. */
+  get access() {
+    const { members, rootPassword, authority } = this.outputs;
+    const addresses = members.map(({ address }) => address);
+    const endpoints = addresses.map((address) => `${address}:${this.spec.port}`);
+    return { addresses, endpoints, password: rootPassword, caCertificate: authority.certificate };
+  }
+
+  /**
+   * Does what `pulumi up` does: boots new members, runs the provider, and deletes the members that are not named.
+   * Then checks that no acknowledged write is missing. Returns the steps that were performed.
+   */
+  async up(names: string[], options: object = {}): Promise<string> {
+    this.options = { ...this.options, ...options };
+    const checked = await lifecycle.check(this.inputs, {
+      datastore: this.spec.datastore,
+      owner: { ...news.owner, cluster: "db" },
+      members: await Promise.all(names.map((name) => this.guests.get(name) ?? this.boot(name))),
+      options: this.options,
+      servers: { ...news.servers, volumeSize },
+      access,
+      deletionProtection: true,
+    });
+    deepEqual(checked.failures, []);
+    const inputs = unwrapped(checked.inputs);
+    const log = mock.method(console, "log").mock;
+    const run = this.inputs ? lifecycle.update("db", this.outputs, inputs) : lifecycle.create(inputs);
+    const { outs } = await run.finally(() => log.restore());
+    [this.inputs, this.outputs] = [inputs, unwrapped(outs)];
+    equal(this.outputs.status, "ready");
+    for (const name of this.guests.keys()) if (!names.includes(name)) await this.delete(name);
+    if (this.client) await this.assertNothingLost();
+    return log.calls
+      .flatMap((call) => /step \d+\/\d+ (.*?)( \(.*\))?: done in/.exec(call.arguments[0])?.[1] ?? [])
+      .join("; ");
+  }
+
+  private async boot(name: string): Promise<BareGuest> {
+    const { hasVolume = () => true, files } = this.spec;
+    const publicKey = key.toPublic().toString("ssh");
+    const guest = await this.hypervisor.boot({ name, publicKey, files, volumeSize: hasVolume(name) ? volumeSize : 0 });
+    this.guests.set(name, guest);
+    return guest;
+  }
+
+  /** Deletes a member's server and volume. */
+  private async delete(name: string): Promise<void> {
+    await this.hypervisor.kill(this.guests.get(name)!);
+    this.guests.delete(name);
+  }
+
+  /** Runs a shell command as root on a member, and returns its output. */
+  async runOn(name: string, command: string, input?: string): Promise<string> {
+    const { guest, close } = await connect(this.guests.get(name)!, { run: "", access, secrets: [], say: console.log });
+    return (await guest.look(command, input).finally(close)).trim();
+  }
+
+  /** Starts a client that writes until the suite ends. `missing` returns the ids that the database lacks. */
+  async write(database: Database, missing: (ids: number[]) => Promise<number[]>): Promise<void> {
+    this.client = { writer: new Writer(database), missing };
+    await this.assertNothingLost();
+    ok((await missing([2 ** 30])).length > 0, "the check does not notice a row that was never written");
+  }
+
+  private async assertNothingLost(): Promise<void> {
+    const { writer, missing } = this.client!;
+    const count = writer.soFar().length;
+    await until("ten more acknowledged writes", async () => {
+      ok(writer.soFar().length >= count + 10, writer.failure);
+      return true;
+    });
+    deepEqual(await missing(writer.soFar()), [], "acknowledged writes were lost");
+  }
+}
+
+/** Returns the ids that are not among `stored`. */
+export function absent(ids: number[], stored: Iterable<number>): number[] {
+  const present = new Set(stored);
+  return ids.filter((id) => !present.has(id));
+}

@@ -1,0 +1,30 @@
+// The downloads and builds that tiers need. A test also builds what it lacks, but within its own time limit.
+import { guestImage, images, preparedImage } from "../../devcloud/image";
+import { controlPlaneTree } from "../../devcloud/tree";
+import { perconaRepositories } from "../../test/percona/repository";
+import { verticaPackages } from "../../test/vertica/packages";
+import { cassandraRepository } from "../cassandra";
+import { engine } from "../engine";
+import { pluginLogin } from "../login";
+import { mariadb } from "../mariadb";
+import { mongoDbRepository } from "../mongodb";
+import type { Progress } from "../progress";
+import { unpacked } from "../unpacked";
+
+export type Cache = (progress: Progress) => Promise<unknown>;
+
+const cassandra: Cache = (progress) => cassandraRepository("5.0", progress);
+const mongoDb: Cache = (progress) => mongoDbRepository("8.0", progress);
+const cloudImages: Cache = (progress) => Promise.all(Object.keys(images).map((name) => guestImage(name, progress)));
+
+const redisServers: Cache = async (progress) => {
+  for (const suite of ["bookworm", "trixie"] as const) await unpacked(suite, "redis-server", progress);
+  await unpacked("trixie", "valkey-server", progress);
+};
+
+export const caches = {
+  engine: [engine, pluginLogin],
+  servers: [mariadb, redisServers, cassandra],
+  steps: [controlPlaneTree, preparedImage, cassandra, mongoDb, perconaRepositories, verticaPackages],
+  openstack: [engine, controlPlaneTree, cloudImages],
+} satisfies Record<string, Cache[]>;
