@@ -37,6 +37,7 @@ describe("what is written for people", () => {
     "CONTRIBUTING.md",
     "SECURITY.md",
     "devcloud/README.md",
+    "test/README.md",
     "examples/cassandra/README.md",
     "examples/galera/README.md",
     "examples/mongodb/README.md",
