@@ -9,6 +9,30 @@ const whole = { "db-1-1": "primary", "db-1-2": "secondary", "db-1-3": "secondary
 const primaryLeaves = ({ set }: ReturnType<typeof servers>) =>
   fast(() => leave(set, member("db-1-1"), { do: "leave", on: ["db-1-1"] }));
 
+describe("mongodb: a member of a shard that is removed", () => {
+  /** Runs `leave` while the router lists these entries of `config.shards`. */
+  function leaveWith(entries: object[]) {
+    const { set, done } = servers(whole);
+    const reply = JSON.stringify([{ ok: 1, cursor: { firstBatch: entries } }]);
+    const look = async (command: string) => (command.includes("mongosh") ? reply : "ActiveState=active");
+    const guest = async (name: string) => ({ ...(await set.guest(name)), ...(name === "db-router-1" && { look }) });
+    const cluster = { ...set, guest, want: { ...set.want, members: [member("db-router-1")] } };
+    return { done, step: fast(() => leave(cluster, member("db-1-1"), { do: "leave", on: ["db-1-1"], what: "shard" })) };
+  }
+
+  it("keeps running while its shard is still draining", async () => {
+    const { done, step } = leaveWith([{ _id: "db-1", draining: true }, { _id: "db-2" }]);
+    await rejects(step, /the cluster still has the shard db-1/);
+    deepEqual(done, []);
+  });
+
+  it("stops once the cluster no longer lists its shard", async () => {
+    const { done, step } = leaveWith([{ _id: "db-2" }]);
+    await step;
+    deepEqual(done, ['mark db-1-1 "hasHadData":true,"left":true', "stop db-1-1"]);
+  });
+});
+
 describe("mongodb: a primary that leaves", () => {
   it("steps down, is taken out, is marked, and only then stops", async () => {
     const shard = servers(whole);
