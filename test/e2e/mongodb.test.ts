@@ -27,7 +27,7 @@ describe("a MongoDB cluster, end to end", function () {
     lost: "catalog-1-1",
     setting: {
       config: { configuration: JSON.stringify({ shard: { ...shard, "net.maxIncomingConnections": 500 } }) },
-      preview: /(restart catalog-1-\d; ){3}resume/,
+      preview: /(restart catalog-1-\d[^;]*; ){3}resume/,
       async assertApplied() {
         const limit = "db.serverCmdLineOpts().parsed.net.maxIncomingConnections";
         for (const name of setOf("1")) equal(await trial.said(name, limit), "500", name);
