@@ -69,6 +69,7 @@ async function build(
     CGO_ENABLED: "0",
     // The compiler collects garbage less often, which trades memory for time.
     GOGC: "400",
+    GOMEMLIMIT: "3GiB",
   };
   const args = [
     "build",
