@@ -17,7 +17,6 @@ const quickTiers = ["check", "unit"];
 async function runAll(jobs: Job[], isSerial: boolean): Promise<Result[]> {
   const results: Result[] = [];
   let isStopped = false;
-  process.setMaxListeners(jobs.length + 10);
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => (isStopped = true));
   // Every job waits at times, so the cores stay busy only with some more work than they can do.
   await schedule(jobs, isSerial ? 0 : availableParallelism() + 0.5, async (job) => {
@@ -39,6 +38,8 @@ const removeDevcloud = (job: Job): Promise<Result> =>
   runJob({ ...job, name: "devcloud down", args: [...process.execArgv, "devcloud/main.ts", "down"], minutes: 5 }, false);
 
 async function main([command = "", ...names]: string[]): Promise<boolean> {
+  // Each running build and job listens for signals.
+  process.setMaxListeners(100);
   // Tests remove their devcloud, which must not be the one that a contributor works with.
   process.env.DEVCLOUD = ".devcloud.test";
   process.env.QUICK = command === "full" ? "0" : "1";
