@@ -1,4 +1,4 @@
-/** What the scheduler knows about a job. */
+/** The resource requirements of a job. */
 export interface Schedulable {
   /** The number of cores that the job keeps busy on average. */
   load: number;
