@@ -18,8 +18,6 @@ export interface GuestSpec {
   publicKey: string;
   /** The size of the data volume in GiB, or 0 for none. */
   volumeSize: number;
-  /** Additional files on the root disk, by path. */
-  files?: Record<string, string>;
 }
 
 /** A running guest. `server` and `volume` are ids, and `volume` is empty if it has none. */
@@ -86,17 +84,16 @@ export class BareGuests {
   }
 
   /** Writes the files that cloud-init would write. */
-  private async writeRootDisk(root: string, { name, publicKey, files }: GuestSpec, address: string): Promise<void> {
+  private async writeRootDisk(root: string, { name, publicKey }: GuestSpec, address: string): Promise<void> {
     const network = `Address=${address}/24\nGateway=${this.container.place.gateway}`;
-    const all = {
+    const files = {
       "/etc/hostname": `${name}\n`,
       "/etc/hosts": `127.0.0.1 localhost\n127.0.1.1 ${name}.devcloud.internal ${name}\n`,
       "/etc/systemd/network/10-ens3.network": `[Match]\nName=ens3\n[Network]\n${network}\n`,
       "/root/.ssh/authorized_keys": `${publicKey}\n`,
-      ...files,
     };
     cpSync(join(this.folder, "etc/guest"), root, { recursive: true });
-    for (const [path, content] of Object.entries(all)) {
+    for (const [path, content] of Object.entries(files)) {
       mkdirSync(dirname(join(root, path)), { recursive: true });
       writeFileSync(join(root, path), content);
     }

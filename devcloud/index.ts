@@ -96,6 +96,16 @@ export async function logOf(name: string): Promise<string> {
 /** This machine's address as guests see it. */
 export const address = (): string => whatRuns().place.host;
 
+/** Adds files, by path, to the root disk of every guest that is created or rebuilt from now on. */
+export function addGuestFiles(files: Record<string, string>): void {
+  whatRuns();
+  for (const [path, content] of Object.entries(files)) {
+    const file = join(folder, "etc/guest", path);
+    mkdirSync(dirname(file), { recursive: true });
+    writeFileSync(file, content);
+  }
+}
+
 /** Runs a command in the devcloud's container. */
 export function exec(command: string[], options: execa.Options = {}): execa.ExecaChildProcess {
   return execIn(whatRuns(), command, options);

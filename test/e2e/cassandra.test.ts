@@ -1,11 +1,13 @@
 import { match } from "node:assert/strict";
 import { CassandraTrial } from "../lives/cassandra/trial";
 import { endToEnd } from "./scenario";
+import { shortenWaits } from "../lives/cassandra/waits";
 
 const members = ["events-1", "events-2", "events-3"];
 
 describe("a Cassandra cluster, end to end", function () {
   const trial = new CassandraTrial(this);
+  before(shortenWaits);
 
   endToEnd(trial, {
     members,

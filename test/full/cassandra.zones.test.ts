@@ -4,6 +4,7 @@ import { releases } from "../../tools/cassandra";
 import { CassandraTrial } from "../lives/cassandra/trial";
 import { today } from "../lives/cuts";
 import { until } from "../lives/trial";
+import { shortenWaits } from "../lives/cassandra/waits";
 
 const [old, next] = releases;
 const three = ["events-1", "events-2", "events-3"];
@@ -11,6 +12,7 @@ const image = "debian-12-again";
 
 describe("a Cassandra cluster in two zones whose servers change, on real guests", function () {
   const trial = new CassandraTrial(this);
+  before(shortenWaits);
   const on = (name: string, command: string) => trial.cluster.guest(name).look(command);
   const releasesThatRun = () =>
     Promise.all(three.map(async (name) => /[\d.]+$/m.exec(await on(name, "nodetool version"))?.[0]));

@@ -2,27 +2,18 @@ import { doesNotMatch, match } from "node:assert/strict";
 import { serveCassandra } from "../../devcloud";
 import { Client } from "../lives/cassandra/client";
 import { absent, Cluster, numbered } from "./cluster";
-
-/** Shortens fixed waits of up to 30 seconds, and password checks. The end-to-end suite keeps Cassandra's defaults. */
-const shortWaits = [
-  "-Dcassandra.ring_delay_ms=5000",
-  "-Dcassandra.skip_wait_for_gossip_to_settle=0",
-  "-Dcassandra.superuser_setup_delay_ms=1000",
-  "-Dcassandra.auth_bcrypt_gensalt_log2_rounds=4",
-].join(" ");
+import { shortenWaits } from "../lives/cassandra/waits";
 
 describe("Cassandra's steps on real servers", function () {
   const cluster = new Cluster(this, {
     datastore: "cassandra",
     port: 9042,
-    files: {
-      "/etc/systemd/system/cassandra.service.d/test.conf": `[Service]\nEnvironment="JAVA_TOOL_OPTIONS=${shortWaits}"\n`,
-    },
     async options() {
       const { source, key } = await serveCassandra("5.0", console.log);
       return { racks: ["rack1"], heap: "400M", packages: { source: `deb ${source}`, key } };
     },
   });
+  before(shortenWaits);
 
   it("creates a cluster", async () => {
     match(await cluster.up(numbered(1)), /bootstrap db-1; secure db-1/);

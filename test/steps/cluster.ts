@@ -24,8 +24,6 @@ interface Spec {
   /** Returns the first options. The devcloud is up, so it can serve packages. */
   options(): Promise<object>;
   hasVolume?(member: string): boolean;
-  /** Additional files on each guest, by path. */
-  files?: Record<string, string>;
 }
 
 /** Returns the names `db-1`, `db-2` and so on. */
@@ -118,9 +116,9 @@ export class Cluster {
   }
 
   private async boot(name: string): Promise<BareGuest> {
-    const { hasVolume = () => true, files } = this.spec;
+    const { hasVolume = () => true } = this.spec;
     const publicKey = key.toPublic().toString("ssh");
-    const guest = await this.hypervisor.boot({ name, publicKey, files, volumeSize: hasVolume(name) ? volumeSize : 0 });
+    const guest = await this.hypervisor.boot({ name, publicKey, volumeSize: hasVolume(name) ? volumeSize : 0 });
     this.guests.set(name, guest);
     return guest;
   }
