@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { exec } from "../../devcloud";
 import { CassandraTrial } from "../lives/cassandra/trial";
+import { createImage } from "../lives/image";
 
 const three = ["events-1", "events-2", "events-3"];
 const image = "debian-12-again";
@@ -23,8 +23,7 @@ describe("a Cassandra cluster that gets another major version and image, on real
 
   it("does not grow and change its version in one run", async () => {
     // Debian 13 has no Java on which 5.0 runs.
-    const create = `openstack --os-cloud devcloud image create --property devcloud_tree=debian-12 ${image}`;
-    await exec(["sh", "-c", `head -c 4096 /dev/zero | ${create}`]);
+    await createImage(image);
     await trial.takePackagesOf("5.0");
     await trial.want({ version: "5.0", image, members: 4 });
     match(await trial.refused(["preview"]), /rows move only between members of one major version/);

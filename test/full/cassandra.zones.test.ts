@@ -5,6 +5,7 @@ import { CassandraTrial } from "../lives/cassandra/trial";
 import { today } from "../lives/cuts";
 import { until } from "../lives/trial";
 import { shortenWaits } from "../lives/cassandra/waits";
+import { createImage } from "../lives/image";
 
 const [old, next] = releases;
 const three = ["events-1", "events-2", "events-3"];
@@ -86,8 +87,7 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
   });
 
   it("gets another image, though the run is killed in a rebuild", async () => {
-    const create = `openstack --os-cloud devcloud image create --property devcloud_tree=debian-12 ${image}`;
-    await exec(["sh", "-c", `head -c 4096 /dev/zero | ${create}`]);
+    await createImage(image);
     for (const name of three) await on(name, "touch /root/former-disk");
     await trial.want({ image });
     const change = () => trial.cutAndUp("rebuild", "kill -9 of the CLI", 15_000);

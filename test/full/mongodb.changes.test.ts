@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { exec } from "../../devcloud";
 import { driverOf, type Access } from "../lives/mongodb/client";
 import { MongoDbTrial } from "../lives/mongodb/trial";
+import { createImage } from "../lives/image";
 
 const image = "debian-12-again";
 const features =
@@ -70,8 +70,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
   });
 
   it("gets 8.0 with another image though the run is killed, and the features of 8.0 last", async () => {
-    const create = `openstack --os-cloud devcloud image create --property devcloud_tree=debian-12 ${image}`;
-    await exec(["sh", "-c", `head -c 4096 /dev/zero | ${create}`]);
+    await createImage(image);
     await trial.wantVersion("8.0");
     await trial.want({ image });
     match((await trial.previewed()).at(-2)!, /^commit .*there is no way back to 7\.0/);

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { exec } from "../../devcloud";
 import { PerconaTrial } from "../lives/galera/percona";
+import { createImage } from "../lives/image";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 const image = "debian-12-again";
@@ -66,8 +66,7 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that is changed, on rea
 
   it("gets 8.4 with another image, though the run is killed, and nobody needs all data anew", async () => {
     const before = await trial.tablespaces();
-    const create = `openstack --os-cloud devcloud image create --property devcloud_tree=debian-12 ${image}`;
-    await exec(["sh", "-c", `head -c 4096 /dev/zero | ${create}`]);
+    await createImage(image);
     await trial.wantVersion("8.4");
     await trial.want({ image });
     await trial.during("8.0 to 8.4, killed", () => trial.cutAndUp("join", "kill -9 of the CLI", 2000));

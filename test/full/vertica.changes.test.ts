@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, notDeepEqual, rejects } from "node:assert/strict";
-import { exec } from "../../devcloud";
 import { rowsOf } from "../lives/vertica/client";
 import { VerticaTrial } from "../lives/vertica/trial";
+import { createImage } from "../lives/image";
 
 const kill = "kill -9 of the CLI";
 const image = "debian-12-again";
@@ -57,8 +57,7 @@ describe("a cluster of Vertica's stand-in that is changed, on real guests", func
   });
 
   it("gets another flavor and another image", async () => {
-    const create = `openstack --os-cloud devcloud image create --property devcloud_tree=debian-12 ${image}`;
-    await exec(["sh", "-c", `head -c 4096 /dev/zero | ${create}`]);
+    await createImage(image);
     await trial.want({ flavor: "m1.medium", image });
     await trial.during("another flavor and image", () => trial.up());
     await trial.isWell(3, 1);
