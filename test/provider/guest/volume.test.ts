@@ -1,10 +1,8 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
-import execa from "execa";
 import type { Guest } from "../../../provider/guest/guest";
-import { isReady, lookAtVolume, mountVolume, usage } from "../../../provider/guest/volume";
+import { isReady, lookAtVolume, mountVolume } from "../../../provider/guest/volume";
 import { fast } from "../../support/clock";
 import { cluster, member } from "../../support/cluster";
-import { needsRoot } from "./box";
 
 describe("a mount", () => {
   it("of a volume whose marker is wrong is refused, names the file and the way forward, and changes nothing", async () => {
@@ -104,40 +102,4 @@ describe("a mount", () => {
         [],
       );
     }));
-});
-
-describe("the usage of a volume", () => {
-  before(needsRoot);
-  const within = (prepare: string): Guest => ({
-    name: "db-1",
-    run: () => Promise.resolve(""),
-    write: () => Promise.resolve(true),
-    say: () => undefined,
-    look: async (command) =>
-      (
-        await execa("unshare", [
-          "--mount",
-          "--propagation",
-          "private",
-          "/bin/bash",
-          "--norc",
-          "-euo",
-          "pipefail",
-          "-c",
-          `mount -t tmpfs none /var/lib; mkdir /var/lib/datastore; ${prepare}\n${command}`,
-        ])
-      ).stdout,
-  });
-
-  it("is told in bytes", async () =>
-    deepEqual(
-      await usage(
-        within(
-          "mount -t tmpfs -o size=1m none /var/lib/datastore; head -c 262144 /dev/zero >/var/lib/datastore/ibdata1",
-        ),
-      ),
-      { used: 262144, size: 1048576 },
-    ));
-
-  it("is not that of the disk below while it is not mounted", async () => equal(await usage(within(":")), undefined));
 });

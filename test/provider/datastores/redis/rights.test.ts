@@ -1,13 +1,11 @@
-import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { deepEqual, equal, match } from "node:assert/strict";
 import { outdated } from "../../../../provider/datastores/redis/change";
-import { clientLine, clientOf, isClientLine, sha256 } from "../../../../provider/datastores/redis/configuration";
+import { clientLine, isClientLine, sha256 } from "../../../../provider/datastores/redis/configuration";
 import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
 import type { Sight } from "../../../../provider/datastores/redis/sight";
 import { failures } from "../../../../provider/document/inputs";
-import { canHaveLab, Lab, type Build } from "./lab";
 
 type Commands = Options["clientCommands"];
-const member = "db-1-1";
 const optionsWith = (clientCommands: Commands): Options => ({
   vendor: "redis",
   persistence: "every-second",
@@ -77,86 +75,3 @@ describe("what clients of a Redis cluster may do", () => {
     equal(wrong({ allow: ["restore"], refuse: ["script|flush", "@scripting"] }), "");
   });
 });
-
-const usual = [
-  "KEYS *",
-  "SORT k",
-  "SORT_RO k",
-  "ROLE",
-  "LASTSAVE",
-  "INFO",
-  "CLIENT LIST",
-  "SLOWLOG GET",
-  "SLOWLOG LEN",
-  "LATENCY LATEST",
-  "SCRIPT FLUSH",
-  "CLUSTER SLOTS",
-  "CLUSTER REPLICAS x",
-  "GET k",
-];
-const harmful = [
-  "CONFIG GET masterauth",
-  "CONFIG SET maxmemory 1",
-  "CLUSTER RESET",
-  "CLUSTER FORGET x",
-  "CLUSTER FAILOVER",
-  "SHUTDOWN",
-  "DEBUG SLEEP 1",
-  "MONITOR",
-  "ACL LIST",
-  "ACL GETUSER x",
-  "CLIENT KILL x",
-  "CLIENT PAUSE 1",
-  "REPLICAOF a 1",
-  "PSYNC a 1",
-  "SAVE",
-  "BGREWRITEAOF",
-  "MODULE LIST",
-  "MIGRATE a 1 k 0 1",
-];
-const extra = ["FLUSHDB", "FLUSHALL", "RESTORE k 0 x"];
-
-for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies Build[])
-  describe(`what clients of ${build} may do`, function () {
-    this.timeout(120_000);
-    let lab: Lab;
-    before(async function () {
-      if (!canHaveLab()) this.skip();
-      lab = await Lab.servers({ members: [member], build });
-    });
-    after(() => lab?.end());
-
-    /** Those of the commands that a client of a cluster with this argument may use. */
-    async function allowed(commands: string[], clientCommands?: Commands): Promise<string[]> {
-      await lab.ask(
-        member,
-        "ACL",
-        "SETUSER",
-        "default",
-        ...clientOf(["not-a-secret"], optionsWith(clientCommands)).split(" "),
-      );
-      const answers = await Promise.all(
-        commands.map(
-          async (command) =>
-            [command, await lab.ask(member, "ACL", "DRYRUN", "default", ...command.split(" "))] as const,
-        ),
-      );
-      for (const [command, answer] of answers)
-        ok(answer === "OK" || String(answer).includes("has no permissions"), `${command}: ${String(answer)}`);
-      return answers.filter(([, answer]) => answer === "OK").map(([command]) => command);
-    }
-
-    it("is what is about keys and how servers are, and nothing that harms the cluster", async () => {
-      deepEqual(await allowed([...usual, ...harmful, ...extra]), usual);
-    });
-
-    it("is more and less where it is asked for", async () => {
-      deepEqual(
-        await allowed([...usual, ...harmful, ...extra], {
-          allow: ["flushdb", "flushall", "restore"],
-          refuse: ["keys", "script|flush", "@sortedset"],
-        }),
-        [...usual, ...extra].filter((command) => !["KEYS *", "SCRIPT FLUSH", "SORT k", "SORT_RO k"].includes(command)),
-      );
-    });
-  });

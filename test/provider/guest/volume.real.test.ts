@@ -1,0 +1,41 @@
+import { deepEqual, equal } from "node:assert/strict";
+import execa from "execa";
+import type { Guest } from "../../../provider/guest/guest";
+import { usage } from "../../../provider/guest/volume";
+import { needsRoot } from "./box";
+
+describe("the usage of a volume", () => {
+  before(needsRoot);
+  const within = (prepare: string): Guest => ({
+    name: "db-1",
+    run: () => Promise.resolve(""),
+    write: () => Promise.resolve(true),
+    say: () => undefined,
+    look: async (command) =>
+      (
+        await execa("unshare", [
+          "--mount",
+          "--propagation",
+          "private",
+          "/bin/bash",
+          "--norc",
+          "-euo",
+          "pipefail",
+          "-c",
+          `mount -t tmpfs none /var/lib; mkdir /var/lib/datastore; ${prepare}\n${command}`,
+        ])
+      ).stdout,
+  });
+
+  it("is told in bytes", async () =>
+    deepEqual(
+      await usage(
+        within(
+          "mount -t tmpfs -o size=1m none /var/lib/datastore; head -c 262144 /dev/zero >/var/lib/datastore/ibdata1",
+        ),
+      ),
+      { used: 262144, size: 1048576 },
+    ));
+
+  it("is not that of the disk below while it is not mounted", async () => equal(await usage(within(":")), undefined));
+});
