@@ -2,6 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import { dirname, join } from "node:path";
 import * as ts from "typescript";
 import { policiesOf } from "../../components/policies";
+import { slow } from "../support/depth";
 
 describe("the installed @pulumi/openstack", () => {
   it("is given the policy of a server group as it takes it", () => {
@@ -11,7 +12,7 @@ describe("the installed @pulumi/openstack", () => {
     );
   });
 
-  it("may be 5.x: the components compile with its types, too", function () {
+  slow("may be 5.x: the components compile with its types, too", async function () {
     this.timeout(120_000);
     const root = dirname(dirname(__dirname));
     const { options } = ts.parseJsonConfigFileContent(

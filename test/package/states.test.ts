@@ -6,6 +6,10 @@ import { pretended } from "./pretence";
 import { ofProject, project } from "./project";
 import { installSafeguards } from "./safeguards";
 import { exported, real, states } from "./stored";
+import { slow } from "../support/depth";
+
+/** Quick runs leave the state `least` to words.test.ts, which imports, updates and previews it. */
+const testOf = (name: string) => (name === "least" ? slow : it);
 
 /**
  * A state that any version stored is one that this version knows: a program that did not change has nothing to do,
@@ -20,7 +24,7 @@ describe("a stored state", function () {
     for (const { base, name, ext } of readdirSync(join(states, of))
       .map((file) => parse(file))
       .filter(({ ext }) => [".js", ".ts"].includes(ext)))
-      it(`of ${of}, ${name.replaceAll("-", " ")}: nothing to do`, async () => {
+      testOf(name)(`of ${of}, ${name.replaceAll("-", " ")}: nothing to do`, async () => {
         const main = `index${ext}`;
         const program = await (
           await project()

@@ -5,6 +5,7 @@ import execa from "execa";
 import manifest from "../../package.json";
 import { golden } from "../support/goldens";
 import { npm, ofProject, project } from "./project";
+import { slow } from "../support/depth";
 
 const root = dirname(dirname(__dirname));
 const { name } = manifest;
@@ -87,7 +88,7 @@ describe("the published package", function () {
     ["@pulumi/pulumi", "3.215.0"],
     ["@pulumi/openstack", "3.14.0"],
   ] as const)
-    it(`is not installed beside ${peer} ${tooOld}`, async () => {
+    slow(`is not installed beside ${peer} ${tooOld}`, async () => {
       const { folder, tarball } = await project();
       const beside = join(folder, `beside-${peer.slice(8)}`);
       mkdirSync(beside);

@@ -58,7 +58,8 @@ export interface Loopback {
  */
 export async function loopback(names: string[]): Promise<Loopback> {
   const software = await mariadb((line) => console.log(line));
-  const env = environmentOf(software);
+  // The client would spend most of each query on loading the system's certificate authorities.
+  const env: Record<string, string> = { ...environmentOf(software), SSL_CERT_FILE: "/dev/null" };
   const root = mkdtempSync(join(tmpdir(), "galera-"));
   const net = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}`;
   const address = (name: string) => `${net}.${names.indexOf(name) + 1}`;

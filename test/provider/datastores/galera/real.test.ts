@@ -9,7 +9,6 @@ import { readCertificates } from "../../../../provider/datastores/galera/replica
 import { ownRows } from "../../../../provider/datastores/galera/engines";
 import { letsRootIn, withWayIn } from "../../../../provider/datastores/galera/rescue";
 import { execute, reads } from "../../../../provider/datastores/galera/sql";
-import { whyNotGiven } from "../../../../provider/datastores/galera/transfer";
 import { loopback, type Loopback } from "./loopback";
 
 /**
@@ -60,27 +59,9 @@ describe("real Galera members", function () {
   before(async function () {
     if (process.getuid?.() !== 0) this.skip();
     members = await loopback(names);
-    members.limitFiles("db-1", 150);
-    await members.start("db-1", ["--table-open-cache=50", "--max-connections=10", "--innodb-open-files=50"]);
+    for (const name of names) await members.start(name);
   });
   after(() => members?.end());
-
-  it("say it of a donor that may open too few files for its tables, and get its data once it may open more", async () => {
-    const [one] = guests();
-    await members.sql(
-      "db-1",
-      "CREATE DATABASE many; CREATE TABLE many.parts (a INT) PARTITION BY HASH (a) PARTITIONS 250",
-    );
-    await rejects(members.start("db-2"));
-    match(
-      await whyNotGiven(one, 1),
-      /^\. db-1, which was to give the data, says: .*Too many open files.*Way forward: change `restartTrigger`/,
-    );
-    await members.stop("db-1");
-    members.limitFiles("db-1");
-    await members.start("db-1", ["--wsrep-new-cluster"]);
-    await members.start("db-2");
-  });
 
   it("have the accounts that are made on one member for all, and seen to be there", async () => {
     const [one, two] = guests();

@@ -6,7 +6,7 @@ import { read, written, type Slots } from "../../../../provider/datastores/redis
 import type { Writer } from "../../../lives/writer";
 import { canHaveLab, Lab, until, type Wanted } from "./lab";
 import { keyIn, moving } from "./moving";
-import { variants } from "../../../support/depth";
+import { slow, variants } from "../../../support/depth";
 
 const made = "for i = 1, ARGV[1] do redis.call('SET', KEYS[1] .. i, ARGV[2] or string.rep('x', 100)) end";
 
@@ -81,15 +81,19 @@ describe("a move of redis slots", function () {
       deepEqual(progressIn(lines.at(-1)!), { slots: 1366, keys: 0 });
     });
 
-    it("keeps no server from answering while it counts what keys have, however many of these have many elements", async () => {
-      const key = keyIn(1402);
-      const members = "for i = 1, 500 do for j = 1, 1000 do redis.call('SADD', KEYS[1] .. i, 'member' .. j) end end";
-      await lab.ask("db-1-1", "EVAL", members, 1, key);
-      await lab.ask("db-1-1", "CONFIG", "RESETSTAT");
-      await ended(await moving(lab, "db-1-1", "db-4-1", read("1402")));
-      const [, calls] = /cmdstat_eval:calls=(\d+)/.exec(String(await lab.ask("db-1-1", "INFO", "commandstats"))) ?? [];
-      ok(Number(calls) >= 10, `half a million elements in ${calls} calls`);
-    });
+    slow(
+      "keeps no server from answering while it counts what keys have, however many of these have many elements",
+      async () => {
+        const key = keyIn(1402);
+        const members = "for i = 1, 500 do for j = 1, 1000 do redis.call('SADD', KEYS[1] .. i, 'member' .. j) end end";
+        await lab.ask("db-1-1", "EVAL", members, 1, key);
+        await lab.ask("db-1-1", "CONFIG", "RESETSTAT");
+        await ended(await moving(lab, "db-1-1", "db-4-1", read("1402")));
+        const [, calls] =
+          /cmdstat_eval:calls=(\d+)/.exec(String(await lab.ask("db-1-1", "INFO", "commandstats"))) ?? [];
+        ok(Number(calls) >= 10, `half a million elements in ${calls} calls`);
+      },
+    );
 
     it("leaves what a client writes to the taker while a key that is at both ends is compared", async () => {
       const key = `${keyIn(1401)}name`;
@@ -248,26 +252,29 @@ except Failure as failure:
       await ended(await moving(lab, "db-1-1", "db-4-1", read("100")));
     });
 
-    it("begins nothing for a key for which both servers would be taken for failed, and names the setting that helps", async () => {
-      for (let part = 0; part < 14; part++)
-        await lab.ask(
-          "db-1-1",
-          "EVAL",
-          "for i = 1, 25000 do redis.call('ZADD', KEYS[1], i, 'member:' .. ARGV[1] .. ':' .. i) end",
-          1,
-          `${keyIn(101)}many`,
-          part,
+    slow(
+      "begins nothing for a key for which both servers would be taken for failed, and names the setting that helps",
+      async () => {
+        for (let part = 0; part < 14; part++)
+          await lab.ask(
+            "db-1-1",
+            "EVAL",
+            "for i = 1, 25000 do redis.call('ZADD', KEYS[1], i, 'member:' .. ARGV[1] .. ':' .. i) end",
+            1,
+            `${keyIn(101)}many`,
+            part,
+          );
+        for (const name of ["db-1-1", "db-4-1"]) await lab.ask(name, "CONFIG", "SET", "cluster-node-timeout", 1000);
+        const message = await refused(read("101"));
+        match(
+          message,
+          /Seen: "\{\d+\}many", of \d+ MiB, keeps both servers from answering for some \d+ s, and `cluster-node-timeout` is 1 s;/,
         );
-      for (const name of ["db-1-1", "db-4-1"]) await lab.ask(name, "CONFIG", "SET", "cluster-node-timeout", 1000);
-      const message = await refused(read("101"));
-      match(
-        message,
-        /Seen: "\{\d+\}many", of \d+ MiB, keeps both servers from answering for some \d+ s, and `cluster-node-timeout` is 1 s;/,
-      );
-      await follow(message);
-      await ended(await moving(lab, "db-1-1", "db-4-1", read("101")));
-      equal(await lab.ask("db-4-1", "ZCARD", `${keyIn(101)}many`), 350_000);
-    });
+        await follow(message);
+        await ended(await moving(lab, "db-1-1", "db-4-1", read("101")));
+        equal(await lab.ask("db-4-1", "ZCARD", `${keyIn(101)}many`), 350_000);
+      },
+    );
 
     it("begins nothing from a later version to an earlier one", async () => {
       await lab.stop("db-1-1", "SIGTERM");
