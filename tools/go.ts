@@ -23,6 +23,9 @@ const flags = ["-trimpath", "-buildvcs=false", "-modcacherw"];
  */
 const compilerFlags = "all=-l -dwarf=false";
 
+/** The number of builds in this process that are running or waiting for the lock. */
+let pendingBuilds = 0;
+
 /**
  * A folder with the programs. One `go build` makes them, so that what they have in common is compiled once and one is
  * linked while the other is compiled.
@@ -36,18 +39,20 @@ export function goBuild(programs: GoPrograms, progress: Progress): Promise<strin
       name: cache,
       title: `building ${names.join(" and ")} with Go, which takes some minutes`,
       from: { names, sources, flags, compilerFlags, linkerFlags, machine: [process.platform, process.arch] },
-      build: (folder, run) =>
-        locked(
+      build: (folder, run) => {
+        pendingBuilds += 1;
+        return locked(
           `${caches()}.lock`,
           () => progress("another build with Go is at it, waiting for it"),
           () => build(programs, folder, run, progress),
-        ),
+        ).finally(() => (pendingBuilds -= 1));
+      },
     },
     progress,
   );
 }
 
-/** Go's own caches, some 3 GB: they outlive an interrupted build, so that the next one continues it, and no other. */
+/** Go's own caches, some 3 GB. They are kept only after an interrupted build, or for a build that is waiting. */
 const caches = () => cacheFolder("go");
 
 async function build(
@@ -91,7 +96,7 @@ async function build(
       cause: error,
     });
   }
-  rmSync(caches(), { recursive: true });
+  if (pendingBuilds === 1) rmSync(caches(), { recursive: true });
 }
 
 /** Since 1.21 a Go that is older than a module wants fetches the newer one by itself, unless it was told not to. */

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import execa from "execa";
@@ -127,18 +127,6 @@ describe("a login is that of the OpenStack plugin", function () {
       return (error as Error).message;
     }
   };
-
-  it("is judged by the versions that the plugin is built of", () => {
-    const versions = (module: string) =>
-      ["terraform-provider-openstack/terraform-provider-openstack", "gophercloud/gophercloud", "gophercloud/utils"].map(
-        (name) =>
-          new RegExp(`github.com/${name} (\\S+)`).exec(
-            readFileSync(join(here, "tools", module, "go.mod"), "utf8"),
-          )?.[1],
-      );
-    deepEqual(versions("login"), versions("engine"));
-    ok(versions("login").every(Boolean));
-  });
 
   for (const [name, login] of Object.entries(logins)) {
     it(name, async () => {

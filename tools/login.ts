@@ -1,15 +1,15 @@
 import { join } from "node:path";
-import { goBuild } from "../go";
-import type { Progress } from "../progress";
+import { goBuild } from "./go";
+import type { Progress } from "./progress";
 
 /** The program that logs in as the official OpenStack plugin does, by the plugin's own code. */
 export async function pluginLogin(progress: Progress): Promise<string> {
   const folder = await goBuild(
     {
       cache: "login",
-      module: __dirname,
-      packages: { login: "." },
-      files: ["go.mod", "go.sum", "main.go"],
+      module: join(__dirname, "engine"),
+      packages: { login: "./login" },
+      files: ["go.mod", "go.sum", "login/main.go"],
       linkerFlags: "-s -w",
     },
     progress,
