@@ -13,7 +13,7 @@ describe("a redis primary whose process ends", function () {
     if (!canHaveLab()) this.skip();
   });
 
-  /** What a member's unit runs before its server starts. Answers what it says. */
+  /** Runs the pre-start script of a member's unit, and returns its output. */
   const beforeStart = async (lab: Lab, name: string, build: Build) => {
     const server = await programOf(build);
     const [of, client] = [basename(server), basename(server).replace("server", "cli")];
@@ -53,7 +53,7 @@ describe("a redis primary whose process ends", function () {
         await lab.ask("db-1-1", "CONFIG", "SET", "rdb-key-save-delay", 60_000);
         await cutOff(lab, 250);
         await until(
-          "the replica to get its data anew",
+          "the replica to start a full resynchronization",
           async () =>
             ((await lab.info("db-1-2", "replication")).master_link_status === "down" &&
               (await lab.info("db-1-1", "persistence")).rdb_bgsave_in_progress === "1") ||

@@ -52,7 +52,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
     });
     after(() => lab?.end());
 
-    /** Those of the commands that a client of a cluster with this argument may use. */
+    /** Returns the commands that a client may run with these `clientCommands`. */
     async function allowed(commands: string[], clientCommands?: Options["clientCommands"]): Promise<string[]> {
       await lab.ask(member, "ACL", "SETUSER", "default", ...clientOf(["not-a-secret"], { clientCommands }).split(" "));
       const answers = await Promise.all(
