@@ -1,7 +1,7 @@
 import { createPrivateKey } from "node:crypto";
-import { cpSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import execa from "execa";
 import { devDependencies } from "../../package.json";
 import { engine, type Engine } from "../../tools/engine";
@@ -73,10 +73,17 @@ async function pack(destination: string): Promise<string> {
   for (const name of readdirSync(root))
     if (!isGenerated(name)) cpSync(join(root, name), join(copy, name), { recursive: true });
   symlinkSync(join(root, "node_modules"), join(copy, "node_modules"));
-  const { stdout } = await execa("npm", ["pack", "--silent", "--pack-destination", destination], { cwd: copy });
+  // A quick run has just compiled the package.
+  if (isQuick) cpSync(join(root, "dist"), join(copy, "dist"), { recursive: true, filter: hasSource });
+  const flags = ["--silent", `--ignore-scripts=${isQuick}`, "--pack-destination", destination];
+  const { stdout } = await execa("npm", ["pack", ...flags], { cwd: copy });
   rmSync(copy, { recursive: true });
   return join(destination, stdout.trim().split("\n").at(-1)!);
 }
+
+/** Whether the source of a path in `dist` still exists. The compiler does not remove outdated files. */
+const hasSource = (path: string): boolean =>
+  existsSync(join(root, relative(join(root, "dist"), path)).replace(/\.(js|d\.ts)$/, ".ts"));
 
 /** As users run it, but for scripts: that of `@pulumi/openstack` would get a plugin that the engine has. */
 export const npm = (cwd: string, ...args: string[]): execa.ExecaChildProcess =>
