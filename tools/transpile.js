@@ -49,3 +49,8 @@ require.extensions[".ts"] = (module, file) => {
 };
 
 require("source-map-support").install({ handleUncaughtExceptions: false, retrieveFile: (file) => loaded.get(file) });
+
+// Pulumi's SDK reads `new Error().stack` for each of its promises, and mapping those traces would slow component tests.
+const mapTrace = Error.prepareStackTrace;
+Error.prepareStackTrace = (error, frames) =>
+  error.message === "" ? [error, ...frames].join("\n    at ") : mapTrace(error, frames);

@@ -3,6 +3,9 @@
 const Module = require("module");
 const { join } = require("path");
 
+// Pulumi's SDK records a stack trace for each promise, which takes a quarter of the program's time.
+Error.stackTraceLimit = 0;
+
 const observed = JSON.parse(process.env.OBSERVED ?? "{}");
 const resolve = Module._resolveFilename;
 Module._resolveFilename = function (request, ...rest) {

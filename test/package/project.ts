@@ -6,6 +6,7 @@ import execa from "execa";
 import { devDependencies } from "../../package.json";
 import { engine, type Engine } from "../../tools/engine";
 import { isQuick } from "../support/depth";
+import { lightCli } from "../support/lightCli";
 
 const root = dirname(dirname(__dirname));
 
@@ -105,6 +106,7 @@ async function program(
     ...ours,
     ...env,
     ...cloud,
+    ...lightCli(join(folder, "home"), env),
     PATH: path,
     // Checking a program's types takes most of a run. Quick runs leave that to types.test.ts and `npm run check`.
     PULUMI_NODEJS_TRANSPILE_ONLY: String(isQuick),

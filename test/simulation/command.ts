@@ -11,6 +11,7 @@ import { servePlugin } from "./plugin";
 import { stackSettings } from "./secrets";
 import { serveWorlds } from "./server";
 import type { Event, Listener, Participant, World } from "./world";
+import { lightCli } from "../support/lightCli";
 
 export interface RunOptions {
   /** Further arguments of `pulumi`. */
@@ -105,7 +106,7 @@ export class Command {
     const env: NodeJS.ProcessEnv = {
       ...shared,
       ...markedAs(folder),
-      PULUMI_HOME: join(folder, "home"),
+      ...lightCli(join(folder, "home"), shared),
       PULUMI_BACKEND_URL: `file://${join(folder, "state")}`,
       PULUMI_DEBUG_PROVIDERS: `openstack:${pluginPort}`,
       VAULT_SERVER_URL: url,
@@ -161,8 +162,6 @@ function createProject(state: string, cluster: object | null): string {
     "index.js": `require(${JSON.stringify(join(__dirname, "processes/program"))})(${JSON.stringify(cluster)});`,
     "state/.pulumi/meta.yaml": "version: 1\n",
     [stateFile]: state,
-    // Without a folder for it, the CLI writes no debug log, which would take a third of its time.
-    "home/logs": "",
   };
   for (const [name, text] of Object.entries(files)) {
     mkdirSync(dirname(join(folder, name)), { recursive: true });
@@ -181,10 +180,5 @@ export const sharedEnvironment = (): Promise<NodeJS.ProcessEnv> =>
     ...noCloud,
     HOME: process.env.HOME,
     PATH: `${bin}:${process.env.PATH}`,
-    PULUMI_DIY_BACKEND_DISABLE_CHECKPOINT_BACKUPS: "true",
-    // The CLI lives for a second, and would spend a third of it on garbage collection and idle threads.
-    GOGC: "off",
-    GOMAXPROCS: "1",
-    GOMEMLIMIT: "1GiB",
     VAULT_SERVER_TOKEN: "simulated",
   })));
