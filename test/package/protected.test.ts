@@ -1,7 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { pretended } from "./pretence";
 import { ofProject, project, type Program } from "./project";
-import { slow } from "../support/depth";
 
 const guests = ["orders-1", "orders-2", "orders-3", "orders-4", "orders-5"];
 
@@ -72,7 +71,7 @@ describe("a cluster that is there, when its program changes", function () {
     deepEqual(await resources(), made);
   });
 
-  slow("stays where such a run was cut before the former copy of its resource was gone", async () => {
+  it("stays where such a run was cut before the former copy of its resource was gone", async () => {
     const stack = async () =>
       JSON.parse((await program.pulumi(["stack", "export"])).stdout) as { deployment: { resources: Resource[] } };
     const isCluster = ({ urn }: Resource) => urn.includes("datastores:Cluster::orders");
@@ -92,45 +91,40 @@ describe("a cluster that is there, when its program changes", function () {
       /the program has no cluster orders any more.*orders is protected from deletion.*give shop-db `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
-  slow(
-    "is refused likewise under another parent, and keeps all of its resources with the alias that is printed",
-    async () => {
-      const stdout = await failing(cluster("orders", "parent: new Shop()"));
-      deepEqual(await resources(), made, "a resource changed");
-      const [, alias = ""] = /give it `(aliases: \["urn:.*?"\])`/.exec(stdout)!;
-      await up(cluster("orders", `parent: new Shop(), ${alias}`));
-      deepEqual(
-        (await resources()).map((each) => each.replace("my:index:Shop$", "")),
-        made,
-      );
-      await up(cluster("orders", "aliases: [{ parent: new Shop() }]"));
-      deepEqual(await resources(), made);
-    },
-  );
+  it("is refused likewise under another parent, and keeps all of its resources with the alias that is printed", async () => {
+    const stdout = await failing(cluster("orders", "parent: new Shop()"));
+    deepEqual(await resources(), made, "a resource changed");
+    const [, alias = ""] = /give it `(aliases: \["urn:.*?"\])`/.exec(stdout)!;
+    await up(cluster("orders", `parent: new Shop(), ${alias}`));
+    deepEqual(
+      (await resources()).map((each) => each.replace("my:index:Shop$", "")),
+      made,
+    );
+    await up(cluster("orders", "aliases: [{ parent: new Shop() }]"));
+    deepEqual(await resources(), made);
+  });
 
   it("keeps all of its resources under another name, with the former one in `aliases`", async () => {
     await up(cluster("shop-db", 'aliases: [{ name: "orders" }]'));
     deepEqual(await resources(), made);
   });
 
-  slow("is refused before a resource changes, once the alias is taken out", () =>
+  it("is refused before a resource changes, once the alias is taken out", () =>
     refused(
       cluster("shop-db"),
       /the cluster of shop-db is called orders, and keeps that name.*give it `aliases: \[\{ name: "orders" \}\]`/,
-    ),
-  );
+    ));
 
-  slow("is refused likewise with a third name, if the alias names the second one", () =>
-    refused(cluster("shop", 'aliases: [{ name: "shop-db" }]'), /give it `aliases: \[\{ name: "orders" \}\]`/),
-  );
+  it("is refused likewise with a third name, if the alias names the second one", () =>
+    refused(cluster("shop", 'aliases: [{ name: "shop-db" }]'), /give it `aliases: \[\{ name: "orders" \}\]`/));
 
-  slow("may have its former name back", async () => {
+  it("may have its former name back", async () => {
     await refused(cluster("orders", 'aliases: [{ name: "shop-db" }]'), /take `aliases` out/);
     await up(cluster("orders"));
     deepEqual(await resources(), made);
   });
 
-  slow("gets its servers back where a rename was cut, by the command that the refusal prints", async () => {
+  it("gets its servers back where a rename was cut, by the command that the refusal prints", async () => {
     const edit = async (...how: string[]) =>
       program.run("sh", ["-c", `pulumi stack export | ${how.join(" ")} | pulumi stack import`]);
     await edit("sed", "-E", `'/Cluster::orders/!s/::orders(["-])/::shop-db\\1/g'`);
@@ -149,7 +143,7 @@ describe("a cluster that is there, when its program changes", function () {
       /orders is protected from deletion.*give that `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
-  slow("changes no resource where a change is refused and the program exports nothing", async () => {
+  it("changes no resource where a change is refused and the program exports nothing", async () => {
     const silent = (text: string) => text.replace("export const { members } = ", "");
     await up(silent(cluster("orders")));
     await refused(silent(cluster("shop-db")), /give shop-db `aliases: \[\{ name: "orders" \}\]`/);
@@ -159,10 +153,9 @@ describe("a cluster that is there, when its program changes", function () {
     );
   });
 
-  slow("changes no resource where the cluster itself refuses the change", () =>
+  it("changes no resource where the cluster itself refuses the change", () =>
     refused(
       cluster("orders", "", "maintenance: true, restartTrigger: 'now', replace: ['orders-2']"),
       /orders is in maintenance, so no guest is touched/,
-    ),
-  );
+    ));
 });

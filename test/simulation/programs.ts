@@ -18,6 +18,9 @@ export interface Program {
   state: "running" | "stopped";
   /** Further arguments of the component. */
   more?: Record<string, unknown>;
+  /** The component's name. Default: `db`. */
+  name?: string;
+  aliases?: { name: string }[];
 }
 
 export const base: Program = {
@@ -135,11 +138,13 @@ export function privateKeyOf(name: string): string {
 }
 
 /** The cluster that `processes/program.js` declares. Volumes are deleted with their members. */
-export function declarationOf(datastore: DatastoreName, program: Program): { component: string; args: object } {
+export function declarationOf(datastore: DatastoreName, program: Program) {
   const { component, versions, sizes, args } = datastores[datastore];
-  const { flavor, image, authorities, state } = program;
+  const { flavor, image, authorities, state, name = "db", aliases } = program;
   return {
     component,
+    name,
+    aliases,
     args: {
       ...{ flavor, image, authorities, state },
       ...sizes[program.size],

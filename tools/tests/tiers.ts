@@ -29,7 +29,7 @@ const packagers = programs("mvn", "micromamba", "gpg", "strip");
 
 /** Files that need no guests, but cost too much for `npm test`. */
 const slowFiles = [
-  "package/{example,login,targets}",
+  "package/{example,login,protected,targets}",
   "provider/datastores/galera/{alike,donor,dropped,known,room}",
   "tools/cassandra",
 ];

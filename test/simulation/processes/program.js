@@ -1,8 +1,8 @@
 // The Pulumi program of every simulated stack. It exports nothing, so the stack has no outputs.
 
-/** Declares the cluster `db`, or nothing if `cluster` is null. */
+/** Declares the cluster, or nothing if `cluster` is null. */
 module.exports = function declare(cluster) {
   if (!cluster) return;
   const datastores = require("pulumi-openstack-datastores");
-  new datastores[cluster.component]("db", cluster.args);
+  new datastores[cluster.component](cluster.name, cluster.args, { aliases: cluster.aliases });
 };
