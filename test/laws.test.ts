@@ -9,8 +9,7 @@ const root = dirname(__dirname);
 
 describe("laws", function () {
   this.timeout(120_000);
-  const lint = new ESLint({ cwd: root });
-  // What a file imports is seen without its types, which take long.
+  // Loading the types takes long. tools/check.test.ts tests the two rules that need them.
   const withoutTypes: ESLint.Options = {
     cwd: root,
     overrideConfig: {
@@ -22,13 +21,13 @@ describe("laws", function () {
     },
   };
   const untyped = new ESLint(withoutTypes);
-  const rules = async (file: string, text: string, by = untyped) =>
-    (await by.lintText(`${text}\n`, { filePath: join(root, file) }))[0]!.messages.map(
+  const rules = async (file: string, text: string) =>
+    (await untyped.lintText(`${text}\n`, { filePath: join(root, file) }))[0]!.messages.map(
       ({ ruleId, message }) => `${ruleId ?? "parse"}: ${message}`,
     );
-  const breaks = (file: string, text: string, law: RegExp, by = untyped) =>
+  const breaks = (file: string, text: string, law: RegExp) =>
     it(`${file} may not \`${text}\``, async () => {
-      const found = await rules(file, text, by);
+      const found = await rules(file, text);
       ok(
         found.some((each) => law.test(each)),
         found.join("\n") || "nothing was reported",
@@ -226,13 +225,6 @@ describe("laws", function () {
 
   describe("all code", () => {
     breaks("provider/lifecycle.ts", "export const x: any = 1;", /no-explicit-any/);
-    breaks("provider/lifecycle.ts", "const late = async () => 1; late();", /no-floating-promises/, lint);
-    breaks(
-      "provider/lifecycle.ts",
-      "export const x = [1].forEach(async () => undefined);",
-      /no-misused-promises/,
-      lint,
-    );
     breaks("provider/lifecycle.ts", 'export const x = require("zod");', /no-require-imports/);
     for (const file of [
       "provider/lifecycle.ts",

@@ -76,12 +76,17 @@ describe("the types of the published package", function () {
         types: ["node"],
         typeRoots: [join(folder, "../node_modules/@types")],
       };
-      const wrong = ts.getPreEmitDiagnostics(
-        ts.createProgram(
-          [...files, ...Object.keys(examples)].map((file) => join(folder, file)),
-          options,
-        ),
+      const compiled = ts.createProgram(
+        [...files, ...Object.keys(examples)].map((file) => join(folder, file)),
+        options,
       );
+      // The declarations of other packages are not under test, and would take most of the time.
+      const wrong = compiled
+        .getSourceFiles()
+        .filter(
+          ({ fileName }) => fileName.startsWith(folder) || fileName.includes("/pulumi-openstack-datastores/dist/"),
+        )
+        .flatMap((file) => ts.getPreEmitDiagnostics(compiled, file));
       deepEqual(
         wrong.map(
           ({ file, start, messageText }) =>

@@ -26,6 +26,9 @@ describe("the check of types and lint", function () {
   it("fails on a type error", () =>
     rejects(check('export const count: number = "one";'), { exitCode: 1, stdout: /error TS2322/ }));
 
-  it("fails on a lint error that only the types reveal", () =>
-    rejects(check("declare const save: () => Promise<void>; save();"), { exitCode: 1, stdout: /floating-promises/ }));
+  it("fails on the lint errors that only the types reveal", () =>
+    rejects(check("declare const save: () => Promise<void>; save(); [1].forEach(save);"), {
+      exitCode: 1,
+      stdout: /no-floating-promises.*no-misused-promises/s,
+    }));
 });
