@@ -83,3 +83,7 @@ export class Box {
 export function needsRoot(this: Mocha.Context): void {
   if (process.getuid?.() !== 0) this.skip();
 }
+
+/** Runs a command in a new mount namespace, so that its mounts disappear with it. */
+export const withPrivateMounts = (command: string[], options?: execa.Options) =>
+  execa("unshare", ["--mount", "--propagation", "private", ...command], options);

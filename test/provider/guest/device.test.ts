@@ -1,7 +1,6 @@
 import { equal } from "node:assert/strict";
-import execa from "execa";
 import { findDevice } from "../../../provider/guest/device";
-import { needsRoot } from "./box";
+import { needsRoot, withPrivateMounts } from "./box";
 
 const [volume, other] = ["3f9c0011-2233-4455-8677-8899aabbccdd", "3f9c0011-2233-4455-9677-8899aabbccdd"];
 
@@ -24,10 +23,7 @@ describe("the device of a volume", () => {
       ...written,
     ].join("\n");
     return (
-      await execa("unshare", [
-        "--mount",
-        "--propagation",
-        "private",
+      await withPrivateMounts([
         "/bin/bash",
         "--norc",
         "-euo",

@@ -1,8 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import execa from "execa";
 import { guardUnit, letStart, signed, take as takePath, transferred } from "../../../provider/guest/guard";
 import type { Guest } from "../../../provider/guest/guest";
-import { needsRoot } from "./box";
+import { needsRoot, withPrivateMounts } from "./box";
 
 /** What a guest that was just booted has below its data volume's mount point. */
 interface Booted {
@@ -73,12 +72,8 @@ describe("the guard of a datastore's unit", () => {
     transfer,
     written: [by, installed] = ["", ""],
   }: Booted) => {
-    const { exitCode, stdout } = await execa(
-      "unshare",
+    const { exitCode, stdout } = await withPrivateMounts(
       [
-        "--mount",
-        "--propagation",
-        "private",
         "/bin/sh",
         "-euc",
         `mount -t tmpfs none /var/lib; mount -t tmpfs none /run; mkdir /var/lib/datastore; cd /var/lib/datastore
@@ -108,10 +103,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups /bin/sh -c "$0"`,
   };
 
   it("that is told what is on the disk keeps what it knew when there is no room to write it, and does so in any time zone", async () => {
-    const { stdout } = await execa("unshare", [
-      "--mount",
-      "--propagation",
-      "private",
+    const { stdout } = await withPrivateMounts([
       "/bin/bash",
       "--norc",
       "-euc",
@@ -229,10 +221,7 @@ describe("what takes a member's data", () => {
    */
   const taken = async (first: string, version = "1:11.8.6-0+deb13u1") =>
     (
-      await execa("unshare", [
-        "--mount",
-        "--propagation",
-        "private",
+      await withPrivateMounts([
         "/bin/bash",
         "--norc",
         "-euc",
@@ -254,10 +243,7 @@ ${first}
   it("writes down before another version comes who opens them now, unless it is written down already: who is installed then may never have opened them", async () => {
     const written = async (before: string) =>
       (
-        await execa("unshare", [
-          "--mount",
-          "--propagation",
-          "private",
+        await withPrivateMounts([
           "/bin/bash",
           "--norc",
           "-euc",

@@ -1,8 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
-import execa from "execa";
 import type { Guest } from "../../../provider/guest/guest";
 import { usage } from "../../../provider/guest/volume";
-import { needsRoot } from "./box";
+import { needsRoot, withPrivateMounts } from "./box";
 
 describe("the usage of a volume", () => {
   before(needsRoot);
@@ -13,10 +12,7 @@ describe("the usage of a volume", () => {
     say: () => undefined,
     look: async (command) =>
       (
-        await execa("unshare", [
-          "--mount",
-          "--propagation",
-          "private",
+        await withPrivateMounts([
           "/bin/bash",
           "--norc",
           "-euo",

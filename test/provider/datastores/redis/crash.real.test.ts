@@ -43,6 +43,13 @@ describe("a redis primary whose process ends", function () {
   const members = ["db-1-1", "db-1-2", "db-2-1", "db-3-1"];
   const configuration = { "cluster-node-timeout": 3000, "repl-backlog-size": "16kb" };
   const sizeOf = async (lab: Lab, name: string) => Number(await lab.ask(name, "DBSIZE"));
+  /** Starts the crashed member, then checks the shard's primary and the number of keys on both members. */
+  const startAndExpect = async (lab: Lab, { primary, keys }: { primary: string; keys: number }) => {
+    await lab.start("db-1-1");
+    await lab.settled();
+    equal((await lab.self(primary)).of, undefined);
+    deepEqual([await sizeOf(lab, "db-1-1"), await sizeOf(lab, "db-1-2")], [keys, keys]);
+  };
 
   for (const build of variants<Build>(["redis 7.0", "redis 8.0", "valkey 8.1"]))
     it(`comes back at once with all keys where its replica is still getting its data, and lets one that follows take over (${build})`, async () => {
@@ -61,21 +68,11 @@ describe("a redis primary whose process ends", function () {
         );
         await lab.stop("db-1-1");
         equal(await beforeStart(lab, "db-1-1", build), "");
-        await lab.start("db-1-1");
-        await lab.settled();
-        deepEqual(
-          [(await lab.self("db-1-1")).of, await sizeOf(lab, "db-1-1"), await sizeOf(lab, "db-1-2")],
-          [undefined, 300, 300],
-        );
+        await startAndExpect(lab, { primary: "db-1-1", keys: 300 });
         await until("the replica to follow", () => isOnline(lab));
         await lab.stop("db-1-1");
         match(await beforeStart(lab, "db-1-1", build), /starts in 6 s/);
-        await lab.start("db-1-1");
-        await lab.settled();
-        deepEqual(
-          [(await lab.self("db-1-2")).of, await sizeOf(lab, "db-1-1"), await sizeOf(lab, "db-1-2")],
-          [undefined, 300, 300],
-        );
+        await startAndExpect(lab, { primary: "db-1-2", keys: 300 });
       } finally {
         await lab.end();
       }
@@ -102,12 +99,7 @@ describe("a redis primary whose process ends", function () {
         await write(lab, "late", 50);
         await lab.stop("db-1-1");
         equal(await beforeStart(lab, "db-1-1", build), "");
-        await lab.start("db-1-1");
-        await lab.settled();
-        deepEqual(
-          [(await lab.self("db-1-1")).of, await sizeOf(lab, "db-1-1"), await sizeOf(lab, "db-1-2")],
-          [undefined, 450, 450],
-        );
+        await startAndExpect(lab, { primary: "db-1-1", keys: 450 });
       } finally {
         await lab.end();
       }
