@@ -26,7 +26,8 @@ export function createSafeguards(
     { parent: spec.component, dependsOn: guards },
   );
   const returned = before.then((last) => last.cluster?.revision as number | undefined);
-  return { revision, current, earlier, authorities, returned };
+  const clusterExists = before.then((last) => last.cluster !== undefined);
+  return { revision, current, earlier, authorities, returned, clusterExists };
 }
 
 /**

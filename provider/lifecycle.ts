@@ -39,8 +39,8 @@ const serversOf = (members: Member[]): string =>
     .join();
 
 /**
- * Whether this is the former copy of a resource that `pulumi up --replace` has created again, in this run or in one that
- * was cut after that: other certificates were made for the new one. The cluster itself stays.
+ * Whether this is the old copy of a replaced resource, which has another CA than the current one. `check` refuses
+ * replacements, but a state from an earlier release may hold such a copy. Deleting it must not affect the cluster.
  */
 function isFormerCopy({ members, authority }: Partial<Outputs>): boolean {
   if (!members || !authority) return false;

@@ -25,6 +25,7 @@ export async function check(
   { places, journal = {}, ...asked }: Raw & { places?: Record<string, Placed>; journal?: JournalView },
 ): Promise<dynamic.CheckResult> {
   const before = formerOf(olds);
+  if (!before && journal.clusterExists) return refuseReplacement(asked as Document);
   const news = before ? { ...asked, owner: ownerOf(before as Document, asked as Document) } : asked;
   const say = (lines: string[]) => print(news as Document, lines);
   for (const { property, reason } of wrongBefore(before, news))
@@ -51,6 +52,18 @@ export async function check(
   return complete(authority, plan);
 }
 
+/**
+ * Pulumi passes no previous state to a replacement. It would generate a new CA and password for the running members,
+ * and it would not know which members have to leave before their servers are deleted.
+ */
+function refuseReplacement({ owner }: Document): dynamic.CheckResult {
+  const reason =
+    `cannot replace the Cluster resource ${owner.cluster}, because it holds the credentials of the running database. ` +
+    "Run `pulumi up` without --replace, after `pulumi state untaint` if the resource is tainted. " +
+    "To replace a member's server, use the `replace` argument";
+  return { inputs: {}, failures: [{ property: "", reason }] };
+}
+
 /** The document that a cluster had; undefined for a new one, of which Pulumi may hand over an empty object. */
 const formerOf = (olds: Raw | undefined): Raw | undefined =>
   olds !== undefined && Object.keys(olds).length > 0 ? olds : undefined;
@@ -73,9 +86,7 @@ async function authorityOf(
   journal: JournalView,
 ): Promise<Authority> {
   const { authorities: formerNames = only, authority } = (before ?? {}) as Partial<Inputs>;
-  // A resource that `pulumi up --replace` creates again is told from its former copy by having other authorities.
-  const isReplacement = before === undefined && journal.returned !== undefined;
-  const known = new Map(isReplacement ? [] : Object.entries(journal.authorities ?? {}));
+  const known = new Map(Object.entries(journal.authorities ?? {}));
   if (authority) each(authority).forEach((one, index) => known.set(formerNames[index]!, one));
   return ofThese(await Promise.all(authorities.map((name) => known.get(name) ?? newAuthority(owner.cluster, name))));
 }

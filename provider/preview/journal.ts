@@ -78,8 +78,13 @@ export const create = async (inputs: { cluster: string }): Promise<dynamic.Creat
 
 export const update = async (_id: string, _olds: Raw, inputs: Raw): Promise<dynamic.UpdateResult> => ({ outs: inputs });
 
-/** The journal as the component passes it to the cluster. `returned` is the revision in the cluster's stored state. */
-export type JournalView = Partial<Journal> & { returned?: number };
+/** The journal as the component passes it to the cluster. */
+export interface JournalView extends Partial<Journal> {
+  /** The revision in the cluster's stored state. */
+  returned?: number;
+  /** Whether the stack's last state is known to contain the cluster. */
+  clusterExists?: boolean;
+}
 
 /**
  * Returns the inputs that the cluster takes from its journal. They stay the same until the revision rises, so a program

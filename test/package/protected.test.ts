@@ -1,4 +1,4 @@
-import { deepEqual, equal, match } from "node:assert/strict";
+import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { pretended } from "./pretence";
 import { ofProject, project, type Program } from "./project";
 
@@ -62,24 +62,24 @@ describe("a cluster that is there, when its program changes", function () {
     equal(made.length, 23);
   });
 
-  it("stays when Pulumi is told to replace its resource, and the next run goes on", async () => {
+  it("refuses --replace, and the next run succeeds", async () => {
     const { stdout } = await program.pulumi(["stack", "--show-urns"]);
     const urn = /urn:\S*datastores:Cluster::orders/.exec(stdout)![0];
-    await pretended(program, guests, "up", "--yes", "--skip-preview", "--replace", urn);
+    await rejects(
+      pretended(program, guests, "up", "--yes", "--skip-preview", "--replace", urn),
+      /cannot replace the Cluster resource orders/,
+    );
     deepEqual(await resources(), made);
     await up(cluster("orders"));
     deepEqual(await resources(), made);
   });
 
-  it("stays where such a run was cut before the former copy of its resource was gone", async () => {
-    const stack = async () =>
-      JSON.parse((await program.pulumi(["stack", "export"])).stdout) as { deployment: { resources: Resource[] } };
-    const isCluster = ({ urn }: Resource) => urn.includes("datastores:Cluster::orders");
-    const former = (await stack()).deployment.resources.find(isCluster)!;
-    await pretended(program, guests, "up", "--yes", "--skip-preview", "--replace", former.urn);
-    const cut = await stack();
-    cut.deployment.resources.push({ ...former, delete: true } as Resource);
-    await program.run("pulumi", ["stack", "import"], { input: JSON.stringify(cut), stdin: "pipe" });
+  it("drops the old copy that an earlier release left in an interrupted replacement", async () => {
+    const state = JSON.parse((await program.pulumi(["stack", "export"])).stdout);
+    const current = state.deployment.resources.find(({ urn }: Resource) => urn.includes("datastores:Cluster::orders"));
+    const outputs = { ...current.outputs, authority: { certificate: "previous", key: "previous" } };
+    state.deployment.resources.push({ ...current, outputs, delete: true });
+    await program.run("pulumi", ["stack", "import"], { input: JSON.stringify(state), stdin: "pipe" });
     equal((await resources()).length, made.length + 1);
     await up(cluster("orders"));
     deepEqual(await resources(), made);

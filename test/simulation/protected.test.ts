@@ -1,9 +1,10 @@
 import { deepEqual, match } from "node:assert/strict";
 import { assertConverges, assertOutcome } from "./convergence";
 import { base } from "./programs";
-import { sharedEnvironment, type Stack } from "./stack";
-import { deployed } from "./starts";
+import { sharedEnvironment, type Result, type Stack } from "./stack";
+import { deployed, large } from "./starts";
 import { resourcesIn } from "./state";
+import { slow } from "../support/depth";
 
 // package/protected.test.ts has these cases and more, with the packed package and OpenStack's real plugin.
 describe("a protected cluster, with the real engine", function () {
@@ -15,11 +16,26 @@ describe("a protected cluster, with the real engine", function () {
   });
   beforeEach(async () => (stack = await deployed("galera", base)));
 
-  it("keeps its servers and volumes when Pulumi is told to replace it", async () => {
-    const { urn } = resourcesIn(stack.checkpoint).find(({ type }) => type.endsWith(":Cluster"))!;
-    const { actions, output } = await assertConverges(stack, base, { flags: [`--replace=${urn}`] });
-    match(output, /1 replaced/);
-    deepEqual(actions, []);
+  const clusterUrn = () => resourcesIn(stack.checkpoint).find(({ type }) => type.endsWith(":Cluster"))!.urn;
+
+  function assertRefusesReplacement({ outcome, actions, output }: Result): void {
+    deepEqual([outcome, actions], ["failed", []]);
+    match(output, /cannot replace the Cluster resource db/);
+  }
+
+  it("refuses --replace before it changes or deletes a member, and shrinks without that flag", async () => {
+    stack = await deployed("galera", large);
+    assertRefusesReplacement(await stack.up(base, { flags: [`--replace=${clusterUrn()}`] }));
+    match((await assertConverges(stack, base)).actions.join(), /leave db-4.*delete Instance db-4/);
+  });
+
+  slow("refuses to be replaced while it is tainted", async () => {
+    const edit = (command: string) =>
+      stack.run(["state", command, "--yes", clusterUrn()], undefined, { ownProcesses: true });
+    assertOutcome(await edit("taint"), "succeeded");
+    assertRefusesReplacement(await stack.up(base));
+    assertOutcome(await edit("untaint"), "succeeded");
+    deepEqual((await assertConverges(stack, base)).actions, []);
   });
 
   it("can be renamed only with the alias that the refusal prints", async () => {
