@@ -2,6 +2,7 @@ import type { Document, Raw } from "./changes";
 import type { Authority, Inputs, JournalEntry, Outputs } from "./inputs";
 import { flavorOf, imageOf, unsettled } from "./servers";
 import { plain } from "./unknowns";
+import { withSwappedVolume } from "./volumes";
 
 /** The arguments with which a run may have changed members. */
 export type RunArguments = JournalEntry["arguments"];
@@ -46,11 +47,20 @@ export const entriesOf = ({ revision, current, earlier }: Journal): JournalEntry
 export const entriesAfter = (revision: number | undefined, entries: JournalEntry[]): JournalEntry[] =>
   entries.filter((entry) => entry.revision > (revision ?? 0) && entry.arguments.maintenance !== true);
 
-/** Returns the arguments of the runs that were interrupted since the stored state was written, oldest first. */
-export const interruptedRuns = (
-  stored: Pick<Inputs, "revision"> | undefined,
+/**
+ * Returns the arguments of the runs that were interrupted since the stored state was written, oldest first.
+ *
+ * A run that swaps a volume is refused after the journal has recorded it, but before it begins. It does not count, or
+ * the next run would skip that refusal. After a real interruption such a run does begin, so it counts then.
+ */
+export function interruptedRuns(
+  stored: Partial<Pick<Outputs, "revision" | "known">> | undefined,
   { unfinished = [] }: Pick<Inputs, "unfinished">,
-): RunArguments[] => entriesAfter(stored?.revision, unfinished).map((entry) => entry.arguments);
+): RunArguments[] {
+  const runs = entriesAfter(stored?.revision, unfinished).map((entry) => entry.arguments);
+  const first = runs.findIndex(({ members }) => withSwappedVolume(stored?.known ?? [], members).length === 0);
+  return first === -1 ? [] : runs.slice(first);
+}
 
 /** Returns `document` with the arguments of a recorded run in place of its own. */
 export function withArguments<T extends Pick<Document, "rootPassword">>(document: T, run: RunArguments): T {

@@ -1,3 +1,4 @@
+import type { Inputs } from "./inputs";
 import { isUnknown } from "./unknowns";
 
 type Raw = Record<string, unknown>;
@@ -31,3 +32,12 @@ export function volumeArgument(servers: Raw, name: string, key: keyof Volume): s
   const common = { size: servers.volumeSize, type: servers.volumeType }[key];
   return volumeOf(servers, name)[key] === common ? `volume.${key}` : "volumes";
 }
+
+/** Returns the names of the members that get another volume while they keep their server. */
+export const withSwappedVolume = (before: Inputs["members"], after: Inputs["members"]): string[] =>
+  after
+    .filter(({ volume }) => !isUnknown(volume))
+    .filter(({ name, server, volume }) =>
+      before.some((old) => old.name === name && old.server === server && old.volume !== volume),
+    )
+    .map(({ name }) => name);

@@ -13,7 +13,8 @@ import { dueWithout, isWell, keptBack, takesAway, without } from "../planning/ro
 import { names } from "../planning/topology";
 import { sightsIn, unreachable } from "../member/memory";
 import type { MemberSight, Sights } from "../member/sight";
-import { hasUnknown, isUnknown } from "../document/unknowns";
+import { hasUnknown } from "../document/unknowns";
+import { withSwappedVolume } from "../document/volumes";
 
 /** Members whose server is another than it was, or is not known yet because it is about to be. */
 export const madeAgain = (before: Inputs["members"], { members }: Pick<Document, "members">): string[] =>
@@ -142,14 +143,8 @@ function expected(change: Change, gone: string[], last: Record<string, MemberSig
 
 /** Refuses to take away a volume, or what a member does, that no other member has yet. */
 function refuseLostVolumes(change: Change): void {
-  const { olds, news, was, wanted, again, replace } = change;
-  const parted = wanted.filter(
-    (name) =>
-      was.includes(name) &&
-      !again.includes(name) &&
-      !keepsVolume(change, name) &&
-      !isUnknown(volumeOf(news.members, name)),
-  );
+  const { olds, news, wanted, replace } = change;
+  const parted = withSwappedVolume(olds.known, news.members);
   if (parted.length > 0)
     throw new Refused(
       "a member's volume is made again only together with its server",

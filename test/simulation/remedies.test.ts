@@ -56,6 +56,18 @@ describe("refusals and their remedies, with the real engine", function () {
     assertOutcome(await stack.preview({ ...large, more: { replace: ["db-2"] } }), "succeeded");
   });
 
+  it("refuses a new volume under a running server in every run, until the member is in `replace`", async () => {
+    const stack = await deployed("galera", base);
+    const volume = urnsOf(stack, "Volume").find((urn) => urn.endsWith("::db-2"));
+    for (const flags of [[`--replace=${volume}`], []]) {
+      match((await stack.up(base, { flags })).output, /error: db: refused: .*name db-2 in `replace`/);
+      assertNoViolations(stack);
+    }
+    const result = await stack.up({ ...base, more: { replace: ["db-2"] } });
+    assertOutcome(result, "succeeded");
+    match(result.actions.join(), /delete Instance db-2.*join db-2.*delete Volume db-2/);
+  });
+
   it("reverts a grow that a release without a journal left unfinished only after finishing it", async () => {
     const stack = without(await killedGrow("galera"), ["Journal", "MemberGuard"]);
     const refused = await stack.up(base);
