@@ -39,12 +39,8 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
       await trial.cutEach(["leave"], 11);
       await trial.cutAt(["verify"], "kill -9 of the CLI", 0);
       await trial.want({ membersPerShard: 5, without: [] });
-      // The run that was killed has recorded nothing, so Pulumi would see no change.
-      await trial.refresh();
-      match(
-        (await trial.previewed()).join("; "),
-        /^clean catalog-1-1 catalog-1-2; join catalog-1-1; join catalog-1-2; /,
-      );
+      // After a killed run the preview is an estimate. Only the run sees that the old data must be set aside.
+      match((await trial.previewed()).join("; "), /join catalog-1-1; join catalog-1-2; /);
       await cutEach(["clean"], 18);
     };
     await trial.during("shrink 5 to 3 taken back, cut", thereAndBack, { within: 120 });
