@@ -16,16 +16,24 @@ import { planFromState, stepsOfCreation } from "./storedPlan";
 import { titleOf } from "./title";
 import { argument, print } from "./words";
 
+/** Serves Pulumi's check of a cluster's inputs. */
+export async function check(
+  olds: Raw | undefined,
+  news: Raw & { journal?: JournalView },
+): Promise<dynamic.CheckResult> {
+  const isReplacement = formerOf(olds) === undefined && news.journal?.clusterExists;
+  return isReplacement ? refuseReplacement(news as Document) : completeDocument(olds, news);
+}
+
 /**
  * Completes the document that a component hands over, with passwords, authorities, and the plan under its title; or
  * refuses what can be refused without a look at the cluster.
  */
-export async function check(
+async function completeDocument(
   olds: Raw | undefined,
   { places, journal = {}, ...asked }: Raw & { places?: Record<string, Placed>; journal?: JournalView },
 ): Promise<dynamic.CheckResult> {
   const before = formerOf(olds);
-  if (!before && journal.clusterExists) return refuseReplacement(asked as Document);
   const news = before ? { ...asked, owner: ownerOf(before as Document, asked as Document) } : asked;
   const say = (lines: string[]) => print(news as Document, lines);
   for (const { property, reason } of wrongBefore(before, news))

@@ -138,7 +138,10 @@ export function privateKeyOf(name: string): string {
 }
 
 /** The cluster that `processes/program.js` declares. Volumes are deleted with their members. */
-export function declarationOf(datastore: DatastoreName, program: Program) {
+export function declarationOf(
+  datastore: DatastoreName,
+  program: Program,
+): Pick<Program, "name" | "aliases"> & { component: string; args: object } {
   const { component, versions, sizes, args } = datastores[datastore];
   const { flavor, image, authorities, state, name = "db", aliases } = program;
   return {
