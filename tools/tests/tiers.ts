@@ -63,8 +63,6 @@ export const tiers: Tier[] = [
     ],
     needs: [root, debian, programs("mvn", "javap", "gpg", "python3")],
     caches: caches.servers,
-    // Each process takes seconds to load the provider.
-    processes: 7,
     load: 0.5,
   },
   {
