@@ -61,6 +61,7 @@ function compared(it, look) {
     const seen = await look();
     placed?.(expected, cluster.want.options);
     untold(before, step, expected, seen);
+    if (step.do === "start" && cluster.want.options.upgradeTrigger) acceptPendingUpgrades(step, expected, seen);
     const [real, simulated] = [alike(seen), alike(expected)];
     for (const name of Object.keys(expected))
       if (!isDeepStrictEqual(real[name], simulated[name]))
@@ -83,6 +84,14 @@ function compared(it, look) {
     },
     steps: Object.fromEntries(Object.keys(it.steps).map((what) => [what, act(what)])),
   };
+}
+
+/**
+ * Takes `current` of the started members from the observation. A member that is down does not show whether its upgrade
+ * is pending. If it is, `start` runs the old packages, and the next plan restarts the member.
+ */
+function acceptPendingUpgrades(step, expected, seen) {
+  for (const name of step.on) if (seen[name].current === false) expected[name].current = false;
 }
 
 /** Ends when the file that names the step is gone. */
