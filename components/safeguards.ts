@@ -38,8 +38,10 @@ function createGuards({ component, args }: ClusterSpec, cluster: string, members
   // A destroy that is killed after it deleted the journal can then be repeated. The guards of a protected cluster must
   // run even in a destroy, because `--continue-on-error` goes on after the cluster has refused.
   const deletedWith = args.deletionProtection === false ? component : undefined;
+  // With `deleteBeforeReplace`, a refused `--replace` leaves no old copy that every later run would try to delete.
+  const options = { parent: component, deletedWith, deleteBeforeReplace: true };
   const create = (member: string, dependsOn: pulumi.Resource[]) =>
-    new MemberGuard(member, { cluster, member }, { parent: component, dependsOn, deletedWith });
+    new MemberGuard(member, { cluster, member }, { ...options, dependsOn });
   const [first, ...others] = members;
   const all = members.flatMap(({ resources }) => resources);
   const firstGuard = create(first!.name, all);

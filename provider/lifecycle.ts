@@ -2,7 +2,7 @@ import type { dynamic } from "@pulumi/pulumi";
 import { changed, type Document, type Raw } from "./document/changes";
 import { outputs, parse, type Inputs, type Outputs } from "./document/inputs";
 import { afterInterruption, interruptedRuns } from "./document/journal";
-import { plain } from "./document/unknowns";
+import { isUnknown, plain } from "./document/unknowns";
 import { reason } from "./errors";
 import { keepAllMembers, releaseAllMembers, releaseOtherMembers } from "./guards";
 import type { Approved } from "./planning/approval";
@@ -11,7 +11,9 @@ import { check as checkDocument } from "./preview/check";
 import { diff as diffDocument, needsNoGuest, noteRefresh, refuse } from "./preview/diff";
 import { forecast } from "./preview/forecast";
 import { statusAfterRefresh } from "./preview/health";
+import { check as checkRequired } from "./preview/requirements";
 import { stepsOfCreation } from "./preview/storedPlan";
+import { allowReplacements, countReplacement } from "./replacements";
 import { converge } from "./run/converge";
 import { pauseRecovery } from "./run/maintenance";
 import { look } from "./run/refresh";
@@ -19,11 +21,12 @@ import { tellOfKeptVolumes } from "./run/volumes";
 
 export { createGuard, removeGuard, removeJournal, updateGuard } from "./guards";
 export { check as checkJournal, create as createJournal, update as updateJournal } from "./preview/journal";
-export {
-  check as checkRequirements,
-  create as createRequirements,
-  update as updateRequirements,
-} from "./preview/requirements";
+export { create as createRequirements, update as updateRequirements } from "./preview/requirements";
+
+export const checkRequirements: typeof checkRequired = (olds, news) => {
+  allowReplacements(news.document as Document, news.replace, news.before);
+  return checkRequired(olds, news);
+};
 
 /** The certificate of each cluster that the program has, by its servers. */
 const certificates = new Map<string, string>();
@@ -55,6 +58,7 @@ export function check(olds: Raw | undefined, news: Raw): Promise<dynamic.CheckRe
 }
 
 export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynamic.DiffResult> {
+  if (isUnknown(news.members)) countReplacement(olds);
   const result = await diffDocument(id, olds, news);
   // A run may have been killed after the cluster released a member and before Pulumi deleted its server.
   if (interruptedRuns(olds, news).length === 0) releaseOtherMembers(olds);

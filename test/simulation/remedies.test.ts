@@ -1,4 +1,4 @@
-import { deepEqual, match } from "node:assert/strict";
+import { deepEqual, doesNotMatch, match, ok } from "node:assert/strict";
 import { assertCloudIsEmpty, assertConverges, assertNoViolations, assertOutcome } from "./convergence";
 import { base } from "./programs";
 import { sharedEnvironment, Stack } from "./stack";
@@ -18,6 +18,18 @@ function without(stack: Stack, types: string[]): Stack {
 
 const urnsOf = (stack: Stack, type: string) =>
   resourcesIn(stack.checkpoint).flatMap((each) => (each.type.endsWith(`:${type}`) ? [each.urn] : []));
+
+const secondOf = (stack: Stack, type: string) => urnsOf(stack, type).find((urn) => urn.endsWith("::db-2"));
+
+async function assertRefusesReplacing(type: string, flag: string, refusal: RegExp): Promise<void> {
+  const stack = await deployed("galera", base);
+  const { outcome, actions, output } = await stack.up(base, { flags: [`${flag}=${secondOf(stack, type)}`] });
+  deepEqual([outcome, actions], ["failed", []]);
+  match(output, refusal);
+  deepEqual((await assertConverges(stack, base)).actions, []);
+}
+
+const unchecked = /cannot replace a server, port or volume of db unless its member is in `replace`/;
 
 describe("refusals and their remedies, with the real engine", function () {
   this.timeout("5m");
@@ -58,14 +70,45 @@ describe("refusals and their remedies, with the real engine", function () {
 
   it("refuses a new volume under a running server in every run, until the member is in `replace`", async () => {
     const stack = await deployed("galera", base);
-    const volume = urnsOf(stack, "Volume").find((urn) => urn.endsWith("::db-2"));
+    const volume = secondOf(stack, "Volume");
     for (const flags of [[`--replace=${volume}`], []]) {
-      match((await stack.up(base, { flags })).output, /error: db: refused: .*name db-2 in `replace`/);
+      match((await stack.up(base, { flags })).output, unchecked);
       assertNoViolations(stack);
     }
     const result = await stack.up({ ...base, more: { replace: ["db-2"] } });
     assertOutcome(result, "succeeded");
     match(result.actions.join(), /delete Instance db-2.*join db-2.*delete Volume db-2/);
+  });
+
+  it("refuses --replace on a server, and the next run has nothing to do", async () => {
+    await assertRefusesReplacing("Instance", "--replace", unchecked);
+  });
+
+  for (const [type, flag, refusal] of [
+    ["Instance", "--target-replace", unchecked],
+    ["VolumeAttach", "--replace", unchecked],
+    ["MemberGuard", "--replace", /cannot delete the server and volume of db-2/],
+  ] as const)
+    slow(`refuses ${flag} on ${type}, and the next run has nothing to do`, () =>
+      assertRefusesReplacing(type, flag, refusal),
+    );
+
+  slow("refuses a new port under a running server, until the member is in `replace`", async () => {
+    const stack = await deployed("galera", base);
+    const refused = await stack.up(base, { flags: [`--replace=${secondOf(stack, "Port")}`] });
+    match(refused.output, unchecked);
+    doesNotMatch(refused.actions.join(), /delete/);
+    const result = await stack.up({ ...base, more: { replace: ["db-2"] } });
+    assertOutcome(result, "succeeded");
+    match(result.actions.join(), /delete Instance db-2.*join db-2/);
+  });
+
+  it("deletes at most one server when --replace names another member than `replace` does", async () => {
+    const stack = await deployed("galera", base);
+    const flags = [`--replace=${secondOf(stack, "Instance")}`];
+    const { output, actions } = await stack.up({ ...base, more: { replace: ["db-3"] } }, { flags });
+    match(output, unchecked);
+    ok(actions.filter((action) => action.startsWith("delete Instance")).length <= 1, actions.join());
   });
 
   it("reverts a grow that a release without a journal left unfinished only after finishing it", async () => {
