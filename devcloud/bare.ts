@@ -9,7 +9,7 @@ const state = "/var/lib/devcloud";
 const hypervisor = "/opt/devcloud/hypervisor";
 const bridge = "guests";
 
-/** The name under which the container must have the guests' image. */
+/** The name under which the guest image must be mounted in the container. */
 export const bareImage = "prepared";
 
 export interface GuestSpec {
@@ -30,7 +30,7 @@ export interface BareGuest {
 
 /** Runs guests on the devcloud's hypervisor without OpenStack. They have systemd, SSH and volumes, and no firewall. */
 export class BareGuests {
-  /** Every name so far. A name keeps its address, as it does with a Neutron port. */
+  /** The names of all guests booted so far. A name keeps its address, as it would with a Neutron port. */
   private readonly names: string[] = [];
 
   private constructor(
@@ -78,7 +78,7 @@ export class BareGuests {
     return { name, address, server, volume };
   }
 
-  /** Kills a guest for good. Its files are removed with the devcloud. */
+  /** Kills a guest permanently. Its files are removed with the devcloud. */
   async kill({ server }: BareGuest): Promise<void> {
     await exec(this.container, ["python3", `${hypervisor}/monitor.py`, "cut", `${state}/guests/${server}`]);
   }

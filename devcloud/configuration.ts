@@ -11,7 +11,7 @@ import { served } from "./packages";
 
 const templates = join(__dirname, "openstack");
 
-/** Passwords of one devcloud: letters and digits only, so every kind of file takes them unescaped. */
+/** The passwords of one devcloud. They are alphanumeric, so they need no escaping in any file format. */
 interface Secrets {
   admin: string;
   member: string;
@@ -35,7 +35,7 @@ function secrets(file: string): Secrets {
   return JSON.parse(readFileSync(file, "utf8")) as Secrets;
 }
 
-/** Keystone's keys: a staged one and the one in use. */
+/** Creates Keystone's staged key and primary key, unless they exist. */
 function keys(repository: string): void {
   mkdirSync(repository, { recursive: true, mode: 0o700 });
   for (const name of ["0", "1"].map((number) => join(repository, number)))
@@ -43,8 +43,8 @@ function keys(repository: string): void {
 }
 
 /**
- * Writes the configuration of every daemon into `etc`, and the way in for users, from here and from within: `clouds`, a
- * clouds.yaml.
+ * Writes the configuration of every daemon into `etc`. Also writes the users' clouds.yaml, both to `clouds` for use on
+ * the host and into `etc` for use in the container.
  */
 export function configure(etc: string, clouds: string, place: Place, { proxy }: Mirror): void {
   for (const repository of ["fernet", "credential"]) keys(join(etc, repository));
@@ -85,7 +85,7 @@ export function configure(etc: string, clouds: string, place: Place, { proxy }: 
     writeFileSync(file, stringify({ clouds: entries }), { mode: 0o600 });
 }
 
-/** An entry of clouds.yaml: each user has a project of the same name. */
+/** Returns a clouds.yaml entry. Each user has a project of the same name. */
 const cloud = (api: string, user: string, password: string) => ({
   region_name: "RegionOne",
   interface: "public",

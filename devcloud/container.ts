@@ -4,7 +4,9 @@ import { join } from "node:path";
 import { eventually } from "./eventually";
 import type { Place } from "./network";
 
-/** The namespaces in which the devcloud lives, known by their first process: when it ends, all in them ends. */
+/**
+ * The namespaces in which the devcloud runs, identified by their init process. When it exits, all others are killed.
+ */
 export interface Container {
   pid: number;
   place: Place;
@@ -14,7 +16,7 @@ export const supervisorSocket = "/run/supervisor.sock";
 
 const record = (folder: string) => join(folder, "container.json");
 
-/** Field 22 of /proc/<pid>/stat: with it a process number names one process, also after the number was used again. */
+/** Returns a process's start time (field 22 of /proc/<pid>/stat), which identifies it even if its PID is reused. */
 function startTime(pid: number): string | undefined {
   try {
     return readFileSync(`/proc/${pid}/stat`, "utf8").replace(/.*\) /s, "").split(" ")[19];
@@ -23,7 +25,7 @@ function startTime(pid: number): string | undefined {
   }
 }
 
-/** The container of this folder, if it lives. */
+/** Returns the container of the devcloud in `folder`, if it is running. */
 export function running(folder: string): Container | undefined {
   try {
     const { pid, place, started } = JSON.parse(readFileSync(record(folder), "utf8")) as Container & { started: string };
@@ -33,15 +35,15 @@ export function running(folder: string): Container | undefined {
   }
 }
 
-/** What `container/enter.sh` mounts. */
+/** The folders that `container/enter.sh` mounts. */
 export interface Mounts {
   tree: string;
   packages: string;
-  /** Each a name and a tree: debian-12=/…. */
+  /** The guest images as NAME=PATH, such as debian-12=/…. */
   images: string[];
 }
 
-/** Starts the container and waits for its supervisor. It is a session of its own: Ctrl-C does not reach it. */
+/** Starts the container and waits for its supervisor. It runs in its own session, so Ctrl-C does not reach it. */
 export async function start(folder: string, place: Place, { tree, packages, images }: Mounts): Promise<Container> {
   const log = join(folder, "log", "container.log");
   const output = openSync(log, "a");
@@ -63,33 +65,33 @@ export async function start(folder: string, place: Place, { tree, packages, imag
   });
   outer.unref();
   const ended = outer.then(() => {
-    throw new Error(`the container ended: ${readFileSync(log, "utf8").trim().split("\n").pop()} (${log})`);
+    throw new Error(`the container exited: ${readFileSync(log, "utf8").trim().split("\n").pop()} (${log})`);
   });
   return Promise.race([ended, supervised(folder, place, outer.pid!)]);
 }
 
 async function supervised(folder: string, place: Place, outer: number): Promise<Container> {
-  const pid = await eventually("the container's first process", 10, async () => {
+  const pid = await eventually("the container's init process", 10, async () => {
     const [child] = readFileSync(`/proc/${outer}/task/${outer}/children`, "utf8").split(" ");
     return child ? Number(child) : undefined;
   });
   writeFileSync(record(folder), JSON.stringify({ pid, place, started: startTime(pid) }), { mode: 0o600 });
-  // Until it has pivoted, its root is ours, where a supervisor of the machine's own may listen.
+  // Until pivot_root, the container shares the host's root, where the socket could belong to the host's supervisor.
   const container: Container = { pid, place };
   const files = ["/etc/devcloud", supervisorSocket].map((path) => inside(container, path));
   await eventually("the container's supervisor", 30, async () => files.every((file) => existsSync(file)) || undefined);
   return container;
 }
 
-/** A file of the container as seen from here. */
+/** Returns the host path of a file in the container. */
 export const inside = ({ pid }: Container, path: string) => `/proc/${pid}/root${path}`;
 
-/** Ends every process in the container. With the last of them go its mounts, links, rules and bridges. */
+/** Kills every process in the container, which also removes its mounts, links, firewall rules and bridges. */
 export async function stop(folder: string): Promise<void> {
   const container = running(folder);
   if (container) {
     process.kill(container.pid, "SIGKILL");
-    await eventually("the container to end", 30, async () => (running(folder) ? undefined : true));
+    await eventually("the container to exit", 30, async () => (running(folder) ? undefined : true));
   }
   rmSync(record(folder), { force: true });
 }
@@ -117,6 +119,6 @@ export const exec = ({ pid }: Container, command: string[], options: execa.Optio
     { stdin: "ignore", ...options },
   );
 
-/** Runs a line of shell in the container and gives its output. */
+/** Runs a shell command in the container and returns its output. */
 export const run = async (container: Container, line: string, options: execa.Options = {}): Promise<string> =>
   (await exec(container, ["bash", "--norc", "-c", line], options)).stdout;

@@ -4,23 +4,23 @@ import type { Place } from "./network";
 export interface Daemon {
   name: string;
   command: string;
-  /** In the supervisor's notation: KEY="value",… */
+  /** Environment variables in supervisord's format: KEY="value",… */
   environment?: string;
-  /** What must be ready before this is started: names of daemons and jobs. */
+  /** The names of the daemons and jobs that must be ready before this daemon starts. */
   needs: string[];
   /**
-   * A shell command that ends when it serves: it waits by itself, for polling from outside would cost more than the
-   * daemons.
+   * A shell command that blocks until the daemon is ready. It does its own polling, because polling from outside the
+   * container would cost more than running the daemons.
    */
   ready?: string;
 }
 
-/** A command that runs to its end before what needs it. */
+/** A command that must finish before its dependents start. */
 export interface Job {
   name: string;
   run: string;
   needs: string[];
-  /** Its result is in the state folder, so a devcloud that was complete and comes back skips it. */
+  /** Whether the result persists in the state folder, so that a fully seeded devcloud skips the job on restart. */
   once?: boolean;
 }
 
@@ -40,18 +40,23 @@ const port = (address: string, number: number) =>
   `until exec 3<>/dev/tcp/${address}/${number}; do sleep 0.2; done 2>/dev/null`;
 const sql = (query: string) => `mariadb --defaults-file=${etc}/mariadb.cnf --delimiter=// -e "${query}"`;
 
-/** Waits in the database for a row: a client that asks again and again would cost more. */
+/**
+ * Returns a command that waits for a row to exist. It polls inside the database, which is cheaper than a client loop.
+ */
 const appears = (table: string, condition: string) =>
   sql(`begin not atomic while not exists(select 1 from ${table} where ${condition}) do do sleep(0.3); end while; end`);
 
-/** Written since the database was started: older rows say nothing about this run. */
+/** Returns an SQL condition that the timestamp is later than the database's start. Older rows are from earlier runs. */
 const recent = (column: string) =>
   `${column} > utc_timestamp() - interval (select variable_value from information_schema.global_status where variable_name = 'uptime') second`;
 
 const reported = (database: string, condition: string) =>
   appears(`${database}.services`, `${condition} and ${recent("greatest(created_at, coalesce(updated_at, 0))")}`);
 
-/** Each connection is closed after its answer and said to be, else clients that keep connections fail at random. */
+/**
+ * Returns a uWSGI command. uWSGI closes each connection after the response, so it must send `Connection: close`.
+ * Otherwise keep-alive clients fail at random.
+ */
 const wsgi = (address: string, number: number, file: string, threads: number) =>
   `uwsgi --http-socket ${address}:${number} --plugins python3 --enable-threads ` +
   `--die-on-term --no-orphans --buffer-size 65535 --need-app --processes 1 --threads ${threads} ` +
@@ -67,11 +72,11 @@ export const database: Daemon = {
 };
 
 /**
- * The control plane. Nova's conductor and scheduler die without their user; a compute without a conductor sleeps a
- * minute.
+ * Returns the control plane's daemons. The start order matters: Nova's conductor and scheduler exit if their Keystone
+ * user is missing, and nova-compute sleeps for a minute if no conductor is running.
  */
 export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
-  // A worker that outlives its killed parent for a moment takes a connection and answers nothing.
+  // An open port is not enough: a worker that briefly outlives its killed parent accepts connections but never replies.
   const answers = (number: number) =>
     `${port(inside, number)}; until curl -s -o /dev/null ${api}:${number}/; do sleep 0.5; done`;
   return [
@@ -150,8 +155,8 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
         .map((host) => `${etc}/${host}.conf`)
         .join(" ")}`,
       needs: ["nova-conductor", "placement"],
-      // A server can be put on a host that placement has and that the scheduler, which looks every two seconds, has
-      // seen.
+      // A host can take servers once it is registered in Placement and the scheduler has discovered it. The scheduler
+      // checks every two seconds.
       ready: Object.keys(hosts)
         .flatMap((host) => [
           reported("nova", `services.binary = 'nova-compute' and host = '${host}'`),
@@ -175,15 +180,15 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
     },
     {
       name: "dns",
-      // Knows servers, and answers at once that it knows no other name: a guest that waits for its resolver needs
-      // minutes to join a database.
+      // Resolves server names and rejects all other names immediately. A guest that waits for DNS timeouts takes
+      // minutes to join a database cluster.
       command: `dnsmasq --keep-in-foreground --conf-file=/dev/null --no-hosts --no-resolv --address=/#/ --hostsdir=/run/names --domain=devcloud.internal --expand-hosts --bind-interfaces --listen-address=${gateway}`,
       needs: ["gateway"],
     },
   ];
 }
 
-/** Shell scripts beside the templates, and what the SDK does with their result. */
+/** Returns the setup jobs: shell scripts, and the steps of `seed.py`, which uses the OpenStack SDK. */
 export const jobsAt = ({ api }: Place): Job[] => [
   { name: "identity", run: `bash /opt/devcloud/openstack/identity.sh ${api}:5000/v3/`, needs: ["mariadb"], once: true },
   { name: "users", run: seed("users"), needs: ["keystone", "identity"], once: true },

@@ -10,13 +10,13 @@ import { startDaemon, stopDaemon } from "./supervisor";
 
 const schemas = join(__dirname, "openstack", "schemas.sh");
 
-/** Fills `state/mariadb` with the databases as the schema migrations leave them, migrated once and then copied. */
+/** Fills `state/mariadb` with OpenStack's migrated databases. The migrations run once, and their result is cached. */
 export async function databases(container: Container, tree: string, state: string, progress: Progress): Promise<void> {
   const files = join(state, "mariadb");
   const migrated = await cached(
     {
       name: "databases",
-      title: "OpenStack's database schemas",
+      title: "creating OpenStack's database schemas",
       from: { tree, schemas: readFileSync(schemas, "utf8") },
       async build(folder) {
         await migrate(container);

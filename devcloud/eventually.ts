@@ -1,6 +1,6 @@
 import { setTimeout } from "node:timers/promises";
 
-/** Tries until `check` gives a value; the error says what was waited for and how the last try failed. */
+/** Retries `check` until it returns a value. The timeout error names the awaited condition and the last failure. */
 export async function eventually<T>(what: string, seconds: number, check: () => Promise<T | undefined>): Promise<T> {
   const deadline = Date.now() + seconds * 1000;
   for (let last = ""; ; await setTimeout(200)) {

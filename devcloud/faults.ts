@@ -2,12 +2,12 @@ import { type Container, exec, run } from "./container";
 import { eventually } from "./eventually";
 import { rows } from "./status";
 
-/** A server as Nova knows it. */
+/** A server's record in Nova's database. */
 interface Server {
   name: string;
   id: string;
   host: string;
-  /** Nova's, with what Nova is about to do to it. */
+  /** Nova's VM state, followed by the task state if an operation is in progress. */
   state: string;
 }
 
@@ -19,7 +19,7 @@ export async function thaw(container: Container, names: string[]): Promise<void>
   await tell(container, "thaw", await find(container, names));
 }
 
-/** All stand still before the first is lost: none sees another go. */
+/** Simulates a power loss. All servers are frozen first, so that none of them sees another one fail. */
 export async function powerCut(container: Container, names: string[]): Promise<void> {
   const servers = await find(container, names);
   await tell(container, "freeze", servers);
@@ -40,19 +40,21 @@ export async function powerOn(container: Container, names: string[]): Promise<vo
   await settled(container, names, "active");
 }
 
-/** Takes all free room on the volume that a server has mounted on `point`; its writes then fail as on any full disk. */
+/** Uses up all free space on the volume that a server has mounted on `point`, so that writes to it fail. */
 export async function fillDisk(container: Container, name: string, point: string): Promise<void> {
   await tell(container, "fill", await find(container, [name]), `point=${point}`);
 }
 
-/** What servers that start from now on need to boot: seconds more, or for ever. */
+/**
+ * Delays the boot of servers that start from now on by a number of seconds. With "never", they never finish booting.
+ */
 export async function hinderBoots(container: Container, hindrance: number | "never"): Promise<void> {
   if (hindrance !== "never" && !(hindrance >= 0))
-    throw new Error(`a boot is hindered for seconds, or "never" ends: not ${hindrance}`);
+    throw new Error(`the boot delay must be a non-negative number of seconds or "never", but got ${hindrance}`);
   await run(container, hindrance === 0 ? "rm -f /run/hindrance" : `echo ${hindrance} >/run/hindrance`);
 }
 
-/** Nothing that `from` sends reaches `to` any more, within the networks that they share; what `to` sends still does. */
+/** Drops all traffic from `from` to `to` on the networks that they share. The reverse direction is not affected. */
 export async function cutNetwork(container: Container, from: string[], to: string[]): Promise<void> {
   await filter(container, "-I", from, to);
 }
@@ -70,12 +72,12 @@ async function filter(container: Container, change: "-I" | "-D", from: string[],
   );
   if (rules.length === 0)
     throw new Error(
-      `${from.join(", ")} and ${to.join(", ")} share no network: between networks only a router could be cut`,
+      `cannot block traffic, because ${from.join(", ")} and ${to.join(", ")} share no network. Routed traffic is not filtered.`,
     );
   await run(container, rules.join(" && "));
 }
 
-/** The ends of servers' links at their bridges, each with its network. */
+/** Returns the tap device and network ID of each of the servers' ports. */
 async function links(container: Container, names: string[]): Promise<string[][]> {
   const ids = (await find(container, names)).map(({ id }) => `'${id}'`);
   return rows(
@@ -84,7 +86,7 @@ async function links(container: Container, names: string[]): Promise<string[][]>
   );
 }
 
-/** Of the machine that a server has: host and ID, as in the folder's name. */
+/** Returns a server's folder as HOST/ID, relative to the folder of all guests. */
 export async function machineOf(container: Container, name: string): Promise<string> {
   const [server] = await find(container, [name]);
   return `${server!.host}/${server!.id}`;
@@ -98,7 +100,7 @@ async function find(container: Container, names: string[]): Promise<Server[]> {
   const servers = found.map(([name, id, host, state]) => ({ name, id, host, state }) as Server);
   return names.map((wanted) => {
     const [server, another] = servers.filter(({ name }) => name === wanted);
-    if (!server || another) throw new Error(`${server ? "more than one" : "no"} server is called ${wanted}`);
+    if (!server || another) throw new Error(`${server ? "more than one" : "no"} server is named ${wanted}`);
     return server;
   });
 }
@@ -111,9 +113,7 @@ async function settled(container: Container, names: string[], wanted: string): P
   );
 }
 
-/**
- * Tells the servers' machines, of which Nova hears nothing: one after another, each when the one before has done it.
- */
+/** Sends a command to each server's hypervisor process, one at a time. Nova is not notified. */
 async function tell(
   container: Container,
   command: "freeze" | "thaw" | "lose_power" | "fill",

@@ -4,26 +4,26 @@ import type { AddressInfo } from "node:net";
 import { dirname, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** What befalls requests to the APIs. */
+/** A fault to inject into matching API requests. */
 export interface Interference {
   method: string;
-  /** Of the request as the service sees it, such as /v2.1/servers. */
+  /** A pattern for the request path as the service receives it, such as /v2.1/servers. */
   path: RegExp;
-  /** How many requests it befalls. Default: all. */
+  /** The number of requests to affect. Default: all. */
   times?: number;
-  /** Seconds that the request waits. Default: 0. */
+  /** The delay in seconds. Default: 0. */
   seconds?: number;
-  /** The answer that it gets instead; "none" closes the connection. Default: the service's. */
+  /** The HTTP status to return, or "none" to close the connection. Default: the service's own response. */
   answer?: number | "none";
 }
 
 /**
- * A proxy in front of a devcloud's APIs. Its `cloudsYaml` leads through it: it puts itself into the catalog that
- * Keystone gives, and into every link, as http://127.0.0.1:<its port>/<the service's port>.
+ * A fault-injecting proxy for a devcloud's APIs. Clients that use its `cloudsYaml` send all requests through it,
+ * because it rewrites the URLs in Keystone's catalog and in every link to http://127.0.0.1:<proxy port>/<service port>.
  */
 export class Front {
   readonly cloudsYaml: string;
-  /** Of each request: its method and path. */
+  /** The method and path of each request received. */
   readonly requests: string[] = [];
   private readonly interferences: Required<Interference>[] = [];
 
@@ -74,7 +74,7 @@ export class Front {
           .writeHead(found.answer, { "Content-Type": "application/json", Connection: "close" })
           .end("{}");
     }
-    // Compressed, an answer could not be led through here.
+    // Disable compression, because the URLs in a compressed response cannot be rewritten.
     const headers = { ...asked.headers, host: `${this.inside}:${port}`, "accept-encoding": "identity" };
     const passed = request({ host: this.inside, port, path, method: asked.method, headers }, (response) =>
       this.pass(response, answer),

@@ -23,30 +23,30 @@ import { type Status, statusOf } from "./status";
 import { startDaemon, stopDaemon } from "./supervisor";
 import { controlPlaneTree } from "./tree";
 
-/** Each folder is a devcloud of its own. DEVCLOUD names another. */
+/** The devcloud's folder. Set DEVCLOUD to another folder to use a separate devcloud. */
 export const folder = resolve(dirname(__dirname), process.env.DEVCLOUD ?? ".devcloud");
 const state = join(folder, "state");
 /**
- * Lies in the state folder once everything was seeded, and holds the number of its place: a state without it is worth
- * nothing.
+ * A marker file that is written once seeding has finished. It contains the devcloud's network number. A state folder
+ * without it is discarded.
  */
 const complete = join(state, "complete");
-/** Beside the folder, which comes and goes. */
+/** Returns the path of a lock file. It is outside the devcloud's folder, because that folder gets deleted. */
 const lockFile = (what: string) => `${folder}.${what}`;
 
 /**
- * How a program reaches the devcloud: clouds `devcloud` and `devcloud-other` (ordinary members of two projects) and
- * `devcloud-admin`.
+ * The path of the devcloud's clouds.yaml. It defines `devcloud-admin`, and `devcloud` and `devcloud-other`, which are
+ * ordinary members of two different projects.
  */
 export const cloudsYaml = join(folder, "clouds.yaml");
 
-/** Throws, in one line with the way out, where no devcloud can run. */
+/** Throws a one-line error with a remedy if this machine cannot run a devcloud. */
 export async function requireMachine(progress: Progress): Promise<void> {
   requireLinuxAndRoot();
   if (!running(folder)) await requireRoom(folder, progress);
 }
 
-/** Brings the devcloud up, from whatever it finds. */
+/** Starts the devcloud, whatever state it is in. */
 export async function up(progress: Progress): Promise<void> {
   await alone(progress, async () => {
     const container = await wholeContainer(progress);
@@ -64,36 +64,38 @@ export function upWithoutOpenStack(progress: Progress): Promise<BareGuests> {
   });
 }
 
-/** Keeps the devcloud for one demo or test, which another waits for; the answer gives it free. */
+/** Reserves the devcloud for one demo or test, so that others wait. Returns a function that releases it. */
 export function reserve(progress: Progress): Promise<() => void> {
-  return lock(lockFile("reserved"), () => progress("another demo or test has this devcloud, waiting for its end"));
+  return lock(lockFile("reserved"), () => progress("waiting for another demo or test to release this devcloud"));
 }
 
-/** Takes the devcloud down and removes it, all but the cache. */
+/** Stops and deletes the devcloud. The build cache is kept. */
 export async function down(progress: Progress): Promise<void> {
   await alone(progress, remove);
 }
 
-/** What Ctrl-C does: a devcloud that this process has half up is of no use, another's is not touched. */
+/**
+ * Handles Ctrl-C: removes the devcloud if this process is in the middle of changing it, and otherwise leaves it alone.
+ */
 export async function interrupt(): Promise<void> {
   if (atWork) await remove();
 }
 
-/** What runs, or nothing when the devcloud is down. */
+/** Returns the devcloud's status, or undefined if it is down. */
 export async function status(): Promise<Status | undefined> {
   requireLinuxAndRoot();
   const container = running(folder);
   return container && statusOf(container);
 }
 
-/** The file that a service writes its log to, or a server its console. */
+/** Returns the path of a service's log or of a server's console log. */
 export async function logOf(name: string): Promise<string> {
   const container = whatRuns();
   const service = join(folder, "log", `${name}.log`);
   return existsSync(service) ? service : join(state, "guests", await faults.machineOf(container, name), "console.log");
 }
 
-/** This machine's address as guests see it. */
+/** Returns the address at which guests reach this machine. */
 export const address = (): string => whatRuns().place.host;
 
 /** Adds files, by path, to the root disk of every guest that is created or rebuilt from now on. */
@@ -111,59 +113,63 @@ export function exec(command: string[], options: execa.Options = {}): execa.Exec
   return execIn(whatRuns(), command, options);
 }
 
-/** Stops servers, by their names, in the middle of whatever they do; their connections stay. */
+/** Suspends all processes of the named servers. Their connections stay open. */
 export const freeze = async (servers: string[]): Promise<void> => faults.freeze(whatRuns(), servers);
 
-/** Lets frozen servers go on. */
+/** Resumes frozen servers. */
 export const thaw = async (servers: string[]): Promise<void> => faults.thaw(whatRuns(), servers);
 
 /**
- * Takes the power from servers, from all at one instant, and waits until Nova has seen them SHUTOFF. What they had not
- * written to their volumes is lost, what was synced is there. The root disk is not part of it: it keeps all.
+ * Simulates a simultaneous power loss on the servers, and waits until Nova reports them as SHUTOFF. Unsynced writes to
+ * their volumes are lost, and synced writes survive. Root disks lose nothing.
  */
 export const powerCut = async (servers: string[]): Promise<void> => faults.powerCut(whatRuns(), servers);
 
-/** Starts servers that are SHUTOFF and waits until they are ACTIVE: their systems then begin to boot. */
+/** Starts SHUTOFF servers and waits until they are ACTIVE, at which point they are only beginning to boot. */
 export const powerOn = async (servers: string[]): Promise<void> => faults.powerOn(whatRuns(), servers);
 
-/** Takes all free room on the volume that a server has mounted on `point`: the file `filler` there holds it. */
+/** Uses up all free space on the volume that a server has mounted on `point`, by writing a file named `filler`. */
 export const fillDisk = async (server: string, point: string): Promise<void> =>
   faults.fillDisk(whatRuns(), server, point);
 
-/** Servers that start from now on take so many seconds more to boot, or never end it. 0 ends the fault. */
+/**
+ * Delays the boot of servers that start from now on by a number of seconds. With "never", they never finish booting. 0
+ * clears the fault.
+ */
 export const hinderBoots = async (hindrance: number | "never"): Promise<void> =>
   faults.hinderBoots(whatRuns(), hindrance);
 
 /**
- * Nothing that the servers `from` send reaches the servers `to` any more, in the networks that they share; what `to`
- * send still reaches `from`. Cut both ways, they do not see each other. Holds until it is mended, or a server starts
- * again.
+ * Drops all traffic from the servers `from` to the servers `to` on the networks that they share. For a full partition,
+ * block the reverse direction too. The fault lasts until `unblockTraffic` is called or a server restarts.
  */
 export const cutNetwork = async (from: string[], to: string[]): Promise<void> =>
   faults.cutNetwork(whatRuns(), from, to);
 
-/** Ends what `cutNetwork` with the same servers began. */
+/** Undoes a call of `blockTraffic` with the same servers. */
 export const mendNetwork = async (from: string[], to: string[]): Promise<void> =>
   faults.mendNetwork(whatRuns(), from, to);
 
-/** Stops one of the services that `status` names, as if its process had failed for good. */
+/** Stops one of the services that `status` lists, as if its process had failed permanently. */
 export const stopService = async (name: string): Promise<void> => stopDaemon(whatRuns(), name);
 
-/** Starts it again; it may take a moment to serve. */
+/** Starts a stopped service. Returns before the service is ready. */
 export const startService = async (name: string): Promise<void> => startDaemon(whatRuns(), name);
 
 /**
- * Lets guests install Cassandra from an apt repository like Apache's own, which they do not reach. The first call on a
- * machine makes it, in a minute or so.
+ * Serves a Cassandra apt repository that mimics Apache's, which guests cannot reach. The first call on a machine builds
+ * it, which takes about a minute.
  */
 export const serveCassandra = (major: CassandraMajor, progress: Progress): Promise<PackageSource> =>
   serveRepository(`cassandra-${major}`, () => cassandraRepository(major, progress), progress);
 
-/** The same with a major version of MongoDB, from a repository like MongoDB's own. To make it takes some minutes. */
+/**
+ * Serves a MongoDB apt repository that mimics the official one. The first call builds it, which takes a few minutes.
+ */
 export const serveMongoDb = (major: Major, progress: Progress): Promise<PackageSource> =>
   serveRepository(`mongodb-${major}`, () => mongoDbRepository(major, progress), progress);
 
-/** What apt is told of a repository: the line after `deb`, and its key. */
+/** An apt source: the text after `deb` in sources.list, and the signing key. */
 interface PackageSource {
   source: string;
   key: string;
@@ -190,7 +196,7 @@ export async function servePackages(
   return locked(lockFile("lock"), waitingFor(progress), () => serve(state, name, repository));
 }
 
-/** A proxy in front of the APIs that can fail and delay requests; its `cloudsYaml` leads through it. */
+/** Starts a proxy that can fail and delay API requests. Clients reach it through its `cloudsYaml`. */
 export const front = (): Promise<Front> => Front.open(whatRuns().place.inside, cloudsYaml);
 
 function whatRuns(): Container {
@@ -201,10 +207,9 @@ function whatRuns(): Container {
 
 let atWork = false;
 
-const waitingFor = (progress: Progress) => () =>
-  progress("another command is at work on this devcloud, waiting for it");
+const waitingFor = (progress: Progress) => () => progress("waiting for another command on this devcloud to finish");
 
-/** One command at a time. */
+/** Runs `action` under the devcloud's lock, so that only one command runs at a time. */
 async function alone<T>(progress: Progress, act: () => Promise<T>): Promise<T> {
   requireLinuxAndRoot();
   return locked(lockFile("lock"), waitingFor(progress), async () => {
@@ -213,7 +218,10 @@ async function alone<T>(progress: Progress, act: () => Promise<T>): Promise<T> {
   });
 }
 
-/** The container that runs, if it was ever complete; else a new one, on the old state if that is complete. */
+/**
+ * Returns the running container if it was fully seeded. Otherwise starts a new one, and reuses the existing state if
+ * that was fully seeded.
+ */
 async function wholeContainer(progress: Progress): Promise<Container> {
   const found = running(folder);
   if (found && existsSync(complete)) return found;
@@ -247,8 +255,8 @@ async function newContainer(
 }
 
 /**
- * Packages that were fetched once. Two servers would spoil each other's cache: the first devcloud has it, others a
- * copy.
+ * Returns the folder for the apt package cache. Two cache servers would corrupt a shared folder, so the first devcloud
+ * uses the original and the others use a copy.
  */
 async function packageCache({ number }: Place): Promise<string> {
   const [shared, copy] = [cacheFolder("packages"), join(state, "packages")];

@@ -3,15 +3,15 @@ import { existsSync, readdirSync, rmdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 
 /**
- * What outlives the processes of a devcloud: loop devices and cgroups. Both are found by what they are:
- * a loop device by the file behind it, for its recorded path is that of a mount namespace that is gone.
+ * Removes the loop devices and cgroups that outlive a devcloud's processes. Loop devices are matched by the inode of
+ * their backing file, because the recorded path belongs to a mount namespace that no longer exists.
  */
 export async function removeLeftovers(state: string, name: string): Promise<void> {
   for (const loop of await loopDevices(state)) await execa("losetup", ["--detach", loop]);
   for (const hierarchy of cgroups(name)) removeCgroup(hierarchy);
 }
 
-/** The loop devices over files of the state folder. */
+/** Returns the loop devices that are backed by files in the state folder. */
 export async function loopDevices(state: string): Promise<string[]> {
   const { stdout } = await execa("losetup", ["--list", "--json", "--output", "NAME,BACK-INO,BACK-MAJ:MIN,BACK-FILE"]);
   const { loopdevices } = stdout ? (JSON.parse(stdout) as { loopdevices: Loop[] }) : { loopdevices: [] };
@@ -36,7 +36,7 @@ interface Loop {
   "back-file": string | null;
 }
 
-/** The cgroups with the name of the devcloud: one per hierarchy with version 1, one in all with version 2. */
+/** Returns the cgroups named after the devcloud: one per hierarchy with cgroup v1, or a single one with v2. */
 function cgroups(name: string): string[] {
   const root = "/sys/fs/cgroup";
   if (!existsSync(root)) return [];
@@ -44,7 +44,7 @@ function cgroups(name: string): string[] {
   return hierarchies.map((hierarchy) => join(hierarchy, name)).filter((cgroup) => existsSync(cgroup));
 }
 
-/** From the leaves up. One in which something runs is nobody's leftover, and one may go by itself while we look. */
+/** Removes a cgroup, children first. Skips cgroups that are still in use or that disappear in the meantime. */
 function removeCgroup(cgroup: string): void {
   try {
     const within = readdirSync(cgroup, { withFileTypes: true }).filter((entry) => entry.isDirectory());

@@ -22,7 +22,7 @@ const show = (head: string[], rows: (string | number)[][]) =>
     )}\n`,
   );
 
-/** Names of servers, as `orders-1,orders-2`. */
+/** Splits a list of server names, such as `orders-1,orders-2`. */
 const servers = (names = "") => names.split(",").filter(Boolean);
 
 const commands: Record<string, Command> = {
@@ -39,14 +39,14 @@ const commands: Record<string, Command> = {
     usage: "",
     async run() {
       await devcloud.down(progress);
-      progress("the devcloud is gone");
+      progress("the devcloud has been removed");
     },
   },
   status: {
     usage: "",
     async run() {
       const found = await devcloud.status();
-      if (!found) return console.log("The devcloud is down: `npm run devcloud -- up` starts it.");
+      if (!found) return console.log("The devcloud is down: run `npm run devcloud -- up` to start it.");
       show(
         ["service", "state"],
         found.services.map(({ name, says }) => [name, says]),
@@ -64,7 +64,7 @@ const commands: Record<string, Command> = {
         found.volumes.map((each) => [each.name, each.state, each.gibibytes, each.server]),
       );
       console.log(
-        `memory of the control plane: ${found.mebibytes} MiB\nlogs: ${relative(process.cwd(), cloudsYaml).replace("clouds.yaml", "log/")}`,
+        `control plane memory: ${found.mebibytes} MiB\nlogs: ${relative(process.cwd(), cloudsYaml).replace("clouds.yaml", "log/")}`,
       );
       if (found.services.some((service) => !service.running)) process.exitCode = 1;
     },
@@ -102,7 +102,7 @@ const commands: Record<string, Command> = {
         ...(seconds ? { seconds: Number(seconds) } : { answer: what === "none" ? what : Number(what) }),
       });
       console.log(
-        `until Ctrl-C, for who goes through it:\n  export OS_CLIENT_CONFIG_FILE=${proxy.cloudsYaml} OS_CLOUD=devcloud`,
+        `the proxy runs until you press Ctrl-C; to use it:\n  export OS_CLIENT_CONFIG_FILE=${proxy.cloudsYaml} OS_CLOUD=devcloud`,
       );
     },
   },
@@ -110,7 +110,7 @@ const commands: Record<string, Command> = {
 
 let interruption: Promise<never> | undefined;
 
-/** The first Ctrl-C cleans up; the second leaves at once, and the next command cleans up. */
+/** Cleans up after the first Ctrl-C. A second Ctrl-C exits immediately and leaves the cleanup to the next command. */
 async function interrupted(): Promise<never> {
   process.once("SIGINT", () => process.exit(130));
   progress("interrupted, cleaning up");
@@ -129,14 +129,14 @@ const counts =
 if (!command || args.length < counts![0] || args.length > counts![1]) {
   console.error(
     [
-      "Say what to do: npm run devcloud --",
+      "Usage: npm run devcloud -- COMMAND",
       ...Object.entries(commands).map(([each, { usage }]) => `  ${each} ${usage}`),
     ].join("\n"),
   );
   process.exit(2);
 }
 command.run(...args).catch(async (error: Error) => {
-  // What fails because everything is being ended is no news.
+  // After Ctrl-C this never returns, which suppresses errors caused by the cleanup.
   await interruption;
   console.error(error.message);
   process.exit(1);

@@ -1,10 +1,10 @@
 import execa from "execa";
 
-/** How this machine gets Debian 12, so that the devcloud and its guests get it the same way. */
+/** This machine's apt settings for Debian 12, which the devcloud and its guests reuse. */
 export interface Mirror {
   /** Lines of a sources.list. */
   sources: string[];
-  /** Lines of an apt.conf that say how to fetch: proxies, retries, checks of dates. */
+  /** The download settings from apt.conf: proxies, retries and date checks. */
   fetching: string[];
   proxy?: string;
 }
@@ -15,7 +15,7 @@ const debian = [
   "deb http://deb.debian.org/debian-security bookworm-security main",
 ];
 
-/** Reads apt's own configuration; on a machine of another release, Debian's public mirror stands in. */
+/** Reads apt's configuration. Falls back to Debian's public mirror if this machine runs another release. */
 export async function mirror(): Promise<Mirror> {
   const targets = ["indextargets", "--format", "deb $(REPO_URI) $(RELEASE) $(COMPONENT)", "Created-By: Packages"];
   const { stdout: lines } = await execa("apt-get", targets, { reject: false });

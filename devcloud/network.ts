@@ -4,12 +4,12 @@ import { existsSync } from "node:fs";
 import { eventually } from "./eventually";
 
 /**
- * Where a devcloud is on this machine: one link to it, and behind it the guests' network. Each has addresses of its
- * own.
+ * The network addresses of one devcloud. The host reaches the devcloud over one veth link, and the guests' network is
+ * routed through that link. Each devcloud has its own address ranges.
  */
 export interface Place {
   number: number;
-  /** Host end of the link, and the addresses of both ends. */
+  /** The name of the link's host end. `host` and `inside` are the addresses of its two ends. */
   link: string;
   host: string;
   inside: string;
@@ -18,7 +18,7 @@ export interface Place {
   gateway: string;
   firstGuest: string;
   lastGuest: string;
-  /** Floating addresses. */
+  /** The subnet for floating IPs. */
   floating: string;
   floatingGateway: string;
   firstFloating: string;
@@ -29,7 +29,7 @@ const places = 200;
 
 type Part = (part: string) => string;
 
-/** 198.18.0.0/15 is set aside for tests of networks: no machine has business with it. */
+/** Returns the addresses for a network number. They are in 198.18.0.0/15, which is reserved for network testing. */
 function placeOf(folder: string, number: number): Place {
   const [link, inside] = [linkOf(folder), `198.19.${number}.2`];
   const [guests, floating] = ["18", "19"].map((net) => (part: string) => `198.${net}.${number}.${part}`) as [
@@ -53,14 +53,16 @@ function placeOf(folder: string, number: number): Place {
   };
 }
 
-/** The name says whose it is, so that it is known from the moment it is there. */
+/**
+ * Returns the name of a devcloud's link. It is derived from the folder, so the link's owner is known from its creation.
+ */
 export const linkOf = (folder: string) => `devcloud-${createHash("sha256").update(folder).digest("hex").slice(0, 6)}`;
 
 const peerOf = (link: string) => link.replace("devcloud", "inside");
 
 /**
- * Takes a place for the devcloud of a folder: the one it had, or the first that is free. The kernel decides: of those
- * who add a route to the same guests at once, one wins.
+ * Allocates a network for the devcloud in `folder`: its previous one, or else the first free one. The route to the
+ * guests acts as a lock, because the kernel lets only one process add it.
  */
 export async function claim(folder: string, had?: number): Promise<Place> {
   const link = linkOf(folder);
@@ -84,12 +86,12 @@ export async function claim(folder: string, had?: number): Promise<Place> {
   await disconnect(folder);
   throw new Error(
     had === undefined
-      ? `All ${places} networks that a devcloud may have are in use: see \`ip route\`.`
-      : `This devcloud's network, ${placeOf(folder, had).guests}, is in use by another (\`ip route\` and \`ip link\` tell by which): take that down first, or this one, and it comes up anew elsewhere.`,
+      ? `Cannot allocate a network, because all ${places} devcloud networks are in use. See \`ip route\`.`
+      : `Cannot use the network ${placeOf(folder, had).guests}, because another devcloud has taken it. Find that devcloud with \`ip route\` and \`ip link\`, and take it down. Or take this devcloud down and recreate it on a free network.`,
   );
 }
 
-/** Links the host with the network namespace of process `pid`. */
+/** Connects the host to the network namespace of process `pid`. */
 export async function connect({ link, inside }: Place, pid: number): Promise<void> {
   await ip(`link set ${peerOf(link)} netns ${pid} name host`);
   await within(pid, `address add ${inside}/30 dev host`);
@@ -97,8 +99,8 @@ export async function connect({ link, inside }: Place, pid: number): Promise<voi
 }
 
 /**
- * Removes links that nobody else would: both ends are still here, since whoever claimed them was killed before a
- * container had its end, and the folder is gone.
+ * Removes orphaned links. A link is orphaned if its devcloud's folder is gone and both ends are still on the host,
+ * which happens when its creator was killed before moving one end into a container.
  */
 async function removeStray(): Promise<void> {
   const links = JSON.parse((await ip("-json link show type veth")).stdout) as { ifname: string; ifalias?: string }[];
@@ -111,14 +113,14 @@ async function removeStray(): Promise<void> {
 }
 
 /**
- * Removes the link; both ends, address and route go with it. The kernel does it too, a moment after the namespace
- * ended.
+ * Deletes the link, which also removes its peer, address and routes. The kernel may be deleting it too, because it does
+ * so shortly after the namespace is destroyed.
  */
 export async function disconnect(folder: string): Promise<void> {
   const link = linkOf(folder);
   await execa("ip", ["link", "delete", link], { reject: false });
   await eventually(
-    "the devcloud's link to go",
+    "the devcloud's link to be deleted",
     10,
     async () => (await execa("ip", ["link", "show", "dev", link], { reject: false })).failed || undefined,
   );

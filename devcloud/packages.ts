@@ -3,18 +3,18 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } 
 import { join } from "node:path";
 import type { Repository } from "../tools/repository";
 
-/** To apt the package cache is also a server of this name, which has what lies in this folder of the devcloud's state. */
+/** A virtual host of the package cache, and the subfolder of the devcloud's state that it serves. */
 export const served = { host: "packages.devcloud.internal", folder: "served" };
 
-/** Apt repositories that guests reach. */
+/** Apt repositories that guests can reach. */
 export interface Served {
-  /** Of the folder that has them: a repository's own place in it follows. */
+  /** The base URL. Append a repository's relative path to it. */
   address: string;
-  /** The public key that signed them, ASCII-armoured: apt wants such a file to end in `.asc`. */
+  /** The public signing key, ASCII-armoured. apt requires the name of such a key file to end in `.asc`. */
   key: string;
 }
 
-/** Lays a copy of the folder where the package cache of this devcloud, and of no other, finds it. */
+/** Copies the folder to the location that only this devcloud's package cache serves. */
 export async function serve(
   state: string,
   name: string,
@@ -32,7 +32,7 @@ export async function serve(
   return { address: `http://${served.host}/${name}`, key };
 }
 
-/** What the key signed, of all repositories in a folder. */
+/** Returns the concatenated InRelease files of all repositories in a folder. */
 function signed(folder: string): string {
   const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith("InRelease"));
   return files

@@ -11,22 +11,25 @@ const memory = 6 * gibibyte;
 const disk = 8 * gibibyte;
 const inGibibytes = (bytes: number) => `${(bytes / gibibyte).toFixed(1)} GiB`;
 
-/** What every command needs. */
+/** Throws unless this process runs as root on Linux, which every devcloud command requires. */
 export function requireLinuxAndRoot(): void {
   if (process.platform !== "linux")
     throw new Error(
-      `The devcloud needs Linux, and this is ${process.platform}: run it in a Debian 12 virtual machine.`,
+      `The devcloud cannot run on ${process.platform}, because it needs Linux. Run it in a Debian 12 virtual machine.`,
     );
   if (process.getuid?.() !== 0)
-    throw new Error("The devcloud makes namespaces, mounts and loop devices: run it as root.");
+    throw new Error("The devcloud must run as root, because it creates namespaces, mounts and loop devices.");
 }
 
-/** What starting one needs, said in one line before anything is made. One that runs has it already. */
+/**
+ * Checks that there is enough free memory and disk space to start a devcloud, and installs the tools that it needs. A
+ * running devcloud does not need this check.
+ */
 export async function requireRoom(folder: string, progress: Progress): Promise<void> {
   const available = Number(/MemAvailable:\s+(\d+)/.exec(readFileSync("/proc/meminfo", "utf8"))?.[1]) * 1024;
   if (available < memory)
     throw new Error(
-      `The devcloud needs ${inGibibytes(memory)} of memory and ${inGibibytes(available)} are free: end something, or take a bigger machine.`,
+      `The devcloud needs ${inGibibytes(memory)} of memory, but only ${inGibibytes(available)} is available. Stop other programs, or use a larger machine.`,
     );
   for (const [place, remedy] of [
     [dirname(folder), ""],
@@ -35,27 +38,29 @@ export async function requireRoom(folder: string, progress: Progress): Promise<v
     const { bavail, bsize } = statfsSync(place);
     if (bavail * bsize < disk)
       throw new Error(
-        `The devcloud needs ${inGibibytes(disk)} of disk and ${place} has ${inGibibytes(bavail * bsize)}: free some${remedy}.`,
+        `The devcloud needs ${inGibibytes(disk)} of disk space, but ${place} has only ${inGibibytes(bavail * bsize)} free. Free up space${remedy}.`,
       );
   }
   await debianPackages(["iproute2", "mount", "util-linux"], progress);
-  // Kernels with modules load most of what is used by themselves, but not this one.
+  // A modular kernel loads most modules on demand, but not br_netfilter.
   if (existsSync("/proc/modules")) await execa("modprobe", ["br_netfilter"], { reject: false });
 }
 
-/** What the kernel must be able to do, each with a try that is forgotten when its namespaces end. */
+/**
+ * The required kernel features, each with a probe command. The probes run in temporary namespaces and leave no trace.
+ */
 const abilities: Record<string, string> = {
   "overlay file systems":
     "mount -t tmpfs tmpfs /mnt && cd /mnt && mkdir lower upper work merged && mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay merged",
   "loop devices": "losetup --find",
   "time namespaces": "unshare --time true",
   bridges: "ip link add bridge0 type bridge",
-  "pairs of links (veth)": "ip link add one type veth peer name two",
-  "control groups for memory, processors and freezing":
+  "veth pairs": "ip link add one type veth peer name two",
+  "memory, cpu and freezer cgroups":
     "cd /sys/fs/cgroup && { [ -e cgroup.controllers ] || [ -e memory -a -e cpu -a -e freezer ]; }",
 };
 
-/** What it must be able to do for programs that only the control plane's tree is sure to have. */
+/** Returns probes for the kernel features whose tools may exist only in the control plane's root file system. */
 const abilitiesOf = (tree: string): Record<string, string> => ({
   iptables: `chroot '${tree}' iptables --table nat --list`,
   ebtables: `chroot '${tree}' ebtables --list`,
@@ -63,18 +68,18 @@ const abilitiesOf = (tree: string): Record<string, string> => ({
 });
 
 /**
- * Throws, with all that is missing, where the kernel cannot do what a devcloud does; without a tree it tries what needs
- * none.
+ * Throws an error that lists the missing kernel features, if any. With `tree`, runs the probes that need the control
+ * plane's tools. Without it, runs the others.
  */
 export async function requireKernel(tree?: string): Promise<void> {
   const missing = await lacking(tree === undefined ? abilities : abilitiesOf(tree));
   if (missing.length > 0)
     throw new Error(
-      `The devcloud needs a kernel with ${missing.join(", ")}: this one (${release()}) has been built without, or forbids it in here.`,
+      `The devcloud cannot run without these kernel features: ${missing.join(", ")}. Kernel ${release()} was built without them, or this environment forbids them.`,
     );
 }
 
-/** Those of the abilities whose try fails. */
+/** Returns the names of the features whose probe fails. */
 export async function lacking(tried: Record<string, string>): Promise<string[]> {
   const script = Object.entries(tried)
     .map(([what, attempt]) => `(${attempt}) >&2 || echo '${what}'`)

@@ -4,15 +4,16 @@ import { type Daemon, daemonsAt, type Job, jobsAt } from "./daemons";
 import { startDaemon } from "./supervisor";
 
 /**
- * Brings every daemon and job of the table to its end, each as soon as what it needs is ready. Daemons that run
- * already are only asked whether they serve. `complete`: the state folder holds the results of the jobs run once.
+ * Starts every daemon and runs every job, each as soon as its dependencies are ready. Daemons that are already running
+ * only get a readiness check. If `isSeeded` is true, one-time jobs are skipped, because the state folder has their
+ * results.
  */
 export async function startAll(container: Container, complete: boolean, progress: Progress): Promise<void> {
   const began = new Map<string, Promise<void>>();
   const all: readonly (Daemon | Job)[] = [...daemonsAt(container.place), ...jobsAt(container.place)];
   const ready = (name: string): Promise<void> => {
     const found = all.find((one) => one.name === name);
-    if (!found) throw new Error(`nothing is called ${name}`);
+    if (!found) throw new Error(`cannot find a daemon or job named ${name}`);
     const promise = began.get(name) ?? begin(found);
     began.set(name, promise);
     return promise;
@@ -31,7 +32,7 @@ async function serve(container: Container, daemon: Daemon): Promise<void> {
   if (daemon.ready) await orItsLog(container, daemon.name, () => ready(container, daemon));
 }
 
-/** Waits until a daemon serves. */
+/** Waits until a daemon is ready. */
 export const ready = (container: Container, daemon: Daemon) =>
   exec(container, ["timeout", "240", "bash", "--norc", "-c", daemon.ready ?? "true"]);
 
@@ -42,14 +43,14 @@ async function finish(container: Container, job: Job, complete: boolean): Promis
   );
 }
 
-/** An error of a daemon or job is told by the last lines of its log. */
+/** Runs `action`. If it fails, throws an error with the last lines of the daemon's or job's log. */
 async function orItsLog(container: Container, name: string, act: () => Promise<unknown>): Promise<void> {
   try {
     await act();
   } catch (error) {
     const log = `/var/log/devcloud/${name}.log`;
     const last = await run(container, `tail --lines=8 ${log}`).catch(() => "");
-    throw new Error(`${name} failed; the end of .devcloud${log.replace("/var/log/devcloud", "/log")}:\n${last}`, {
+    throw new Error(`${name} failed; last lines of .devcloud${log.replace("/var/log/devcloud", "/log")}:\n${last}`, {
       cause: error,
     });
   }

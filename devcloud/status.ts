@@ -2,17 +2,17 @@ import { type Container, run } from "./container";
 import { hosts } from "./daemons";
 import { type Supervised, supervised } from "./supervisor";
 
-/** What runs in the devcloud. */
+/** The status of the devcloud's services and resources. */
 export interface Status {
   services: Supervised[];
   servers: { name: string; state: string; host: string; flavor: string; addresses: string; mebibytes: number }[];
   volumes: { name: string; state: string; gibibytes: number; server: string }[];
   hosts: { name: string; zone: string; servers: number }[];
-  /** Memory of all processes but the servers', which have their own; pages that several share are counted once. */
+  /** The memory used by all processes except the servers'. Shared pages are counted once. */
   mebibytes: number;
 }
 
-/** Read from the databases and the kernel, so that it answers also when the APIs do not. */
+/** Reads the status from the databases and the kernel, so that it works even when the APIs are down. */
 export async function statusOf(container: Container): Promise<Status> {
   const [services, servers, volumes, used] = await Promise.all([
     supervised(container),
@@ -56,7 +56,10 @@ export async function statusOf(container: Container): Promise<Status> {
   };
 }
 
-/** MiB of the processes of each server, by its ID, and of all others: a server's are in a control group of its own. */
+/**
+ * Returns the memory use in MiB by server ID, based on each server's cgroup. All other processes are counted under the
+ * empty key.
+ */
 async function memory(container: Container): Promise<Map<string, number>> {
   const processes = "for each in /proc/[0-9]*; do echo process; cat $each/cgroup $each/smaps_rollup; done 2>/dev/null";
   const sums = `/^process/ { server = "" } /\\/devcloud-/ { split($0, part, "/"); server = part[3] } /^Pss:/ { kibibytes[server] += $2 } END { for (each in kibibytes) print each "=" int(kibibytes[each] / 1024) }`;
@@ -64,7 +67,7 @@ async function memory(container: Container): Promise<Map<string, number>> {
   return new Map(lines.map((line) => line.split("=")).map(([id = "", mebibytes]) => [id, Number(mebibytes)]));
 }
 
-/** What a query finds, nothing without a database. */
+/** Returns the rows of a query, or no rows if the database is down. */
 export async function rows(container: Container, query: string): Promise<string[][]> {
   const output = await run(
     container,

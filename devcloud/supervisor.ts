@@ -1,18 +1,18 @@
 import { request } from "node:http";
 import { type Container, inside, run, supervisorSocket } from "./container";
 
-/** What the supervisor says of one daemon. */
+/** A daemon's status as reported by supervisord. */
 export interface Supervised {
   name: string;
   running: boolean;
   says: string;
 }
 
-/** Asks the supervisor to start a daemon and does not wait; one that runs already is left as it is. */
+/** Asks the supervisor to start a daemon, without waiting. Does nothing if the daemon is already running. */
 export async function startDaemon(container: Container, name: string): Promise<void> {
   const answer = await call(container, "startProcess", `<string>${name}</string>`, "<boolean>0</boolean>");
   const fault = /<name>faultString<\/name>\s*<value><string>(.*?)<\/string>/s.exec(answer)?.[1];
-  if (fault && !fault.startsWith("ALREADY_STARTED")) throw new Error(`the supervisor does not start ${name}: ${fault}`);
+  if (fault && !fault.startsWith("ALREADY_STARTED")) throw new Error(`the supervisor cannot start ${name}: ${fault}`);
 }
 
 export async function stopDaemon(container: Container, name: string): Promise<void> {
@@ -20,7 +20,7 @@ export async function stopDaemon(container: Container, name: string): Promise<vo
 }
 
 export async function supervised(container: Container): Promise<Supervised[]> {
-  // It exits with 3 when one of them is down: that is an answer, not a failure.
+  // Exit status 3 only means that a daemon is down, so it is not an error.
   const lines = (await run(container, "supervisorctl status || [ $? = 3 ]")).split("\n");
   return lines.map((line) => {
     const [name = "", state = "", ...says] = line.split(/\s+/);
@@ -28,7 +28,7 @@ export async function supervised(container: Container): Promise<Supervised[]> {
   });
 }
 
-/** One XML-RPC call: supervisorctl would take a third of a second of processor time for each. */
+/** Makes an XML-RPC call directly, because each run of supervisorctl costs a third of a second of CPU time. */
 function call(container: Container, method: string, ...values: string[]): Promise<string> {
   const params = values.map((value) => `<param><value>${value}</value></param>`).join("");
   const body = `<?xml version="1.0"?><methodCall><methodName>supervisor.${method}</methodName><params>${params}</params></methodCall>`;

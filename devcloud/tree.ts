@@ -4,21 +4,21 @@ import type { Progress } from "../tools/progress";
 import { mirror } from "./mirror";
 
 export interface Tree {
-  /** Names its folder in the cache. */
+  /** The folder name in the cache. */
   name: string;
-  /** For the person who waits. */
+  /** The text of the progress lines. */
   title: string;
   packages: string[];
-  /** Debian's name for its release. */
+  /** The Debian codename, such as "bookworm". */
   release: string;
-  /** A program that gets the whole tree at last, and the content of the files that decide what it does. */
+  /** A program to run on the finished tree, and the contents of its input files, which are part of the cache key. */
   customize?: { program: string; files: string[] };
 }
 
-/** OpenStack Zed and what it and its guests stand on, all from Debian 12. */
+/** The control plane's root file system: OpenStack Zed, its dependencies and the hypervisor tools, from Debian 12. */
 const controlPlane: Tree = {
   name: "control-plane",
-  title: "OpenStack's packages",
+  title: "installing OpenStack's packages",
   release: "bookworm",
   packages: [
     ...["mariadb-server", "rabbitmq-server", "memcached", "supervisor"],
@@ -43,7 +43,10 @@ const controlPlane: Tree = {
 
 export const controlPlaneTree = (progress: Progress): Promise<string> => debianTree(controlPlane, progress);
 
-/** A Debian in a folder of the cache, made once by mmdebstrap. Nothing in it was started, nothing ever writes to it. */
+/**
+ * Returns a cached Debian root file system, built once with mmdebstrap. No service has run in it, and it is never
+ * modified.
+ */
 export async function debianTree(
   { name, title, packages, release, customize }: Tree,
   progress: Progress,
@@ -60,7 +63,7 @@ export async function debianTree(
       "path-exclude=/usr/share/man/*",
       "path-exclude=/usr/share/locale/*",
     ].map((line) => `--dpkgopt=${line}`),
-    // Manuals are excluded, but Debian's Java cannot be installed without this folder.
+    // Man pages are excluded, but Debian's Java package fails to install without this folder.
     '--essential-hook=mkdir -p "$1/usr/share/man/man1"',
     ...(customize ? [`--customize-hook=${customize.program} "$1"`] : []),
   ];

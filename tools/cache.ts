@@ -6,7 +6,7 @@ import { join } from "node:path";
 import execa from "execa";
 import { type Progress, timed } from "./progress";
 
-/** A folder of the cache, made when it is not there. */
+/** Returns the path of a folder in the cache, and creates the folder if it is missing. */
 export function cacheFolder(...names: string[]): string {
   const { DATASTORES_CACHE, XDG_CACHE_HOME } = process.env;
   const root = DATASTORES_CACHE || join(XDG_CACHE_HOME || join(homedir(), ".cache"), "pulumi-openstack-datastores");
@@ -15,26 +15,26 @@ export function cacheFolder(...names: string[]): string {
   return folder;
 }
 
-/** Runs a command of a build. It and all it started are killed when the build is interrupted. */
+/** Runs a build command. The command and its child processes are killed if the build is interrupted. */
 export type Run = (file: string, args: string[], options?: execa.Options) => Promise<execa.ExecaReturnValue>;
 
 export interface Entry {
-  /** The kind of thing: names the folder in the cache. */
+  /** The kind of artifact, used as the folder name in the cache. */
   name: string;
-  /** For the person who waits, as in "building the Pulumi engine". */
+  /** The text of the progress lines, such as "building the Pulumi engine". */
   title: string;
-  /** Everything that decides what comes out, as plain JSON: when it changes, another entry is built. */
+  /** The cache key: all inputs that affect the result, as plain JSON. A change builds a new entry. */
   from: unknown;
   /**
-   * Fills the folder. What it starts, it starts with `run`; what it mounts, it mounts in a mount namespace
-   * of its own, for an interrupted build is simply killed and removed.
+   * Fills the folder. An interrupted build is simply killed and removed, so it must start every process with `run` and
+   * create mounts only in a private mount namespace.
    */
   build(folder: string, run: Run): Promise<void>;
 }
 
 /**
- * The folder of an entry, built when it is not there. It is built beside its place and renamed when complete,
- * so a folder that exists is a whole one. Processes that want the same entry at the same time build it once.
+ * Returns the folder of a cache entry, and builds it if it is missing. The build runs in a temporary folder that is
+ * renamed on success, so an existing entry is always complete. Concurrent processes build an entry only once.
  */
 export async function cached(entry: Entry, progress: Progress): Promise<string> {
   const hash = createHash("sha256").update(JSON.stringify(entry.from)).digest("hex").slice(0, 16);
@@ -42,7 +42,7 @@ export async function cached(entry: Entry, progress: Progress): Promise<string> 
   if (existsSync(place)) return place;
   await locked(
     `${place}.lock`,
-    () => progress(`${entry.title}: another run is at it, waiting for it`),
+    () => progress(`${entry.title}: waiting for another process to finish the same build`),
     async () => {
       if (existsSync(place)) return;
       await timed(entry.title, progress, () => buildBeside(place, entry));
@@ -68,8 +68,8 @@ async function buildBeside(place: string, entry: Entry): Promise<void> {
 const interrupts = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
- * Kills what `act` runs, so that `act` fails, when a signal asks this process to end. After `clean` the signal has its
- * usual effect, unless others in this process listen to it too: then they decide what it means.
+ * Runs a build, and kills its commands if this process receives a termination signal, which makes the build fail. After
+ * cleaning up, raises the signal again, unless this process has other listeners that will handle it.
  */
 async function interruptible(title: string, clean: () => void, act: (run: Run) => Promise<void>): Promise<void> {
   const groups = new Set<number>();
@@ -83,7 +83,7 @@ async function interruptible(title: string, clean: () => void, act: (run: Run) =
   for (const signal of interrupts) process.on(signal, stop);
   try {
     await act(async (file, args, options) => {
-      if (interrupt) throw new Error(`${file} is not started after ${interrupt}`);
+      if (interrupt) throw new Error(`cannot start ${file} after receiving ${interrupt}`);
       return runInGroup(groups, file, args, options);
     });
   } catch (error) {
@@ -96,7 +96,7 @@ async function interruptible(title: string, clean: () => void, act: (run: Run) =
   }
 }
 
-/** A process group of its own lets one signal reach the command and all it started. */
+/** Runs a command in its own process group, so that one signal reaches the command and all its children. */
 async function runInGroup(groups: Set<number>, file: string, args: string[], options: execa.Options = {}) {
   const child = execa(file, args, { ...options, detached: true });
   const group = child.pid;
@@ -120,12 +120,12 @@ function killGroup(pid: number): void {
   }
 }
 
-/** `rm` and not `fs.rm`, which would cross into a mount that a build left. */
+/** Removes a path with `rm`, because `fs.rm` would descend into any mount that a build left behind. */
 function remove(path: string): void {
   execFileSync("rm", ["--recursive", "--force", "--one-file-system", path]);
 }
 
-/** Holds the lock of a file while `act` runs. */
+/** Runs `action` while holding an exclusive lock on the file. */
 export async function locked<T>(file: string, waiting: () => void, act: () => Promise<T>): Promise<T> {
   const release = await lock(file, waiting);
   try {
@@ -136,8 +136,8 @@ export async function locked<T>(file: string, waiting: () => void, act: () => Pr
 }
 
 /**
- * Takes the lock of a file; the answer releases it. `flock` locks the open file that it inherits from this process,
- * so the lock lives exactly as long as this process keeps it open: no death of ours leaves a stale one.
+ * Locks a file and returns a function that releases the lock. `flock` locks a descriptor inherited from this process,
+ * so the lock lasts only while this process keeps the file open. A crash cannot leave a stale lock.
  */
 export async function lock(file: string, waiting: () => void): Promise<() => void> {
   const opened = openSync(file, "a", 0o600);

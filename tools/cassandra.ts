@@ -5,28 +5,28 @@ import { condaPackages } from "./conda";
 import type { Progress } from "./progress";
 import { type Repository, repositoryOf } from "./repository";
 
-/** The releases of 5.0, the older first, so that an upgrade can be tried. */
+/** The packaged 5.0 releases, oldest first. There are two so that upgrades can be tested. */
 export const releases = ["5.0.8", "5.0.9"] as const;
 
-/** Apache has a suite for each major version. */
+/** The settings of each major version. Apache publishes one apt suite per major version. */
 const majors = {
   "4.1": { suite: "41x", releases: ["4.1.10"], java: "11" },
   "5.0": { suite: "50x", releases, java: "17" },
 };
 export type Major = keyof typeof majors;
 
-/** Debian 12 has no Java 11: the repository of 4.1 brings this one. */
+/** The Java 11 release that the 4.1 repository includes, because Debian 12 has no Java 11. */
 const java11 = "11.0.30";
 
 const scripts = join(__dirname, "cassandra");
 
 /**
- * An apt repository as Apache's own is, with a major version of Cassandra: the same names, places, users, settings and
- * scripts, made of the published jars. Of what Apache's package has, this one has not:
- * - settings beyond those that a start needs; `Config` in the jar has the defaults;
- * - garbage collection logs, heap dumps, memory touched in advance, jemalloc, and the kernel's and users' limits;
- * - the tools for SSTables, the stress tool, documentation, and shell completions;
- * - in `cqlsh`: DESCRIBE, COPY, SOURCE, CAPTURE, TRACING, EXPAND, colors. It takes Debian's driver, not one of its own.
+ * Returns an apt repository that mimics Apache's for one major version of Cassandra. The package is built from the
+ * published jars and has the same names, paths, users, settings and scripts. Unlike Apache's package, it omits:
+ * - settings that are not needed to start (`Config` in the jar supplies the defaults);
+ * - garbage collection logs, heap dumps, heap pre-touching, jemalloc, and kernel and user limits;
+ * - the SSTable tools, the stress tool, documentation, and shell completions;
+ * - in `cqlsh`: DESCRIBE, COPY, SOURCE, CAPTURE, TRACING, EXPAND, colors and the bundled driver (it uses Debian's).
  */
 export const cassandraRepository = (major: Major, progress: Progress): Promise<Repository> =>
   repositoryOf(
@@ -58,7 +58,7 @@ async function packageJava(pool: string, folder: string, run: Run): Promise<void
   await run(join(scripts, "java.sh"), [java11, unpacked, join(folder, "tree"), join(pool, "openjdk-11.deb")]);
 }
 
-/** Maven gets Cassandra and all that it needs when it runs. */
+/** Downloads Cassandra and its runtime dependencies with Maven. */
 async function fetchJars(version: string, jars: string, run: Run): Promise<void> {
   const file = `${jars}.xml`;
   writeFileSync(file, pom(version));

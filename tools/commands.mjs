@@ -5,13 +5,13 @@ import { fileURLToPath } from "node:url";
 
 export const root = dirname(dirname(fileURLToPath(import.meta.url)));
 
-// A terminal sends Ctrl-C to our children as well: we wait for their own end. Other signals come to us alone and are
-// passed on.
+// The terminal also sends Ctrl-C to the child processes, so ignore it and wait for them to exit. Other signals reach
+// only this process, so forward them.
 const children = new Set();
 process.on("SIGINT", () => undefined);
 for (const signal of ["SIGTERM", "SIGHUP"]) process.on(signal, () => children.forEach((child) => child.kill(signal)));
 
-/** The exit status of a command that has ended. */
+/** Runs a command and returns its exit status. */
 async function statusOf(command, args) {
   const child = spawn(command, args, { cwd: root, stdio: "inherit" });
   children.add(child);
@@ -20,11 +20,11 @@ async function statusOf(command, args) {
   return status ?? (signal === "SIGINT" ? 130 : 1);
 }
 
-/** Runs a command to its end, and ends with it when it fails. */
+/** Runs a command. If it fails, exits this process with the same status. */
 export async function run(command, args) {
   const status = await statusOf(command, args);
   if (status !== 0) process.exit(status);
 }
 
-/** What node needs to run a program of this repository. */
+/** Returns the Node.js arguments that run a TypeScript file of this repository. */
 export const program = (file) => ["-r", "./tools/transpile.js", file];

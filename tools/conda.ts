@@ -2,16 +2,16 @@ import type { Run } from "./cache";
 import { missingOf } from "./repository";
 
 /**
- * Unpacks packages of conda-forge, as in `mongodb=8.0.23`, and all that they depend on, into a folder. Their programs
- * are for other machines, and look there for files of theirs in `/usr/lib/conda`.
+ * Unpacks conda-forge packages (such as `mongodb=8.0.23`) and their dependencies into a folder. The programs are meant
+ * to run on other machines, where they expect their files in `/usr/lib/conda`.
  */
 export async function condaPackages(packages: string[], folder: string, run: Run): Promise<void> {
   if ((await missingOf(["micromamba"], run)).length > 0)
     throw new Error(
-      `${packages.join(" and ")} come from conda-forge, and this machine lacks micromamba, which fetches from there: ` +
-        `install it as its documentation says (https://mamba.readthedocs.io), and have it on the PATH.`,
+      `Cannot download ${packages.join(" and ")} from conda-forge, because micromamba is not on the PATH. ` +
+        `Install it as described at https://mamba.readthedocs.io.`,
     );
-  // Its root folder has what it fetched, and is another than that of the person who runs this.
+  // A separate root prefix keeps the downloads out of the user's own micromamba folder.
   const root = `${folder}.fetched`;
   const into = ["--root-prefix", root, "--prefix", folder, "--relocate-prefix", "/usr/lib/conda"];
   const from = ["--override-channels", "--channel", "conda-forge"];

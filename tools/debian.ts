@@ -5,13 +5,13 @@ import execa from "execa";
 import { cacheFolder, locked } from "./cache";
 import { type Progress, timed } from "./progress";
 
-/** Installs those of the named Debian packages that this machine lacks, and starts none of their services. */
+/** Installs the named Debian packages that are missing on this machine, without starting their services. */
 export async function debianPackages(names: string[], progress: Progress): Promise<void> {
   if ((await missing(names)).length === 0) return;
   const lock = join(cacheFolder("debian"), "lock");
   await locked(
     lock,
-    () => progress("another run installs Debian packages, waiting for it"),
+    () => progress("waiting for another process to finish installing Debian packages"),
     async () => {
       const wanted = await missing(names);
       if (wanted.length === 0) return;
@@ -33,12 +33,12 @@ async function missing(names: string[]): Promise<string[]> {
 function requireAptAndRoot(wanted: string[]): void {
   if (!existsSync("/usr/bin/apt-get"))
     throw new Error(
-      `This machine lacks ${wanted.join(", ")} and has no apt-get: install them with its own package manager.`,
+      `Cannot install ${wanted.join(", ")}, because apt-get is missing. Use this machine's package manager instead.`,
     );
   if (process.getuid?.() !== 0)
     throw new Error(
-      `This machine lacks Debian packages, and only root may install them: ` +
-        `run "sudo apt-get install --no-install-recommends ${wanted.join(" ")}", or run this as root.`,
+      `Cannot install the missing Debian packages without root. ` +
+        `Run "sudo apt-get install --no-install-recommends ${wanted.join(" ")}", or run this command as root.`,
     );
 }
 
@@ -53,14 +53,14 @@ async function install(names: string[]): Promise<void> {
 const installing = ["--yes", "--no-install-recommends", "--no-remove"];
 const lockSeconds = 300;
 
-/** Gets the package lists anew. For their lock apt itself does not wait, as it does for that of the packages. */
+/** Updates the package lists. Retries while they are locked, because apt waits only for the dpkg lock. */
 export async function updateLists(): Promise<void> {
   const deadline = Date.now() + lockSeconds * 1000;
   for (;;) {
     const { exitCode, stderr } = await apt("update", []);
     if (exitCode === 0) return;
     if (!stderr.includes("Could not get lock") || Date.now() > deadline)
-      throw new Error(`apt-get could not update its lists: ${errors(stderr)}`);
+      throw new Error(`apt-get could not update the package lists: ${errors(stderr)}`);
     await setTimeout(2000);
   }
 }
@@ -74,9 +74,9 @@ const errors = (stderr: string) =>
 const policy = "/usr/sbin/policy-rc.d";
 
 /**
- * Package scripts ask `policy-rc.d` whether they may start a service. Ours, which refuses, is laid over that path in a
- * mount namespace that only apt sees. A mount needs something to lie upon: an empty file, which scripts ignore since
- * it is not executable, stands in for the time.
+ * Runs `action` with a mount point in place for `policy-rc.d`, which package scripts consult before starting a service.
+ * Each apt command bind-mounts a policy that denies all starts over that path, in a private mount namespace. If the
+ * path is missing, a temporary empty file serves as the mount point. Scripts ignore it because it is not executable.
  */
 async function withoutServices(act: () => Promise<void>): Promise<void> {
   const ours = !existsSync(policy);
@@ -114,8 +114,7 @@ function apt(command: string, options: string[], names: string[] = []) {
       },
       stdin: "ignore",
       reject: false,
-      // An installation cut in the middle leaves dpkg half-done: apt ends on its own, also when this process does not
-      // wait.
+      // Let apt finish even if this process exits, because an interrupted installation leaves dpkg inconsistent.
       cleanup: false,
     },
   );

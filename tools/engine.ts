@@ -18,11 +18,11 @@ import { cached, cacheFolder } from "./cache";
 import { enginePrograms } from "./engine/go";
 import type { Progress } from "./progress";
 
-/** What runs a Pulumi program. */
+/** The Pulumi CLI and plugins that are needed to run a program. */
 export interface Engine {
   /** The folder to put first on PATH. */
   bin: string;
-  /** The environment that `pulumi` is to be run with. */
+  /** The environment variables to run `pulumi` with. */
   env: Record<string, string>;
 }
 
@@ -30,7 +30,7 @@ const sources = join(__dirname, "engine");
 const openstack = "pulumi-resource-openstack";
 const nodePrograms = ["pulumi-language-nodejs", "pulumi-resource-pulumi-nodejs"];
 
-/** The Pulumi engine and its plugins: each part as it is installed on this machine, else built into the cache. */
+/** Returns the Pulumi engine and its plugins. Any part that is not installed on this machine is built and cached. */
 export async function engine(progress: Progress): Promise<Engine> {
   const plugin = onPath(openstack) ?? installedPlugin();
   const goPrograms = [!onPath("pulumi") && "pulumi", !plugin && openstack].filter((name) => name !== false);
@@ -40,7 +40,8 @@ export async function engine(progress: Progress): Promise<Engine> {
 }
 
 /**
- * The engine expects its language hosts beside its own executable, so that is a hard link, which looks like any file.
+ * Returns a cached folder with the given `pulumi` binary and the Node.js plugins that are not on PATH. The engine
+ * expects language hosts next to its own executable, so the binary is hard-linked instead of symlinked.
  */
 function putTogether(pulumi: string | undefined, progress: Progress): Promise<string> {
   const scripts = nodePrograms
@@ -49,7 +50,7 @@ function putTogether(pulumi: string | undefined, progress: Progress): Promise<st
   return cached(
     {
       name: "engine-bin",
-      title: "putting the Pulumi engine together",
+      title: "assembling the Pulumi engine",
       from: { pulumi, scripts: scripts.map(({ name, file }) => [name, readFileSync(file, "utf8")]) },
       build: async (folder) => {
         if (pulumi) linkSync(pulumi, join(folder, "pulumi"));
@@ -64,16 +65,17 @@ function putTogether(pulumi: string | undefined, progress: Progress): Promise<st
 }
 
 /**
- * A home of its own keeps the user's login and settings out of it; one for each plugin, for clones of other ages have
- * others. The OpenStack plugin is linked there as if it were installed, for about a plugin that is merely on PATH the
- * engine warns in every run.
+ * Returns an environment with a separate PULUMI_HOME, which isolates runs from the user's login and settings. Each
+ * plugin binary gets its own home, because checkouts of different commits may use different binaries. The OpenStack
+ * plugin is linked into the home as if installed, because the engine warns on every run about plugins that are only on
+ * PATH.
  */
 function environment(plugin: string): Record<string, string> {
   const home = cacheFolder("pulumi-home", createHash("sha256").update(plugin).digest("hex").slice(0, 16));
   const folder = join(home, "plugins", `resource-openstack-${version}`);
   mkdirSync(folder, { recursive: true });
   const link = join(folder, openstack);
-  // Another run may do the same at the same time.
+  // Replace the link atomically, because another process may be creating it too.
   const own = `${link}.${process.pid}`;
   rmSync(own, { force: true });
   symlinkSync(plugin, own);
@@ -81,9 +83,7 @@ function environment(plugin: string): Record<string, string> {
   return { PULUMI_HOME: home, PULUMI_SKIP_UPDATE_CHECK: "true", PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "true" };
 }
 
-/**
- * What is in our own cache does not count as installed: a shell that was told to put it on PATH may have started us.
- */
+/** Finds an executable on PATH. Ignores the build cache, because the calling shell may have added it to PATH. */
 function onPath(name: string): string | undefined {
   const folders = (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.startsWith(cacheFolder()));
   return folders.map((folder) => join(folder, name)).find(isExecutable);

@@ -1,5 +1,5 @@
-// Runs a program of this repository from a fresh clone: first gets the node packages when the lock file
-// changed since they were installed, then compiles what the provider process loads by the package's name.
+// Runs a program of this repository, even from a fresh clone. First installs the npm packages if the lock file has
+// changed since the last install. Then builds the package, because the provider process imports it by name.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { program, root, run } from "./commands.mjs";

@@ -4,22 +4,22 @@ import execa from "execa";
 import { cached, cacheFolder, locked, type Run } from "./cache";
 import type { Progress } from "./progress";
 
-/** Programs of one Go module, by name, with their packages. */
+/** The programs to build from one Go module. `packages` maps each program name to its Go package. */
 export interface GoPrograms {
-  /** The folder of the cache that has them. */
+  /** The name of the cache folder for the built programs. */
   cache: string;
-  /** Where the module's `go.mod` is. */
+  /** The folder that contains the module's `go.mod`. */
   module: string;
   packages: Record<string, string>;
-  /** Of the module, the files that decide what is built. */
+  /** The module's files that are part of the cache key. */
   files: string[];
   linkerFlags: string;
 }
 
 const flags = ["-trimpath", "-buildvcs=false", "-modcacherw"];
 /**
- * Without inlining and debug information it is built with two thirds of the work, and runs no slower that one could
- * tell.
+ * Compiler flags that disable inlining and debug information. This saves a third of the build work and has no
+ * noticeable cost at runtime.
  */
 const compilerFlags = "all=-l -dwarf=false";
 
@@ -27,8 +27,8 @@ const compilerFlags = "all=-l -dwarf=false";
 let pendingBuilds = 0;
 
 /**
- * A folder with the programs. One `go build` makes them, so that what they have in common is compiled once and one is
- * linked while the other is compiled.
+ * Builds the programs and returns their folder. A single `go build` compiles shared packages only once, and links one
+ * program while it compiles the next.
  */
 export function goBuild(programs: GoPrograms, progress: Progress): Promise<string> {
   const { cache, module, packages, files, linkerFlags } = programs;
@@ -37,13 +37,13 @@ export function goBuild(programs: GoPrograms, progress: Progress): Promise<strin
   return cached(
     {
       name: cache,
-      title: `building ${names.join(" and ")} with Go, which takes some minutes`,
+      title: `building ${names.join(" and ")} with Go, which takes a few minutes`,
       from: { names, sources, flags, compilerFlags, linkerFlags, machine: [process.platform, process.arch] },
       build: (folder, run) => {
         pendingBuilds += 1;
         return locked(
           `${caches()}.lock`,
-          () => progress("another build with Go is at it, waiting for it"),
+          () => progress("waiting for another Go build to finish"),
           () => build(programs, folder, run, progress),
         ).finally(() => (pendingBuilds -= 1));
       },
@@ -52,7 +52,9 @@ export function goBuild(programs: GoPrograms, progress: Progress): Promise<strin
   );
 }
 
-/** Go's own caches, some 3 GB. They are kept only after an interrupted build, or for a build that is waiting. */
+/**
+ * Returns the folder of Go's caches (about 3 GB). They are kept only after an interrupted build or for a waiting one.
+ */
 const caches = () => cacheFolder("go");
 
 async function build(
@@ -99,21 +101,21 @@ async function build(
   if (pendingBuilds === 1) rmSync(caches(), { recursive: true });
 }
 
-/** Since 1.21 a Go that is older than a module wants fetches the newer one by itself, unless it was told not to. */
+/** Returns the value for GOTOOLCHAIN. Since 1.21, Go can download a newer toolchain if the module requires one. */
 async function toolchain(goMod: string, progress: Progress): Promise<"local" | "auto"> {
   const wanted = /^go (\S+)$/m.exec(goMod)![1]!;
-  const advice = `Install Go 1.21 or newer from https://go.dev/dl (it then gets ${wanted} by itself), or install Pulumi with its OpenStack plugin.`;
+  const advice = `Install Go 1.21 or newer from https://go.dev/dl (it downloads Go ${wanted} automatically), or install Pulumi with its OpenStack plugin.`;
   const { stdout, failed } = await execa("go", ["env", "GOVERSION"], {
     cwd: "/",
     env: { GOTOOLCHAIN: "local" },
     reject: false,
   });
-  if (failed) throw new Error(`Pulumi is built with Go, and this machine has none. ${advice}`);
+  if (failed) throw new Error(`Cannot build Pulumi, because Go is not installed. ${advice}`);
   const installed = stdout.replace(/^go/, "");
   if (olderThan(installed, "1.21"))
-    throw new Error(`Pulumi is built with Go, and the ${installed} of this machine is too old. ${advice}`);
+    throw new Error(`Cannot build Pulumi, because Go ${installed} is too old. ${advice}`);
   if (!olderThan(installed, wanted)) return "local";
-  progress(`Go ${installed} is older than ${wanted}, which it gets by itself`);
+  progress(`the installed Go is ${installed}, so the build will download Go ${wanted}`);
   return "auto";
 }
 

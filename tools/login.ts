@@ -2,7 +2,7 @@ import { join } from "node:path";
 import { goBuild } from "./go";
 import type { Progress } from "./progress";
 
-/** The program that logs in as the official OpenStack plugin does, by the plugin's own code. */
+/** Builds a program that authenticates with the official OpenStack plugin's own code, and returns its path. */
 export async function pluginLogin(progress: Progress): Promise<string> {
   const folder = await goBuild(
     {

@@ -5,8 +5,8 @@ import { updateLists } from "./debian";
 import type { Progress } from "./progress";
 
 /**
- * What a member of a Galera cluster runs, its state transfers too, and what Debian's smallest installation has not of
- * it.
+ * The packages that a Galera member runs, including for state transfers, and their dependencies that a minimal Debian
+ * installation lacks.
  */
 const packages = [
   "mariadb-server",
@@ -29,8 +29,8 @@ const packages = [
 ];
 
 /**
- * A folder with Debian's own MariaDB and Galera, unpacked and not installed: nothing of this machine changes. In `data`
- * are those of a new server.
+ * Returns a folder with Debian's MariaDB and Galera packages, unpacked without installing anything on this machine. Its
+ * `data` subfolder is a newly initialized data directory.
  */
 export const mariadb = (progress: Progress): Promise<string> =>
   cached(
@@ -40,7 +40,7 @@ export const mariadb = (progress: Progress): Promise<string> =>
       from: { packages, data: "new", release: readFileSync("/etc/os-release", "utf8") },
       build: async (folder, run) => {
         const download = () => run("apt-get", ["--quiet", "download", ...packages], { cwd: folder });
-        // Without lists, or with old ones, apt finds no package.
+        // apt finds no packages if its lists are missing or stale.
         await download().catch(async () => {
           await updateLists();
           await download();
@@ -66,7 +66,7 @@ export const mariadb = (progress: Progress): Promise<string> =>
     progress,
   );
 
-/** By which a program finds them before any that are installed. */
+/** Returns environment variables that give the unpacked programs and libraries priority over installed ones. */
 export const environmentOf = (folder: string): Record<string, string> => ({
   PATH: [...["usr/sbin", "usr/bin"].map((part) => join(folder, part)), process.env.PATH].join(":"),
   LD_LIBRARY_PATH: ["usr/lib/x86_64-linux-gnu", "lib/x86_64-linux-gnu"].map((part) => join(folder, part)).join(":"),

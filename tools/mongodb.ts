@@ -5,22 +5,22 @@ import { condaPackages } from "./conda";
 import type { Progress } from "./progress";
 import { type Repository, repositoryOf, requirePrograms, textsIn } from "./repository";
 
-/** The release that the repository of a major version has. */
+/** The packaged release of each major version. */
 export const releases = { "7.0": "7.0.34", "8.0": "8.0.23" } as const;
 export type Major = keyof typeof releases;
 
-/** What clients need. MongoDB has the same releases of them in the repositories of all major versions. */
+/** The versions of the client software. MongoDB ships the same client releases for all major versions. */
 const clients = { mongosh: "2.12.0", node: "24.16.0", tools: "100.13.0", esbuild: "0.28.2" };
 
 const scripts = join(__dirname, "mongodb");
 const programs = { strip: "binutils", gpg: "gnupg", "dpkg-deb": "dpkg" };
 
 /**
- * An apt repository as MongoDB's own for a major version: the same names, places, users, settings and unit, with
- * conda-forge's builds of the servers. Of what MongoDB's has, this one has not:
- * - the packages `mongodb-org-database`, `mongodb-org-tools` and others that only depend on packages, but `mongodb-org`;
- * - HTTP in the shell, which it needs for telemetry, snippets and OIDC;
- * - manual pages, and machines that are no amd64.
+ * Returns an apt repository that mimics MongoDB's for one major version. It uses conda-forge's server builds and has
+ * the same names, paths, users, settings and systemd unit. Unlike MongoDB's repository, it omits:
+ * - all metapackages except `mongodb-org`, such as `mongodb-org-database` and `mongodb-org-tools`;
+ * - HTTP support in the shell, which is used for telemetry, snippets and OIDC;
+ * - manual pages, and architectures other than amd64.
  */
 export async function mongoDbRepository(major: Major, progress: Progress): Promise<Repository> {
   const version = releases[major];
@@ -50,22 +50,22 @@ export async function mongoDbRepository(major: Major, progress: Progress): Promi
 }
 
 interface Workplace {
-  /** To work in. */
+  /** The working directory. */
   folder: string;
-  /** Has what conda-forge's packages have. */
+  /** The folder with the unpacked conda-forge packages. */
   conda: string;
-  /** Gets the packages. */
+  /** The output folder for the built packages. */
   pool: string;
   run: Run;
 }
 
-/** Makes a package by its name, its version and its programs. */
+/** Returns a function that builds a Debian package from its name, version and programs. */
 const packager =
   ({ folder, conda, pool, run }: Workplace) =>
   (name: string, version: string, ...names: string[]) =>
     run(join(scripts, "package.sh"), [name, version, conda, join(folder, "tree"), pool, ...names]);
 
-/** A folder with the packages of the shell and the tools. */
+/** Returns a folder with the Debian packages of mongosh and the database tools. */
 const clientPackages = (progress: Progress): Promise<string> =>
   cached(
     {
@@ -88,10 +88,10 @@ const clientPackages = (progress: Progress): Promise<string> =>
     progress,
   );
 
-/** Some shells need these, and not this one, which goes on without them. */
+/** Optional mongosh dependencies that are left out of the bundle. This build of the shell works without them. */
 const absent = ["bindings", "electron", "ipv6-normalize", "pac-proxy-agent", "source-map", "@babel/preset-typescript"];
 
-/** Writes the shell and its hundreds of packages into one file, of which a snapshot can be made. */
+/** Bundles mongosh and its hundreds of dependencies into one file, from which a startup snapshot can be built. */
 async function bundleShell(folder: string, file: string, run: Run): Promise<void> {
   const modules = join(folder, "npm");
   mkdirSync(modules);
@@ -118,7 +118,7 @@ async function bundleShell(folder: string, file: string, run: Run): Promise<void
   await run("rm", ["--recursive", modules]);
 }
 
-/** Keeps the shell as it is once it has loaded. From that it starts in half the time, and a run starts hundreds. */
+/** Builds a Node.js startup snapshot of mongosh. It halves the startup time, and a run starts hundreds of shells. */
 async function snapshotShell(folder: string, node: string, run: Run): Promise<void> {
   const [bundle, place] = [join(folder, "mongosh.js"), join(folder, "tree/usr/lib/mongodb-mongosh")];
   mkdirSync(place, { recursive: true });

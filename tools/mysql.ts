@@ -4,12 +4,15 @@ import { cached } from "./cache";
 import { condaPackages } from "./conda";
 import type { Progress } from "./progress";
 
-/** By major version, the release of MySQL that tests run. */
+/** The MySQL release that the tests use for each major version. */
 export const releases: Record<string, string> = { "8.0": "8.0.33", "8.4": "8.4.2" };
 
 const programs = ["sbin/mysqld", "bin/mysql", "bin/my_print_defaults", "bin/mysql_tzinfo_to_sql"];
 
-/** The places that Percona's packages name, and the character set that all builds but conda-forge's have. */
+/**
+ * The contents of my.cnf: the paths that Percona's packages use, and the character set that is the default in every
+ * build except conda-forge's.
+ */
 const options = `[client]
 socket = /run/mysqld/mysqld.sock
 [mysqld]
@@ -19,7 +22,7 @@ log_error = /var/log/mysql/error.log
 !includedir /etc/mysql/mysql.conf.d/
 `;
 
-/** A folder with MySQL, on which Percona XtraDB Cluster is built: conda-forge's programs, where Debian would have them. */
+/** Returns a folder with conda-forge's MySQL programs at Debian's paths. Percona XtraDB Cluster is based on MySQL. */
 export const mysql = (release: string, progress: Progress): Promise<string> =>
   cached(
     {

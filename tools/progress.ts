@@ -1,9 +1,9 @@
-/** Receives one line for the person who waits. */
+/** A callback that shows one progress line to the user. */
 export type Progress = (line: string) => void;
 
 const tellEverySeconds = 10;
 
-/** Says what is going on, how long it has been going on, and how long it took. */
+/** Runs `action` and reports its start, the elapsed time at regular intervals, and its total duration. */
 export async function timed<T>(what: string, progress: Progress, act: () => Promise<T>): Promise<T> {
   const start = Date.now();
   const seconds = () => `${Math.round((Date.now() - start) / 1000)} s`;

@@ -5,35 +5,35 @@ import type { Progress } from "./progress";
 
 /** An apt repository with one suite, whose component is `main`. */
 export interface Repository {
-  /** Holds `dists` and `pool`. */
+  /** The folder that contains `dists` and `pool`. */
   folder: string;
-  /** The public key, ASCII-armoured, that signed it. */
+  /** The repository's public signing key, ASCII-armoured. */
   key: string;
   suite: string;
 }
 
-/** What a repository is made of. */
+/** The inputs for building an apt repository. */
 export interface Source {
-  /** Names the folder in the cache. */
+  /** The folder name in the cache. */
   name: string;
-  /** The software, as in "Cassandra". */
+  /** The product's display name, such as "Cassandra". */
   what: string;
   suite: string;
-  /** The releases that are packaged, the older first. */
+  /** The releases to package, oldest first. */
   releases: readonly string[];
-  /** Has the scripts and the files from which the packages are made. */
+  /** The folder with the packaging scripts and files. Its contents are part of the cache key. */
   scripts: string;
-  /** What decides beside these what comes out, as plain JSON. */
+  /** Additional inputs for the cache key, as plain JSON. */
   from?: unknown;
-  /** The programs that make the packages, each with the Debian package that has it. */
+  /** The programs that the build needs, each mapped to the Debian package that provides it. */
   programs: Record<string, string>;
-  /** Puts the packages into `pool`, and works in `folder`, where it leaves nothing else. */
+  /** Writes the packages to `pool`. It may use `folder` for temporary files, but must remove them. */
   build(pool: string, folder: string, run: Run): Promise<void>;
 }
 
 const indexer = join(__dirname, "repository.sh");
 
-/** The repository, made where the cache has none. */
+/** Returns the repository, and builds it if it is not cached. */
 export async function repositoryOf(source: Source, progress: Progress): Promise<Repository> {
   const { name, what, suite, releases, scripts, from, build } = source;
   const programs = { ...source.programs, gpg: "gnupg", "dpkg-deb": "dpkg" };
@@ -55,25 +55,25 @@ export async function repositoryOf(source: Source, progress: Progress): Promise<
   return { folder: join(folder, "repository"), key: readFileSync(join(folder, "key.asc"), "utf8"), suite };
 }
 
-/** All files in a folder, each with its name. */
+/** Returns the relative path and contents of every file below a folder. */
 export const textsIn = (folder: string): [string, string][] =>
   readdirSync(folder, { recursive: true, encoding: "utf8" })
     .filter((name) => statSync(join(folder, name)).isFile())
     .sort()
     .map((name) => [name, readFileSync(join(folder, name), "utf8")]);
 
-/** Throws, with the way out, where one of the programs is missing that make something. */
+/** Throws an error with installation instructions if any of the build programs is missing. */
 export async function requirePrograms(what: string, programs: Record<string, string>, run: Run): Promise<void> {
   const names = Object.keys(programs);
   const missing = await missingOf(names, run);
   if (missing.length === 0) return;
   throw new Error(
-    `${what} are made with ${names.join(", ")}, and this machine lacks ${missing.join(", ")}: ` +
-      `run "sudo apt-get install ${missing.map((name) => programs[name]).join(" ")}".`,
+    `Cannot build ${what}, because these programs are missing: ${missing.join(", ")}. ` +
+      `Run "sudo apt-get install ${missing.map((name) => programs[name]).join(" ")}".`,
   );
 }
 
-/** Those of the named programs that are not on the PATH. */
+/** Returns the named programs that are not on the PATH. */
 export async function missingOf(names: string[], run: Run): Promise<string[]> {
   const look = 'for name; do command -v "$name" >/dev/null || echo "$name"; done';
   return (await run("sh", ["-c", look, "sh", ...names])).stdout.split("\n").filter(Boolean);

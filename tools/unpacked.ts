@@ -3,19 +3,19 @@ import { join } from "node:path";
 import { cached, type Run } from "./cache";
 import type { Progress } from "./progress";
 
-/** A release of Debian that has the package. */
+/** The Debian release to download the package from. */
 export type Suite = "bookworm" | "trixie";
 
 /**
- * The folder into which a package of Debian and all that it depends on are unpacked, with a program `run` in it that
- * starts one of their programs: `FOLDER/run redis-server FILE`. Nothing is installed on this machine, and each brings
- * its own libraries, so that the programs of several releases run side by side.
+ * Returns a folder with a Debian package and all its dependencies unpacked. The folder's `run` script starts one of the
+ * programs: `FOLDER/run redis-server FILE`. Nothing is installed on this machine. Each folder has its own libraries, so
+ * programs from different Debian releases can run at the same time.
  */
 export function unpacked(suite: Suite, name: string, progress: Progress): Promise<string> {
   return cached(
     {
       name: "unpacked",
-      title: `fetching ${name} of Debian's ${suite}`,
+      title: `downloading ${name} from Debian ${suite}`,
       from: { suite, name, starter },
       build: (folder, run) => fetchAndUnpack({ suite, name, folder, run }),
     },
@@ -37,7 +37,7 @@ async function fetchAndUnpack({ suite, name, folder, run }: Wanted): Promise<voi
   const source = (archive: string, of: string) =>
     `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/${archive} ${of} main\n`;
   writeFileSync(join(apt, "sources.list"), source("debian", suite) + source("debian-security", `${suite}-security`));
-  // To apt nothing is installed there, so it fetches all that the package depends on.
+  // With an empty status file, apt assumes that nothing is installed and downloads every dependency.
   writeFileSync(join(apt, "status"), "");
   const settings = {
     "Dir::Etc::sourcelist": join(apt, "sources.list"),
@@ -59,7 +59,7 @@ async function fetchAndUnpack({ suite, name, folder, run }: Wanted): Promise<voi
   writeFileSync(join(folder, "run"), starter, { mode: 0o755 });
 }
 
-/** Starts a program with the loader and the libraries that lie beside it. */
+/** A script that starts a program with the unpacked dynamic loader and libraries. */
 const starter = `#!/bin/bash
 here=$(dirname "$0")
 name=$1

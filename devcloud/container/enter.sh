@@ -1,7 +1,8 @@
 #!/bin/bash
-# First process of the devcloud's own pid, mount, network, uts and ipc namespaces. Makes the tree its root
-# and becomes the supervisor. Every mount below lives in this mount namespace only, so that it ends with us.
-# Arguments: the devcloud's name, the Debian tree, the devcloud's folder, the repository's devcloud/, the package cache, the caller's pid, the guests' images as NAME=TREE.
+# The init process of the devcloud's pid, mount, network, uts and ipc namespaces. Makes the Debian tree its root and
+# then becomes the supervisor. All mounts below are private to the mount namespace, so they disappear with it.
+# Arguments: the devcloud's name, the Debian tree, the devcloud's folder, the repository's devcloud/, the package
+# cache, the caller's pid, and the guest images as NAME=TREE.
 set -euo pipefail
 name=$1 tree=$2 folder=$3 program=$4 packages=$5 caller=$6
 root=$folder/root
@@ -12,7 +13,7 @@ bind() { # bind SOURCE TARGET [OPTIONS]
   [ -z "${3:-}" ] || mount -o "remount,bind,$3" "$root$2"
 }
 
-# What is written outside the state folder goes to memory and is forgotten: the tree stays as it was built.
+# Writes outside the state folder go to a tmpfs and are discarded, so the cached tree is never modified.
 mkdir -p "$root"
 mount -t tmpfs -o mode=0755 tmpfs "$root"
 mkdir "$root/upper" "$root/work" "$root/merged"
@@ -28,7 +29,7 @@ bind "$program" /opt/devcloud ro
 bind "$packages" /var/cache/apt-cacher-ng
 for image in "${@:7}"; do bind "${image#*=}" "/var/lib/devcloud/images/${image%%=*}" ro; done
 
-# The package cache runs in the caller's network: this file is how it finds back.
+# The package cache runs in the caller's network namespace, which it enters through this file.
 touch "$root/run/host-network"
 mount --bind "/proc/$caller/ns/net" "$root/run/host-network"
 cat /etc/resolv.conf >"$root/etc/resolv.conf"

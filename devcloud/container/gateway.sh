@@ -1,6 +1,6 @@
 #!/bin/bash
-# Gives the networks that are there from the start their gateways, in the devcloud's network namespace: veths plugged into
-# the bridges, not addresses on the bridges themselves, so that what comes from the host passes the ports' security groups too.
+# Creates the gateways of the initial networks in the devcloud's network namespace. Each gateway is a veth attached
+# to the bridge, not an address on the bridge, so that security groups also apply to traffic from the host.
 set -euo pipefail
 while read -r network bridge address; do
   [ ! -d "/sys/class/net/$network" ] || continue
@@ -10,7 +10,7 @@ while read -r network bridge address; do
   ip address add "$address" dev "$network"
   for link in "$bridge" "$network-port" "$network"; do ip link set "$link" up; done
 done </var/lib/devcloud/gateways
-# Else a bridge would answer for its gateway too, with a hardware address that changes as guests come and go.
+# Otherwise a bridge would also answer ARP for its gateway, with a MAC address that changes as guests come and go.
 echo 1 >/proc/sys/net/ipv4/conf/all/arp_ignore
 echo 1 >/proc/sys/net/ipv4/ip_forward
 mkdir -p /run/names

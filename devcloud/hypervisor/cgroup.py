@@ -1,7 +1,7 @@
-"""The control group of one guest, a folder of its own below its devcloud's, in every hierarchy.
+"""Manages a guest's cgroup, which is a child of the devcloud's cgroup in every hierarchy.
 
-Without it all guests would share one group, and each guest's systemd would kill the others' services.
-Limits are set on it, and freezing or killing it takes exactly one guest.
+Without it, all guests would share one cgroup, and each guest's systemd would kill the other guests' services. It
+also carries the guest's resource limits, and allows freezing or killing exactly one guest.
 """
 import glob
 import os
@@ -9,7 +9,7 @@ import signal
 import time
 
 MOUNT = '/sys/fs/cgroup'
-PARENT = os.uname().nodename  # the devcloud's name, which no other on this machine has
+PARENT = os.uname().nodename  # the devcloud's name, which is unique on this machine
 UNIFIED = os.path.exists(f'{MOUNT}/cgroup.controllers')
 CPU_PERIOD = 100_000
 
@@ -18,7 +18,7 @@ def _hierarchies():
     if UNIFIED:
         return [MOUNT]
     folders = {os.path.realpath(os.path.dirname(path)) for path in glob.glob(f'{MOUNT}/*/cgroup.procs')}
-    # A new cpuset group has no processors and takes no process. Guests need no pinning.
+    # Skip cpuset: a new cpuset group has no CPUs and rejects processes, and guests need no pinning.
     return sorted(folder for folder in folders if not os.path.exists(f'{folder}/cpuset.cpus'))
 
 
@@ -39,12 +39,12 @@ class Cgroup:
             self._set('cpu.cfs_quota_us', cpus * CPU_PERIOD)
 
     def enter(self):
-        """Moves the calling process, and what it will start, into the group."""
+        """Moves the calling process, and so its future children, into the cgroup."""
         for folder in self.folders:
             _write(f'{folder}/cgroup.procs', os.getpid())
 
     def processes(self):
-        """Those of the guest's own subgroups too."""
+        """Returns the PIDs in the cgroup and in the subgroups that the guest created."""
         found = set()
         for top in self.folders:
             for folder, _, _ in os.walk(top):
@@ -56,7 +56,7 @@ class Cgroup:
         return found - {0}
 
     def kill(self, seconds=10):
-        """Ends every process, frozen ones too: a frozen process takes the signal when it thaws."""
+        """Kills every process, including frozen ones, which receive the signal when they are thawed."""
         end = time.monotonic() + seconds
         while processes := self.processes():
             if time.monotonic() > end:
@@ -70,7 +70,7 @@ class Cgroup:
             time.sleep(0.02)
 
     def freeze(self, seconds=10):
-        """Returns when no process runs any more. What they asked of the kernel before, it goes on with."""
+        """Waits until all processes are frozen. The kernel still completes the work that they had requested."""
         self._set(*(('cgroup.freeze', 1) if UNIFIED else ('freezer.state', 'FROZEN')))
         end = time.monotonic() + seconds
         while not self._frozen():
@@ -102,7 +102,7 @@ def _read(path):
         with open(path) as file:
             return file.read()
     except FileNotFoundError:
-        return ''  # a hierarchy without this
+        return ''  # this hierarchy has no such file
 
 
 def _write(path, value):

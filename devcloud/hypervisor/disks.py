@@ -1,25 +1,25 @@
-"""A guest's disks: files behind loop devices, and the names that udev would give them on a virtual machine."""
+"""Manages a guest's disks: file-backed loop devices, and the names that udev would give them in a virtual machine."""
 import os
 import subprocess
 
 
-# By bus: what udev calls a disk whose serial number is the id of its volume. Of virtio the kernel has 20 characters.
+# The udev name, by bus, of a disk whose serial number is its volume ID. virtio truncates serials to 20 characters.
 NAMES = {
     'virtio': lambda volume: f'virtio-{volume[:20]}',
     'scsi': lambda volume: f'scsi-0QEMU_QEMU_HARDDISK_{volume}',
 }
-# Bytes at the start of a disk within which xfs, ext4 and btrfs have their UUID.
+# The number of bytes at the start of a disk within which xfs, ext4 and btrfs store their UUID.
 SUPERBLOCKS = 68 * 1024
 
 
 class Disk:
-    """One file behind a loop device, which lasts as long as somebody has it open: this object, or a mount in the guest."""
+    """A file-backed loop device. It exists as long as this object or a mount in the guest keeps it open."""
 
     def __init__(self, device, volume, file):
         self.device, self.volume, self.file = device, volume, file
         self.node = run('losetup', '--find', '--show', file)
         self.open = os.open(self.node, os.O_RDONLY)
-        # Detaching what is open only marks it: the kernel detaches at the last close, however we end.
+        # Detaching an open device is deferred until its last close, so it is cleaned up however this process exits.
         run('losetup', '--detach', self.node)
         self.probed, self.uuid = None, None
 
@@ -31,7 +31,9 @@ class Disk:
         run('losetup', '--set-capacity', self.node)
 
     def part(self, copy):
-        """The file stays as it is now: a copy takes its name, and what the device writes from now on goes to a file without one."""
+        """Preserves the file's current contents by replacing it with a copy. Later writes go to the unlinked
+        original.
+        """
         self.copy(copy)
         os.replace(copy, self.file)
 
@@ -42,7 +44,9 @@ class Disk:
         os.close(self.open)
 
     def file_system(self):
-        """UUID of the file system. Looked for again only when the disk's first bytes change: a database writes all the time."""
+        """Returns the file system's UUID. Probes again only if the superblock area changes, because databases write
+        constantly.
+        """
         head = os.pread(self.open, SUPERBLOCKS, 0)
         if head != self.probed:
             self.probed = head
@@ -73,7 +77,7 @@ class Disks:
         self.refresh()
 
     def refresh(self):
-        """Makes the links say what is on the disks now."""
+        """Updates the links to match the current disks and their file systems."""
         self._link('by-id', {self.name(disk.volume): disk for disk in self})
         self._link('by-uuid', {disk.file_system(): disk for disk in self if disk.file_system()})
 

@@ -1,4 +1,4 @@
-"""Cinder's driver for volumes that are sparse files, which hypervisors on this machine open by their path."""
+"""A Cinder driver that stores volumes as sparse files, which the local hypervisors open by path."""
 import glob
 import os
 
@@ -10,7 +10,7 @@ import monitor
 
 STATE = '/var/lib/devcloud'
 FOLDER = f'{STATE}/volumes'
-# Copying a volume takes that long at most.
+# The time limit for copying a volume.
 COPY_SECONDS = 300
 
 
@@ -22,7 +22,7 @@ class FileVolumeDriver(driver.VolumeDriver):
         os.makedirs(FOLDER, mode=0o700, exist_ok=True)
 
     def check_for_setup_error(self):
-        """A folder that cannot be made has failed before."""
+        """Does nothing, because a failure to create the folder has already raised an error."""
 
     def create_volume(self, volume):
         _size(volume, volume.size)
@@ -37,7 +37,7 @@ class FileVolumeDriver(driver.VolumeDriver):
     # Copies
 
     def clone_image(self, context, volume, image_location, image_meta, image_service):
-        """An image has no bytes: a volume made from it is told apart by the image's properties, and a server that starts from it finds it empty."""
+        """Creates an empty volume. Images have no data here, so only the image's properties distinguish the volume."""
         self.create_volume(volume)
         return {}, True
 
@@ -60,7 +60,7 @@ class FileVolumeDriver(driver.VolumeDriver):
         return {'driver_volume_type': 'local', 'data': data}
 
     def terminate_connection(self, volume, connector, **options):
-        """The hypervisor closes the file."""
+        """Does nothing, because the hypervisor closes the file."""
 
     def ensure_export(self, context, volume):
         pass
@@ -72,7 +72,7 @@ class FileVolumeDriver(driver.VolumeDriver):
         pass
 
     def _update_volume_stats(self):
-        # Sparse files: what can be promised does not depend on what is free.
+        # The files are sparse, so the reported capacity does not depend on the free disk space.
         name = self.configuration.safe_get('volume_backend_name')
         pool = {'pool_name': name, 'total_capacity_gb': 100000, 'free_capacity_gb': 100000, 'reserved_percentage': 0,
                 'provisioned_capacity_gb': 0, 'max_over_subscription_ratio': 100.0, 'thin_provisioning_support': True,
@@ -86,13 +86,15 @@ def _file(volume):
 
 
 def _copy(volume, file):
-    """A server that has the volume must hold still for it: its machine makes the copy then."""
+    """Copies a volume. If a running server has it attached, that server's machine process pauses it and makes the
+    copy.
+    """
     for attachment in volume.volume_attachment:
         for guest in glob.glob(f'{STATE}/guests/*/{attachment.instance_uuid}'):
             try:
                 return monitor.ask(guest, 'copy', seconds=COPY_SECONDS, volume=volume.id, file=file)
             except monitor.GONE:
-                pass  # it does not run
+                pass  # the server is not running
     return disks.copy(_file(volume), file)
 
 

@@ -1,4 +1,6 @@
-"""The guests of one compute host, as folders: `<host>/<uuid>/` holds what a server is, and its machine's socket while it runs."""
+"""Manages the guests of one compute host. `<host>/<uuid>/` holds a server's files and, while it runs, its monitor
+socket.
+"""
 import glob
 import json
 import os
@@ -17,13 +19,14 @@ import monitor
 from cgroup import Cgroup
 
 STATE = '/var/lib/devcloud'
-# A file per guest: the resolver reads them as they come and go.
+# A folder with one hosts file per guest. The DNS resolver watches it for changes.
 NAMES = '/run/names'
 HINDRANCE = '/run/hindrance'
 MACHINE = f'{os.path.dirname(os.path.abspath(__file__))}/machine'
 POLL_SECONDS = 0.1
 CUT_SECONDS = 30
-# In the folder of a server that has no machine, while it is said to run.
+# A marker file in the folder of a simulated server, which has no machine. It exists while the server counts as
+# running.
 PRETENDED = 'pretended'
 
 
@@ -47,10 +50,11 @@ class Guest:
             return b''
 
     def make(self, instance, injected_files, network_info):
-        """Writes what lasts: the metadata, as Nova gives it to a server with a config drive."""
+        """Writes the server's persistent files: the metadata that Nova would put on a config drive."""
         drive = f'{self.folder}/config-drive'
         os.makedirs(drive, mode=0o700)
-        # Nova takes a subnet's word that it has DHCP, and then tells no address. Nobody serves it here: all that a guest needs to know is on its drive.
+        # Nova omits static addresses if a subnet claims to have DHCP. No DHCP server runs here, so the guest must
+        # get its whole network configuration from the config drive.
         for subnet in (subnet for vif in network_info or [] for subnet in vif['network']['subnets']):
             subnet['meta'].pop('dhcp_server', None)
         builder = ConfigDriveBuilder(
@@ -74,13 +78,13 @@ class Guest:
             }, file)
         _publish(self.uuid, instance, network_info)
         try:
-            # Its mounts are its own, so that they end with it.
+            # Use a private mount namespace, so that the machine's mounts disappear when it exits.
             processutils.execute('unshare', '--mount', MACHINE, self.folder)
         except processutils.ProcessExecutionError as error:
             raise exception.InstancePowerOnFailure(reason=error.stderr.strip().rpartition('\n')[2])
 
     def stop(self, patience=0):
-        """Asks the guest to power off, and after `patience` seconds pulls the plug."""
+        """Asks the guest to power off, and forces it off after `patience` seconds."""
         if os.path.exists(f'{self.folder}/{PRETENDED}'):
             return os.unlink(f'{self.folder}/{PRETENDED}')
         if patience:
@@ -113,7 +117,9 @@ class Guest:
         os.rename(self.folder, self.aside)
 
     def copy(self, other):
-        """What lasts of another host's server, which that host has set aside. The kernel knows whiteouts and opaque folders by what `cp` keeps."""
+        """Copies the persistent files that another host has set aside for this server. `cp` preserves the attributes
+        that mark overlayfs whiteouts and opaque folders.
+        """
         os.makedirs(self.folder, mode=0o700)
         for name in ('config-drive', 'console.log', 'upper'):
             if os.path.exists(f'{other.aside}/{name}'):
@@ -141,7 +147,9 @@ class Guest:
         self._tell('extend', volume=connection_info['data']['volume_id'])
 
     def _tell(self, do, **arguments):
-        """A guest that does not run needs no telling: what it is told comes true at its next start."""
+        """Sends a command to the guest's machine. A stopped guest is skipped, because it picks up the change at its
+        next start.
+        """
         try:
             monitor.ask(self.folder, do, **arguments)
         except monitor.GONE:
@@ -160,7 +168,7 @@ class Guests:
         return {uuid for uuid in self.uuids() if Guest(self.host, uuid).runs()}
 
     def clean(self):
-        """Removes what the machines of a devcloud that was killed left behind: their control groups."""
+        """Removes the cgroups that machines left behind when the devcloud was killed."""
         for uuid in set(self.uuids()) - self.running():
             group = Cgroup(uuid)
             group.kill()
@@ -168,12 +176,12 @@ class Guests:
 
 
 def is_pretended(instance):
-    """A flavor says so: a hundred of its servers cost no more than their rows in databases."""
+    """Returns whether the flavor makes this a simulated server, which never boots and costs only its database rows."""
     return instance.flavor.extra_specs.get('devcloud:boot') == 'none'
 
 
 def disk_bus(instance):
-    """An image's property says it, as for Nova's own driver."""
+    """Returns the disk bus from the image's properties, as Nova's own driver does."""
     bus = instance.system_metadata.get('image_hw_disk_bus', 'virtio')
     if bus not in disks.NAMES:
         raise exception.UnsupportedHardware(model=bus, virt='nspawn')
@@ -181,7 +189,9 @@ def disk_bus(instance):
 
 
 def _tree(instance):
-    """The image's bytes are not used: its property names a tree that every host has."""
+    """Returns the root file system that the image's property names. Every host has it, and the image's data is not
+    used.
+    """
     name = instance.system_metadata.get('image_devcloud_tree', 'debian-12')
     tree = f'{STATE}/images/{name}'
     if not os.path.isdir(tree):
@@ -191,7 +201,9 @@ def _tree(instance):
 
 
 def _publish(uuid, instance, network_info):
-    """Its name in its first network: the resolver answers for one of two servers with the same name."""
+    """Registers the server's name for its first network. If two servers share a name, the resolver returns only one
+    of them.
+    """
     addresses = [ip['address'] for vif in (network_info or [])[:1] for ip in vif.fixed_ips()]
     os.makedirs(NAMES, exist_ok=True)
     with open(f'{NAMES}/{uuid}', 'w') as file:
@@ -201,7 +213,7 @@ def _publish(uuid, instance, network_info):
 
 
 def _hindrance():
-    """A fault that befalls all servers that start from now on."""
+    """Returns the injected boot delay, which applies to every server that starts while it is set."""
     try:
         with open(HINDRANCE) as file:
             return file.read().strip()
@@ -210,7 +222,9 @@ def _hindrance():
 
 
 def _root_device(instance, block_device_info):
-    """Of a server that boots from a volume: the device whose file system takes what the server writes over the image's tree."""
+    """Returns the device that stores the writable root layer of a server that boots from a volume, and otherwise
+    None.
+    """
     if instance.image_ref:
         return None
     return os.path.basename(driver.block_device_info_get_root_device(block_device_info) or instance.root_device_name)

@@ -1,7 +1,8 @@
-"""How Nova's driver talks to a guest's machine: one line of JSON each way over a socket in the guest's folder.
+"""The protocol between Nova's driver and a guest's machine: one JSON line each way, over a socket in the guest's
+folder.
 
-The socket answers as long as the machine runs, so it is also how the driver knows that it does.
-For faults, `monitor.py COMMAND FOLDER... [KEY=VALUE...]` tells one guest after another.
+The socket responds as long as the machine runs, so the driver also uses it as a liveness check. To inject faults,
+`monitor.py COMMAND FOLDER... [KEY=VALUE...]` sends a command to each guest in turn.
 """
 import json
 import os
@@ -9,9 +10,9 @@ import socket
 import sys
 
 SECONDS = 20
-# Longer than copying a guest's volumes takes.
+# The timeout for fault commands. It must exceed the time needed to copy a guest's volumes.
 FAULT_SECONDS = 300
-# No machine, one that was killed, one that ends while it is asked.
+# The errors raised when a machine does not exist, was killed, or exits during a request.
 GONE = (FileNotFoundError, ConnectionError, json.JSONDecodeError)
 
 
@@ -33,13 +34,13 @@ def answer(server, commands):
         try:
             request = json.loads(stream.readline())
             reply = {'result': commands[request.pop('do')](**request)}
-        except Exception as error:  # the machine outlives whatever a request does
+        except Exception as error:  # a failed request must not stop the machine
             reply = {'error': f'{type(error).__name__}: {error}'}
         try:
             stream.write(json.dumps(reply) + '\n')
             stream.flush()
         except OSError:
-            pass  # who asked does not wait for the answer any more
+            pass  # the client has disconnected
 
 
 def ask(folder, do, seconds=SECONDS, **arguments):

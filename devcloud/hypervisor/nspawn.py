@@ -1,4 +1,4 @@
-"""Nova's driver for servers that are systemd-nspawn machines. A server's folder is in guests.py."""
+"""A Nova driver that runs servers as systemd-nspawn machines. guests.py manages each server's folder."""
 import os
 import time
 
@@ -23,7 +23,7 @@ WATCH_SECONDS = 1
 class NspawnDriver(driver.ComputeDriver):
     capabilities = dict(driver.ComputeDriver.capabilities, supports_attach_interface=True, supports_extend_volume=True,
                         supports_image_type_raw=True)
-    # More than any laptop has: what the scheduler decides must not depend on where the devcloud runs.
+    # Fixed, generous capacity, so that scheduling does not depend on the machine that runs the devcloud.
     resources = {'VCPU': 64, 'MEMORY_MB': 65536, 'DISK_GB': 2000}
 
     def __init__(self, virtapi, read_only=False):
@@ -35,7 +35,7 @@ class NspawnDriver(driver.ComputeDriver):
         utils.spawn(self._watch)
 
     def _watch(self):
-        """Tells Nova of guests that power off by themselves."""
+        """Notifies Nova when a guest powers itself off."""
         before = set()
         while True:
             running = self.guests.running()
@@ -44,7 +44,7 @@ class NspawnDriver(driver.ComputeDriver):
             before = running
             time.sleep(WATCH_SECONDS)
 
-    # What Nova asks about this host
+    # Host information
 
     def get_available_nodes(self, refresh=False):
         return [CONF.host]
@@ -73,7 +73,7 @@ class NspawnDriver(driver.ComputeDriver):
         return self.guests.uuids()
 
     def list_instances(self):
-        """Only ever counted."""
+        """Returns UUIDs instead of names, because Nova only counts the result."""
         return self.guests.uuids()
 
     def instance_exists(self, instance):
@@ -88,7 +88,7 @@ class NspawnDriver(driver.ComputeDriver):
     def get_console_output(self, context, instance):
         return _guest(instance).console()
 
-    # A server's life
+    # Server lifecycle
 
     def spawn(self, context, instance, image_meta, injected_files, admin_password, allocations, network_info=None,
               block_device_info=None, power_on=True, accel_info=None):
@@ -135,7 +135,7 @@ class NspawnDriver(driver.ComputeDriver):
     def resume_state_on_host_boot(self, context, instance, network_info, block_device_info=None):
         self.power_on(context, instance, network_info, block_device_info)
 
-    # Another flavor: the host where the server was keeps what it had until the user confirms or reverts
+    # Resizing: the source host keeps the server's files until the user confirms or reverts
 
     def migrate_disk_and_power_off(self, context, instance, dest, flavor, network_info, block_device_info=None,
                                    timeout=0, retry_interval=0):
@@ -164,7 +164,7 @@ class NspawnDriver(driver.ComputeDriver):
         if power_on:
             guest.start(instance, network_info, block_device_info)
 
-    # Its links
+    # Network interfaces
 
     def attach_interface(self, context, instance, image_meta, vif):
         _guest(instance).plug(vif)
@@ -173,10 +173,10 @@ class NspawnDriver(driver.ComputeDriver):
         _guest(instance).unplug(vif)
 
     def plug_vifs(self, instance, network_info):
-        """A guest's machine plugs its links when it starts."""
+        """Does nothing, because a guest's machine creates its interfaces when it starts."""
 
     def unplug_vifs(self, instance, network_info):
-        """They vanish with the machine."""
+        """Does nothing, because the interfaces disappear with the machine."""
 
     # Volumes
 
@@ -205,7 +205,7 @@ class NspawnDriver(driver.ComputeDriver):
 
 
 def _letters(instance):
-    """How the kernel's names of its disks begin."""
+    """Returns the prefix of the kernel's device names for the instance's disks."""
     return {'virtio': 'vd', 'scsi': 'sd'}[disk_bus(instance)]
 
 

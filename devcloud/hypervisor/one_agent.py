@@ -1,4 +1,6 @@
-"""Neutron's mechanism driver for linuxbridge, where one agent serves every compute host: they all are this machine."""
+"""A Neutron linuxbridge mechanism driver in which one agent serves all compute hosts, because they share one
+machine.
+"""
 import types
 
 from neutron.plugins.ml2 import plugin
@@ -10,10 +12,11 @@ from sqlalchemy import orm
 
 class OneAgentMechanismDriver(mech_linuxbridge.LinuxbridgeMechanismDriver):
     def initialize(self):
-        # Neutron fails each listing of ports until it has asked its database for something else: the columns it
-        # names come into being with the first query.
+        # Listing ports fails until Neutron has run some other query, because the columns that the listing uses are
+        # mapped lazily. Map them now.
         orm.configure_mappers()
-        # Only where the plugin looks the class up: in its own module it names itself.
+        # Replace the class only in the plugin's namespace, because the original refers to itself by name in its
+        # module.
         plugin.rpc = types.SimpleNamespace(**{**vars(rpc), 'RpcCallbacks': AnyHostCallbacks})
 
     def bind_port(self, context):
@@ -26,7 +29,7 @@ class OneAgentMechanismDriver(mech_linuxbridge.LinuxbridgeMechanismDriver):
 
 
 class AnyHostCallbacks(rpc.RpcCallbacks):
-    """Neutron answers an agent only about ports bound to the agent's host. Here no host is asked for."""
+    """Skips Neutron's check that a port is bound to the host of the requesting agent."""
 
     def _get_device_details(self, rpc_context, agent_id, host, device, port_context):
         return super()._get_device_details(rpc_context, agent_id, port_context.host, device, port_context)

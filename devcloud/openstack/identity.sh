@@ -1,5 +1,5 @@
 #!/bin/bash
-# Keystone's administrator and the catalog's first entry. Argument: Keystone's URL.
+# Creates Keystone's administrator and the first catalog entry. Argument: Keystone's URL.
 set -euo pipefail
 OS_BOOTSTRAP_PASSWORD=$(sed 's/.*"admin":"\([^"]*\)".*/\1/' /etc/devcloud/secrets.json)
 export OS_BOOTSTRAP_PASSWORD

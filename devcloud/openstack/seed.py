@@ -1,5 +1,6 @@
-"""What an operator would set up once: `users` when only keystone runs, `zones` when every host is up, `cloud` beside it;
-and `pools`, which waits until a volume can be placed."""
+"""Performs an operator's one-time setup. `users` needs only Keystone. `zones` needs every host, and `cloud` can run
+in parallel with it. `pools` waits until volumes can be scheduled.
+"""
 import json
 import sys
 import time
@@ -51,7 +52,8 @@ def cloud(cloud):
         cloud.compute.create_flavor(name=name, vcpus=cpus, ram=memory, disk=disk)
     pretended = cloud.compute.create_flavor(name='m1.none', vcpus=1, ram=64, disk=1)
     cloud.compute.create_flavor_extra_specs(pretended, {'devcloud:boot': 'none'})
-    # An image's bytes are never read: the property names the tree that a guest's root is laid over. Debian 13 has its disks on the second bus that clouds use.
+    # Image data is never read: a property names the guest's base file system. Debian 13 uses the other disk bus that
+    # is common in clouds, so that both are tested.
     for name in IMAGES:
         system, version = name.split('-')
         cloud.image.create_image(name, data=b'\0' * 4096, disk_format='raw', container_format='bare',
@@ -91,7 +93,7 @@ def zones(cloud):
 
 
 def pools(cloud):
-    """Cinder's scheduler places no volume before it heard of a backend, and answers with an error until then."""
+    """Waits until Cinder's scheduler has discovered a backend. Until then, creating a volume fails."""
     until = time.monotonic() + 120
     while not list(cloud.block_storage.backend_pools()):
         if time.monotonic() > until:

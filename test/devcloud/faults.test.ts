@@ -108,7 +108,7 @@ describe("faults", function () {
   });
 
   it("a name that no server has is refused, and nothing happens to the others", async () => {
-    await rejects(powerCut(["right", "middle"]), /no server is called middle/);
+    await rejects(powerCut(["right", "middle"]), /no server is named middle/);
     equal(await servers.ssh("right", "hostname"), "right");
   });
 

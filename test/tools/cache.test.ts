@@ -75,7 +75,7 @@ describe("the cache of what is built", function () {
     assert.equal(readFileSync(log(), "utf8"), "built\n");
     assert.ok(existsSync(join(place(first.stdout)!, "slept")));
     assert.equal(place(first.stdout), place(second.stdout));
-    assert.match(first.stdout + second.stdout, /another run is at it, waiting for it/);
+    assert.match(first.stdout + second.stdout, /waiting for another process to finish the same build/);
   });
 
   for (const signal of ["SIGINT", "SIGTERM"] as const)

@@ -89,7 +89,7 @@ describe("the apt repository with Cassandra", function () {
     await withPrograms(["sh", "rm", "flock"], scratch, () =>
       rejects(
         cassandraRepository("5.0", () => undefined),
-        /^Error: .* lacks mvn, gpg, dpkg-deb: run "sudo apt-get install maven gnupg dpkg"\.$/,
+        /^Error: .* are missing: mvn, gpg, dpkg-deb\. Run "sudo apt-get install maven gnupg dpkg"\.$/,
       ),
     );
   });

@@ -180,9 +180,9 @@ describe("the choice of the engine", () => {
 
   it("asks for Go where something is to be built and Go is missing or too old", async () => {
     install("bin", ...official);
-    await assert.rejects(choose(), /this machine has none. Install Go 1.21 or newer/);
+    await assert.rejects(choose(), /because Go is not installed. Install Go 1.21 or newer/);
     install("bin", "go");
-    await assert.rejects(choose(), /the 1.19.8 of this machine is too old. Install Go 1.21 or newer/);
+    await assert.rejects(choose(), /because Go 1.19.8 is too old. Install Go 1.21 or newer/);
   });
 });
 

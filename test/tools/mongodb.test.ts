@@ -22,10 +22,10 @@ describe("the apt repository with MongoDB", () => {
     );
 
   it("says which of Debian's programs a machine lacks that cannot make it", () =>
-    lacks(/^Error: .* lacks strip, .*: run "sudo apt-get install binutils .*"\.$/));
+    lacks(/^Error: .* are missing: strip, .*\. Run "sudo apt-get install binutils .*"\.$/));
 
   it("says how a person gets micromamba", async () => {
     for (const name of ["strip", "gpg", "dpkg-deb"]) symlinkSync("/bin/true", join(scratch, name));
-    await lacks(/^Error: .* lacks micromamba, .*: install it as its documentation says \(https:.*\)/);
+    await lacks(/^Error: .* micromamba is not on the PATH\. Install it as described at https:.*/);
   });
 });

@@ -10,7 +10,7 @@ const packages: Record<string, string> = {
 const version = (module: string) =>
   new RegExp(`\\s${module} v(\\S+)`).exec(readFileSync(join(__dirname, "go.mod"), "utf8"))![1]!;
 
-/** A folder with the named programs of the engine, which one module holds. */
+/** Builds the named engine programs, which share one Go module, and returns the folder that contains them. */
 export function enginePrograms(names: string[], progress: Progress): Promise<string> {
   return goBuild(
     {

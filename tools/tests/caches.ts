@@ -1,4 +1,5 @@
-// The downloads and builds that tiers need. A test also builds what it lacks, but within its own time limit.
+// The downloads and builds that each test tier needs. A test builds any that are missing, but that counts against its
+// time limit.
 import { guestImage, images, preparedImage } from "../../devcloud/image";
 import { controlPlaneTree } from "../../devcloud/tree";
 import { perconaRepositories } from "../../test/percona/repository";

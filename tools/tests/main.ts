@@ -13,12 +13,14 @@ const log = (line: string): void => console.log(`[${((Date.now() - began) / 60_0
 /** A failure in one of these tiers ends the run early. */
 const quickTiers = ["check", "unit"];
 
-/** Runs the jobs. Returns the results of those that started: after a signal or a quick failure, no more do. */
+/**
+ * Runs the jobs and returns the results of those that started. No more start after a signal or a quick-tier failure.
+ */
 async function runAll(jobs: Job[], isSerial: boolean): Promise<Result[]> {
   const results: Result[] = [];
   let isStopped = false;
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => (isStopped = true));
-  // Every job waits at times, so the cores stay busy only with some more work than they can do.
+  // Jobs spend some time waiting, so oversubscribe the cores slightly to keep them busy.
   await schedule(jobs, isSerial ? 0 : availableParallelism() + 0.5, async (job) => {
     if (isStopped) return;
     if (isSerial) log(`started ${job.name}`);
@@ -33,14 +35,14 @@ async function runAll(jobs: Job[], isSerial: boolean): Promise<Result[]> {
   return results;
 }
 
-/** Removes the guests of a job, also if it was killed. */
+/** Removes the guests of a job, even if the job was killed. */
 const removeDevcloud = (job: Job): Promise<Result> =>
   runJob({ ...job, name: "devcloud down", args: [...process.execArgv, "devcloud/main.ts", "down"], minutes: 5 }, false);
 
 async function main([command = "", ...names]: string[]): Promise<boolean> {
   // Each running build and job listens for signals.
   process.setMaxListeners(100);
-  // Tests remove their devcloud, which must not be the one that a contributor works with.
+  // Tests delete their devcloud, so keep it separate from the contributor's.
   process.env.DEVCLOUD = ".devcloud.test";
   process.env.QUICK = command === "full" ? "0" : "1";
   if (command === "full") log(`SEED=${(process.env.SEED ??= String(Math.floor(Date.now() / 86_400_000)))}`);

@@ -21,7 +21,7 @@ export const programs =
   () =>
     names.filter((name) => !isInstalled(name)).join(", ") || undefined;
 
-/** An engine that is not installed is built with Go. */
+/** Requires either Pulumi or Go, which can build it. */
 export const pulumi: Need = () => (isInstalled("pulumi") || isInstalled("go") ? undefined : "pulumi or go");
 
 /** Returns a sentence that lists the unmet needs, or undefined if all are met. */
