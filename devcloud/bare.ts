@@ -54,9 +54,9 @@ export class BareGuests {
     const number = 10 + this.names.indexOf(name);
     const address = this.container.place.gateway.replace(/\d+$/, String(number));
     const [server, volume] = [randomUUID(), volumeSize > 0 ? randomUUID() : ""];
-    const home = join(this.folder, "state/guests", server);
-    mkdirSync(join(home, "config-drive"), { recursive: true });
-    await this.writeRootDisk(join(home, "upper"), spec, address);
+    const guestFolder = join(this.folder, "state/guests", server);
+    mkdirSync(join(guestFolder, "config-drive"), { recursive: true });
+    await this.writeRootDisk(join(guestFolder, "upper"), spec, address);
     if (volume) {
       const file = join(this.folder, "state/volumes", volume);
       writeFileSync(file, "");
@@ -72,7 +72,7 @@ export class BareGuests {
       nics: [{ tap: `tap${server.slice(0, 8)}`, mac: `fa:16:3e:00:00:${number}`, mtu: 1500, bridge }],
       disks: volume ? [{ device: "vdb", volume, file: `${state}/volumes/${volume}` }] : [],
     };
-    writeFileSync(join(home, "machine.json"), JSON.stringify(machine));
+    writeFileSync(join(guestFolder, "machine.json"), JSON.stringify(machine));
     writeFileSync(inside(this.container, `/run/names/${name}`), `${address} ${name}\n`);
     await exec(this.container, ["unshare", "--mount", `${hypervisor}/machine`, `${state}/guests/${server}`]);
     return { name, address, server, volume };

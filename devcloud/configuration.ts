@@ -20,23 +20,23 @@ interface Secrets {
   queue: string;
 }
 
-function secrets(file: string): Secrets {
+function loadOrCreateSecrets(file: string): Secrets {
   if (!existsSync(file)) {
     const password = () => randomBytes(16).toString("hex");
-    const made: Secrets = {
+    const generated: Secrets = {
       admin: password(),
       member: password(),
       service: password(),
       database: password(),
       queue: password(),
     };
-    writeFileSync(file, JSON.stringify(made), { mode: 0o600 });
+    writeFileSync(file, JSON.stringify(generated), { mode: 0o600 });
   }
   return JSON.parse(readFileSync(file, "utf8")) as Secrets;
 }
 
 /** Creates Keystone's staged key and primary key, unless they exist. */
-function keys(repository: string): void {
+function ensureKeystoneKeys(repository: string): void {
   mkdirSync(repository, { recursive: true, mode: 0o700 });
   for (const name of ["0", "1"].map((number) => join(repository, number)))
     if (!existsSync(name)) writeFileSync(name, `${randomBytes(32).toString("base64url")}=`, { mode: 0o600 });
@@ -46,17 +46,17 @@ function keys(repository: string): void {
  * Writes the configuration of every daemon into `etc`. Also writes the users' clouds.yaml, both to `clouds` for use on
  * the host and into `etc` for use in the container.
  */
-export function configure(etc: string, clouds: string, place: Place, { proxy }: Mirror): void {
-  for (const repository of ["fernet", "credential"]) keys(join(etc, repository));
-  const passwords = secrets(join(etc, "secrets.json"));
-  const { api } = place;
+export function configure(etc: string, clouds: string, network: Place, { proxy }: Mirror): void {
+  for (const repository of ["fernet", "credential"]) ensureKeystoneKeys(join(etc, repository));
+  const passwords = loadOrCreateSecrets(join(etc, "secrets.json"));
+  const { api } = network;
   const data = {
     secrets: passwords,
     api,
-    address: place.inside,
+    address: network.inside,
     queue: `rabbit://openstack:${passwords.queue}@127.0.0.1:5672/`,
-    daemons: daemonsAt(place),
-    place,
+    daemons: daemonsAt(network),
+    place: network,
     proxy,
     served,
   };
@@ -75,18 +75,18 @@ export function configure(etc: string, clouds: string, place: Place, { proxy }: 
   }
   for (const host of Object.keys(hosts))
     write(`${host}.conf`, `[DEFAULT]\nhost = ${host}\nstate_path = /var/lib/devcloud/nova/${host}\n`);
-  write("seed.json", JSON.stringify({ secrets: passwords, api, network: place, hosts, images: Object.keys(images) }));
+  write("seed.json", JSON.stringify({ secrets: passwords, api, network, hosts, images: Object.keys(images) }));
   const entries = {
-    devcloud: cloud(api, "devcloud", passwords.member),
-    "devcloud-other": cloud(api, "other", passwords.member),
-    "devcloud-admin": cloud(api, "admin", passwords.admin),
+    devcloud: cloudEntry(api, "devcloud", passwords.member),
+    "devcloud-other": cloudEntry(api, "other", passwords.member),
+    "devcloud-admin": cloudEntry(api, "admin", passwords.admin),
   };
   for (const file of [clouds, join(etc, "clouds.yaml")])
     writeFileSync(file, stringify({ clouds: entries }), { mode: 0o600 });
 }
 
 /** Returns a clouds.yaml entry. Each user has a project of the same name. */
-const cloud = (api: string, user: string, password: string) => ({
+const cloudEntry = (api: string, user: string, password: string) => ({
   region_name: "RegionOne",
   interface: "public",
   identity_api_version: 3,

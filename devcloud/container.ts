@@ -14,7 +14,7 @@ export interface Container {
 
 export const supervisorSocket = "/run/supervisor.sock";
 
-const record = (folder: string) => join(folder, "container.json");
+const recordFile = (folder: string) => join(folder, "container.json");
 
 /** Returns a process's start time (field 22 of /proc/<pid>/stat), which identifies it even if its PID is reused. */
 function startTime(pid: number): string | undefined {
@@ -28,7 +28,9 @@ function startTime(pid: number): string | undefined {
 /** Returns the container of the devcloud in `folder`, if it is running. */
 export function running(folder: string): Container | undefined {
   try {
-    const { pid, place, started } = JSON.parse(readFileSync(record(folder), "utf8")) as Container & { started: string };
+    const { pid, place, started } = JSON.parse(readFileSync(recordFile(folder), "utf8")) as Container & {
+      started: string;
+    };
     return startTime(pid) === started ? { pid, place } : undefined;
   } catch {
     return undefined;
@@ -64,18 +66,18 @@ export async function start(folder: string, place: Place, { tree, packages, imag
     reject: false,
   });
   outer.unref();
-  const ended = outer.then(() => {
+  const exited = outer.then(() => {
     throw new Error(`the container exited: ${readFileSync(log, "utf8").trim().split("\n").pop()} (${log})`);
   });
-  return Promise.race([ended, supervised(folder, place, outer.pid!)]);
+  return Promise.race([exited, waitForSupervisor(folder, place, outer.pid!)]);
 }
 
-async function supervised(folder: string, place: Place, outer: number): Promise<Container> {
+async function waitForSupervisor(folder: string, place: Place, outer: number): Promise<Container> {
   const pid = await eventually("the container's init process", 10, async () => {
     const [child] = readFileSync(`/proc/${outer}/task/${outer}/children`, "utf8").split(" ");
     return child ? Number(child) : undefined;
   });
-  writeFileSync(record(folder), JSON.stringify({ pid, place, started: startTime(pid) }), { mode: 0o600 });
+  writeFileSync(recordFile(folder), JSON.stringify({ pid, place, started: startTime(pid) }), { mode: 0o600 });
   // Until pivot_root, the container shares the host's root, where the socket could belong to the host's supervisor.
   const container: Container = { pid, place };
   const files = ["/etc/devcloud", supervisorSocket].map((path) => inside(container, path));
@@ -93,7 +95,7 @@ export async function stop(folder: string): Promise<void> {
     process.kill(container.pid, "SIGKILL");
     await eventually("the container to exit", 30, async () => (running(folder) ? undefined : true));
   }
-  rmSync(record(folder), { force: true });
+  rmSync(recordFile(folder), { force: true });
 }
 
 /** Runs a command in the container, as root. */

@@ -28,47 +28,52 @@ export interface Job {
 export const hosts: Record<string, string> = { host1: "az1", host2: "az1", host3: "az2", host4: "az2", host5: "az3" };
 
 const etc = "/etc/devcloud";
-const service = (program: string, ...files: string[]) =>
+const serviceCommand = (program: string, ...files: string[]) =>
   [program, ...files.map((file) => `--config-file ${etc}/${file}`)].join(" ");
 const agents = {
   l3: "neutron.cmd.eventlet.agents.l3",
   linuxbridge: "neutron.cmd.eventlet.plugins.linuxbridge_neutron_agent",
 };
-const agent = (name: keyof typeof agents, ...files: string[]) =>
-  service(`/opt/devcloud/hypervisor/neutron-agent ${agents[name]}`, ...files);
-const port = (address: string, number: number) =>
-  `until exec 3<>/dev/tcp/${address}/${number}; do sleep 0.2; done 2>/dev/null`;
-const sql = (query: string) => `mariadb --defaults-file=${etc}/mariadb.cnf --delimiter=// -e "${query}"`;
+const agentCommand = (name: keyof typeof agents, ...files: string[]) =>
+  serviceCommand(`/opt/devcloud/hypervisor/neutron-agent ${agents[name]}`, ...files);
+const waitForPortScript = (address: string, port: number) =>
+  `until exec 3<>/dev/tcp/${address}/${port}; do sleep 0.2; done 2>/dev/null`;
+const sqlCommand = (query: string) => `mariadb --defaults-file=${etc}/mariadb.cnf --delimiter=// -e "${query}"`;
 
 /**
  * Returns a command that waits for a row to exist. It polls inside the database, which is cheaper than a client loop.
  */
-const appears = (table: string, condition: string) =>
-  sql(`begin not atomic while not exists(select 1 from ${table} where ${condition}) do do sleep(0.3); end while; end`);
+const waitForRowScript = (table: string, condition: string) =>
+  sqlCommand(
+    `begin not atomic while not exists(select 1 from ${table} where ${condition}) do do sleep(0.3); end while; end`,
+  );
 
 /** Returns an SQL condition that the timestamp is later than the database's start. Older rows are from earlier runs. */
-const recent = (column: string) =>
+const sinceDatabaseStart = (column: string) =>
   `${column} > utc_timestamp() - interval (select variable_value from information_schema.global_status where variable_name = 'uptime') second`;
 
-const reported = (database: string, condition: string) =>
-  appears(`${database}.services`, `${condition} and ${recent("greatest(created_at, coalesce(updated_at, 0))")}`);
+const waitForServiceScript = (database: string, condition: string) =>
+  waitForRowScript(
+    `${database}.services`,
+    `${condition} and ${sinceDatabaseStart("greatest(created_at, coalesce(updated_at, 0))")}`,
+  );
 
 /**
  * Returns a uWSGI command. uWSGI closes each connection after the response, so it must send `Connection: close`.
  * Otherwise keep-alive clients fail at random.
  */
-const wsgi = (address: string, number: number, file: string, threads: number) =>
-  `uwsgi --http-socket ${address}:${number} --plugins python3 --enable-threads ` +
+const uwsgiCommand = (address: string, port: number, file: string, threads: number) =>
+  `uwsgi --http-socket ${address}:${port} --plugins python3 --enable-threads ` +
   `--die-on-term --no-orphans --buffer-size 65535 --need-app --processes 1 --threads ${threads} ` +
   `--add-header "Connection: close" --disable-logging --wsgi-file ${file}`;
 
-const seed = (part: string) => `python3 /opt/devcloud/openstack/seed.py ${part}`;
+const seedCommand = (part: string) => `python3 /opt/devcloud/openstack/seed.py ${part}`;
 
 export const database: Daemon = {
   name: "mariadb",
   command: `mariadbd --defaults-file=${etc}/mariadb.cnf`,
   needs: [],
-  ready: `until ${sql("select 1")}; do sleep 0.2; done 2>/dev/null`,
+  ready: `until ${sqlCommand("select 1")}; do sleep 0.2; done 2>/dev/null`,
 };
 
 /**
@@ -77,15 +82,15 @@ export const database: Daemon = {
  */
 export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
   // An open port is not enough: a worker that briefly outlives its killed parent accepts connections but never replies.
-  const answers = (number: number) =>
-    `${port(inside, number)}; until curl -s -o /dev/null ${api}:${number}/; do sleep 0.5; done`;
+  const waitForHttpScript = (port: number) =>
+    `${waitForPortScript(inside, port)}; until curl -s -o /dev/null ${api}:${port}/; do sleep 0.5; done`;
   return [
     database,
     {
       name: "memcached",
       command: "memcached -u root -l 127.0.0.1 -p 11211 -U 0 -m 64",
       needs: [],
-      ready: port("127.0.0.1", 11211),
+      ready: waitForPortScript("127.0.0.1", 11211),
     },
     {
       name: "rabbitmq",
@@ -95,7 +100,7 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
         'RABBITMQ_NODENAME="devcloud@localhost",RABBITMQ_DIST_PORT="25672",ERL_EPMD_ADDRESS="127.0.0.1",' +
         'RABBITMQ_SERVER_ADDITIONAL_ERL_ARGS="-kernel inet_dist_use_interface {127,0,0,1} +sbwt none +S 2:2"',
       needs: [],
-      ready: port("127.0.0.1", 5672),
+      ready: waitForPortScript("127.0.0.1", 5672),
     },
     {
       name: "package-cache",
@@ -104,54 +109,65 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
     },
     {
       name: "keystone",
-      command: wsgi(inside, 5000, "/usr/bin/keystone-wsgi-public", 8),
+      command: uwsgiCommand(inside, 5000, "/usr/bin/keystone-wsgi-public", 8),
       environment: `OS_KEYSTONE_CONFIG_FILES="${etc}/keystone.conf"`,
       needs: ["mariadb", "memcached"],
-      ready: answers(5000),
+      ready: waitForHttpScript(5000),
     },
     {
       name: "placement",
-      command: wsgi(inside, 8778, "/usr/bin/placement-api", 4),
+      command: uwsgiCommand(inside, 8778, "/usr/bin/placement-api", 4),
       environment: `OS_PLACEMENT_CONFIG_DIR="${etc}"`,
       needs: ["mariadb"],
-      ready: answers(8778),
+      ready: waitForHttpScript(8778),
     },
-    { name: "glance", command: service("glance-api", "glance-api.conf"), needs: ["mariadb"], ready: answers(9292) },
+    {
+      name: "glance",
+      command: serviceCommand("glance-api", "glance-api.conf"),
+      needs: ["mariadb"],
+      ready: waitForHttpScript(9292),
+    },
     {
       name: "neutron",
-      command: service("neutron-server", "neutron.conf", "ml2.ini"),
+      command: serviceCommand("neutron-server", "neutron.conf", "ml2.ini"),
       needs: ["mariadb", "rabbitmq"],
-      ready: answers(9696),
+      ready: waitForHttpScript(9696),
     },
     {
       name: "linuxbridge-agent",
-      command: agent("linuxbridge", "neutron.conf", "linuxbridge.ini"),
+      command: agentCommand("linuxbridge", "neutron.conf", "linuxbridge.ini"),
       environment: 'PATH="/opt/devcloud/hypervisor/bin:/usr/sbin:/usr/bin:/sbin:/bin"',
       needs: ["neutron"],
-      ready: appears("neutron.agents", `agent_type = 'Linux bridge agent' and ${recent("heartbeat_timestamp")}`),
+      ready: waitForRowScript(
+        "neutron.agents",
+        `agent_type = 'Linux bridge agent' and ${sinceDatabaseStart("heartbeat_timestamp")}`,
+      ),
     },
     {
       name: "l3-agent",
-      command: agent("l3", "neutron.conf", "l3.ini"),
+      command: agentCommand("l3", "neutron.conf", "l3.ini"),
       needs: ["neutron"],
-      ready: appears("neutron.agents", `agent_type = 'L3 agent' and ${recent("heartbeat_timestamp")}`),
+      ready: waitForRowScript(
+        "neutron.agents",
+        `agent_type = 'L3 agent' and ${sinceDatabaseStart("heartbeat_timestamp")}`,
+      ),
     },
     {
       name: "nova-conductor",
-      command: service("nova-conductor", "nova.conf"),
+      command: serviceCommand("nova-conductor", "nova.conf"),
       needs: ["users", "rabbitmq"],
-      ready: reported("nova", "services.binary = 'nova-conductor'"),
+      ready: waitForServiceScript("nova", "services.binary = 'nova-conductor'"),
     },
-    { name: "nova-scheduler", command: service("nova-scheduler", "nova.conf"), needs: ["users", "rabbitmq"] },
+    { name: "nova-scheduler", command: serviceCommand("nova-scheduler", "nova.conf"), needs: ["users", "rabbitmq"] },
     {
       name: "nova-api",
-      command: service("/opt/devcloud/hypervisor/nova-api", "nova.conf"),
+      command: serviceCommand("/opt/devcloud/hypervisor/nova-api", "nova.conf"),
       needs: ["mariadb", "rabbitmq"],
-      ready: answers(8774),
+      ready: waitForHttpScript(8774),
     },
     {
       name: "nova-compute",
-      command: `${service("/opt/devcloud/hypervisor/nova-compute", "nova.conf")} -- ${Object.keys(hosts)
+      command: `${serviceCommand("/opt/devcloud/hypervisor/nova-compute", "nova.conf")} -- ${Object.keys(hosts)
         .map((host) => `${etc}/${host}.conf`)
         .join(" ")}`,
       needs: ["nova-conductor", "placement"],
@@ -159,24 +175,28 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
       // checks every two seconds.
       ready: Object.keys(hosts)
         .flatMap((host) => [
-          reported("nova", `services.binary = 'nova-compute' and host = '${host}'`),
-          appears("placement.resource_providers", `name = '${host}'`),
-          appears("nova_api.host_mappings", `host = '${host}'`),
+          waitForServiceScript("nova", `services.binary = 'nova-compute' and host = '${host}'`),
+          waitForRowScript("placement.resource_providers", `name = '${host}'`),
+          waitForRowScript("nova_api.host_mappings", `host = '${host}'`),
         ])
         .join(" && "),
     },
     {
       name: "cinder-api",
-      command: `${wsgi(inside, 8776, "/usr/bin/cinder-wsgi", 8)} --pyargv "--config-file ${etc}/cinder.conf"`,
+      command: `${uwsgiCommand(inside, 8776, "/usr/bin/cinder-wsgi", 8)} --pyargv "--config-file ${etc}/cinder.conf"`,
       needs: ["mariadb", "rabbitmq"],
-      ready: answers(8776),
+      ready: waitForHttpScript(8776),
     },
-    { name: "cinder-scheduler", command: service("cinder-scheduler", "cinder.conf"), needs: ["mariadb", "rabbitmq"] },
+    {
+      name: "cinder-scheduler",
+      command: serviceCommand("cinder-scheduler", "cinder.conf"),
+      needs: ["mariadb", "rabbitmq"],
+    },
     {
       name: "cinder-volume",
-      command: service("/opt/devcloud/hypervisor/cinder-volume", "cinder.conf"),
+      command: serviceCommand("/opt/devcloud/hypervisor/cinder-volume", "cinder.conf"),
       needs: ["mariadb", "rabbitmq"],
-      ready: reported("cinder", "services.binary = 'cinder-volume'"),
+      ready: waitForServiceScript("cinder", "services.binary = 'cinder-volume'"),
     },
     {
       name: "dns",
@@ -191,9 +211,14 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
 /** Returns the setup jobs: shell scripts, and the steps of `seed.py`, which uses the OpenStack SDK. */
 export const jobsAt = ({ api }: Place): Job[] => [
   { name: "identity", run: `bash /opt/devcloud/openstack/identity.sh ${api}:5000/v3/`, needs: ["mariadb"], once: true },
-  { name: "users", run: seed("users"), needs: ["keystone", "identity"], once: true },
-  { name: "cloud", run: seed("cloud"), needs: ["users", "nova-api", "glance", "neutron", "cinder-api"], once: true },
-  { name: "zones", run: seed("zones"), needs: ["nova-api", "nova-compute"], once: true },
-  { name: "pools", run: seed("pools"), needs: ["users", "cinder-api", "cinder-scheduler", "cinder-volume"] },
+  { name: "users", run: seedCommand("users"), needs: ["keystone", "identity"], once: true },
+  {
+    name: "cloud",
+    run: seedCommand("cloud"),
+    needs: ["users", "nova-api", "glance", "neutron", "cinder-api"],
+    once: true,
+  },
+  { name: "zones", run: seedCommand("zones"), needs: ["nova-api", "nova-compute"], once: true },
+  { name: "pools", run: seedCommand("pools"), needs: ["users", "cinder-api", "cinder-scheduler", "cinder-volume"] },
   { name: "gateway", run: "bash /opt/devcloud/container/gateway.sh", needs: ["cloud"] },
 ];

@@ -12,23 +12,23 @@ interface Server {
 }
 
 export async function freeze(container: Container, names: string[]): Promise<void> {
-  await tell(container, "freeze", await find(container, names));
+  await sendMonitorCommand(container, "freeze", await findServers(container, names));
 }
 
 export async function thaw(container: Container, names: string[]): Promise<void> {
-  await tell(container, "thaw", await find(container, names));
+  await sendMonitorCommand(container, "thaw", await findServers(container, names));
 }
 
 /** Simulates a power loss. All servers are frozen first, so that none of them sees another one fail. */
 export async function powerCut(container: Container, names: string[]): Promise<void> {
-  const servers = await find(container, names);
-  await tell(container, "freeze", servers);
-  await Promise.all(servers.map((server) => tell(container, "lose_power", [server])));
-  await settled(container, names, "stopped");
+  const servers = await findServers(container, names);
+  await sendMonitorCommand(container, "freeze", servers);
+  await Promise.all(servers.map((server) => sendMonitorCommand(container, "lose_power", [server])));
+  await waitForState(container, names, "stopped");
 }
 
 export async function powerOn(container: Container, names: string[]): Promise<void> {
-  const servers = await find(container, names);
+  const servers = await findServers(container, names);
   await exec(container, [
     "openstack",
     "--os-cloud",
@@ -37,38 +37,38 @@ export async function powerOn(container: Container, names: string[]): Promise<vo
     "start",
     ...servers.map(({ id }) => id),
   ]);
-  await settled(container, names, "active");
+  await waitForState(container, names, "active");
 }
 
 /** Uses up all free space on the volume that a server has mounted on `point`, so that writes to it fail. */
 export async function fillDisk(container: Container, name: string, point: string): Promise<void> {
-  await tell(container, "fill", await find(container, [name]), `point=${point}`);
+  await sendMonitorCommand(container, "fill", await findServers(container, [name]), `point=${point}`);
 }
 
 /**
  * Delays the boot of servers that start from now on by a number of seconds. With "never", they never finish booting.
  */
-export async function hinderBoots(container: Container, hindrance: number | "never"): Promise<void> {
-  if (hindrance !== "never" && !(hindrance >= 0))
-    throw new Error(`the boot delay must be a non-negative number of seconds or "never", but got ${hindrance}`);
-  await run(container, hindrance === 0 ? "rm -f /run/hindrance" : `echo ${hindrance} >/run/hindrance`);
+export async function hinderBoots(container: Container, delay: number | "never"): Promise<void> {
+  if (delay !== "never" && !(delay >= 0))
+    throw new Error(`the boot delay must be a non-negative number of seconds or "never", but got ${delay}`);
+  await run(container, delay === 0 ? "rm -f /run/hindrance" : `echo ${delay} >/run/hindrance`);
 }
 
 /** Drops all traffic from `from` to `to` on the networks that they share. The reverse direction is not affected. */
 export async function cutNetwork(container: Container, from: string[], to: string[]): Promise<void> {
-  await filter(container, "-I", from, to);
+  await changeDropRules(container, "-I", from, to);
 }
 
 export async function mendNetwork(container: Container, from: string[], to: string[]): Promise<void> {
-  await filter(container, "-D", from, to);
+  await changeDropRules(container, "-D", from, to);
 }
 
-async function filter(container: Container, change: "-I" | "-D", from: string[], to: string[]): Promise<void> {
-  const [sends, receives] = [await links(container, from), await links(container, to)];
-  const rules = sends.flatMap(([each, network]) =>
-    receives
+async function changeDropRules(container: Container, change: "-I" | "-D", from: string[], to: string[]): Promise<void> {
+  const [sourceTaps, targetTaps] = [await findTapDevices(container, from), await findTapDevices(container, to)];
+  const rules = sourceTaps.flatMap(([sourceTap, network]) =>
+    targetTaps
       .filter(([, other]) => other === network)
-      .map(([other]) => `ebtables ${change} FORWARD -i ${each} -o ${other} -j DROP`),
+      .map(([other]) => `ebtables ${change} FORWARD -i ${sourceTap} -o ${other} -j DROP`),
   );
   if (rules.length === 0)
     throw new Error(
@@ -78,8 +78,8 @@ async function filter(container: Container, change: "-I" | "-D", from: string[],
 }
 
 /** Returns the tap device and network ID of each of the servers' ports. */
-async function links(container: Container, names: string[]): Promise<string[][]> {
-  const ids = (await find(container, names)).map(({ id }) => `'${id}'`);
+async function findTapDevices(container: Container, names: string[]): Promise<string[][]> {
+  const ids = (await findServers(container, names)).map(({ id }) => `'${id}'`);
   return rows(
     container,
     `select concat('tap', left(id, 11)), network_id from neutron.ports where device_id in (${ids.join(",")})`,
@@ -88,33 +88,33 @@ async function links(container: Container, names: string[]): Promise<string[][]>
 
 /** Returns a server's folder as HOST/ID, relative to the folder of all guests. */
 export async function machineOf(container: Container, name: string): Promise<string> {
-  const [server] = await find(container, [name]);
+  const [server] = await findServers(container, [name]);
   return `${server!.host}/${server!.id}`;
 }
 
-async function find(container: Container, names: string[]): Promise<Server[]> {
+async function findServers(container: Container, names: string[]): Promise<Server[]> {
   const found = await rows(
     container,
     "select display_name, uuid, host, concat_ws(' ', vm_state, task_state) from nova.instances where deleted = 0",
   );
   const servers = found.map(([name, id, host, state]) => ({ name, id, host, state }) as Server);
-  return names.map((wanted) => {
-    const [server, another] = servers.filter(({ name }) => name === wanted);
-    if (!server || another) throw new Error(`${server ? "more than one" : "no"} server is named ${wanted}`);
+  return names.map((expected) => {
+    const [server, duplicate] = servers.filter(({ name }) => name === expected);
+    if (!server || duplicate) throw new Error(`${server ? "more than one" : "no"} server is named ${expected}`);
     return server;
   });
 }
 
-async function settled(container: Container, names: string[], wanted: string): Promise<void> {
+async function waitForState(container: Container, names: string[], expected: string): Promise<void> {
   await eventually(
-    `${names.join(", ")} to be ${wanted}`,
+    `${names.join(", ")} to be ${expected}`,
     120,
-    async () => (await find(container, names)).every(({ state }) => state === wanted) || undefined,
+    async () => (await findServers(container, names)).every(({ state }) => state === expected) || undefined,
   );
 }
 
 /** Sends a command to each server's hypervisor process, one at a time. Nova is not notified. */
-async function tell(
+async function sendMonitorCommand(
   container: Container,
   command: "freeze" | "thaw" | "lose_power" | "fill",
   servers: Server[],

@@ -35,8 +35,8 @@ export class Front {
     const { port } = server.address() as AddressInfo;
     this.address = `http://127.0.0.1:${port}/`;
     this.cloudsYaml = join(dirname(clouds), `clouds-${port}.yaml`);
-    writeFileSync(this.cloudsYaml, this.led(readFileSync(clouds, "utf8")), { mode: 0o600 });
-    server.on("request", (asked, answer) => void this.serve(asked, answer));
+    writeFileSync(this.cloudsYaml, this.rewriteUrls(readFileSync(clouds, "utf8")), { mode: 0o600 });
+    server.on("request", (incoming, clientResponse) => void this.serve(incoming, clientResponse));
   }
 
   private readonly address: string;
@@ -47,8 +47,8 @@ export class Front {
     return new Front(server, inside, clouds);
   }
 
-  interfere({ times = Infinity, seconds = 0, answer = 0, ...which }: Interference): void {
-    this.interferences.push({ times, seconds, answer, ...which });
+  interfere({ times = Infinity, seconds = 0, answer = 0, ...matcher }: Interference): void {
+    this.interferences.push({ times, seconds, answer, ...matcher });
   }
 
   close(): void {
@@ -57,43 +57,47 @@ export class Front {
     this.server.closeAllConnections();
   }
 
-  private led = (text: string) => text.replaceAll(`http://${this.inside}:`, this.address);
+  private rewriteUrls = (text: string) => text.replaceAll(`http://${this.inside}:`, this.address);
 
-  private async serve(asked: IncomingMessage, answer: ServerResponse): Promise<void> {
-    const [, port, path = "/"] = /^\/(\d+)(\/.*)?$/.exec(asked.url ?? "") ?? [];
-    this.requests.push(`${asked.method} ${path}`);
-    const found = this.interferences.find(
-      (each) => each.times > 0 && each.method === asked.method && each.path.test(path),
+  private async serve(incoming: IncomingMessage, clientResponse: ServerResponse): Promise<void> {
+    const [, port, path = "/"] = /^\/(\d+)(\/.*)?$/.exec(incoming.url ?? "") ?? [];
+    this.requests.push(`${incoming.method} ${path}`);
+    const fault = this.interferences.find(
+      (each) => each.times > 0 && each.method === incoming.method && each.path.test(path),
     );
-    if (found) {
-      found.times -= 1;
-      await sleep(found.seconds * 1000);
-      if (found.answer === "none") return void asked.socket.destroy();
-      if (found.answer)
-        return void answer
-          .writeHead(found.answer, { "Content-Type": "application/json", Connection: "close" })
+    if (fault) {
+      fault.times -= 1;
+      await sleep(fault.seconds * 1000);
+      if (fault.answer === "none") return void incoming.socket.destroy();
+      if (fault.answer)
+        return void clientResponse
+          .writeHead(fault.answer, { "Content-Type": "application/json", Connection: "close" })
           .end("{}");
     }
     // Disable compression, because the URLs in a compressed response cannot be rewritten.
-    const headers = { ...asked.headers, host: `${this.inside}:${port}`, "accept-encoding": "identity" };
-    const passed = request({ host: this.inside, port, path, method: asked.method, headers }, (response) =>
-      this.pass(response, answer),
+    const headers = { ...incoming.headers, host: `${this.inside}:${port}`, "accept-encoding": "identity" };
+    const upstream = request({ host: this.inside, port, path, method: incoming.method, headers }, (response) =>
+      this.relayResponse(response, clientResponse),
     );
-    passed.on("error", () => (answer.headersSent ? asked.socket.destroy() : answer.writeHead(503).end()));
-    asked.pipe(passed);
+    upstream.on("error", () =>
+      clientResponse.headersSent ? incoming.socket.destroy() : clientResponse.writeHead(503).end(),
+    );
+    incoming.pipe(upstream);
   }
 
-  private pass(response: IncomingMessage, answer: ServerResponse): void {
+  private relayResponse(response: IncomingMessage, clientResponse: ServerResponse): void {
     const headers = Object.entries(response.headers).filter(([name]) => name !== "content-length");
-    const led = Object.fromEntries(
-      headers.map(([name, value]) => [name, typeof value === "string" ? this.led(value) : value]),
+    const rewrittenHeaders = Object.fromEntries(
+      headers.map(([name, value]) => [name, typeof value === "string" ? this.rewriteUrls(value) : value]),
     );
     if (!/json/.test(response.headers["content-type"] ?? "")) {
-      answer.writeHead(response.statusCode!, response.headers);
-      return void response.pipe(answer);
+      clientResponse.writeHead(response.statusCode!, response.headers);
+      return void response.pipe(clientResponse);
     }
     let text = "";
     response.setEncoding("utf8").on("data", (part: string) => (text += part));
-    response.on("end", () => answer.writeHead(response.statusCode!, led).end(this.led(text)));
+    response.on("end", () =>
+      clientResponse.writeHead(response.statusCode!, rewrittenHeaders).end(this.rewriteUrls(text)),
+    );
   }
 }

@@ -9,15 +9,15 @@ const packages = [
   ...["iproute2", "iputils-ping", "netbase", "ca-certificates", "curl", "procps", "less"],
 ];
 
-const place = join(__dirname, "image");
+const imageFolder = join(__dirname, "image");
 
 /** The guest images: each Glance image name, mapped to its Debian codename. */
 export const images: Record<string, string> = { "debian-12": "bookworm", "debian-13": "trixie" };
 
 /** Returns the read-only base layer of the guests' root file systems: Debian with cloud-init. */
 export function guestImage(name: string, progress: Progress): Promise<string> {
-  const files = ["customize", "90_devcloud.cfg"].map((file) => readFileSync(join(place, file), "utf8"));
-  const customize = { program: join(place, "customize"), files };
+  const files = ["customize", "90_devcloud.cfg"].map((file) => readFileSync(join(imageFolder, file), "utf8"));
+  const customize = { program: join(imageFolder, "customize"), files };
   return debianTree(
     { name: "guest-image", title: `building the ${name} guest image`, release: images[name]!, packages, customize },
     progress,
@@ -39,14 +39,14 @@ const dependencies = {
  * cloud-init.
  */
 export function preparedImage(progress: Progress): Promise<string> {
-  const files = ["prepare", "customize"].map((file) => readFileSync(join(place, file), "utf8"));
+  const files = ["prepare", "customize"].map((file) => readFileSync(join(imageFolder, file), "utf8"));
   return debianTree(
     {
       name: "guest-image",
       title: "building the image for guests without OpenStack",
       release: "bookworm",
       packages: [...packages.filter((name) => name !== "cloud-init"), ...Object.values(dependencies).flat()],
-      customize: { program: join(place, "prepare"), files },
+      customize: { program: join(imageFolder, "prepare"), files },
     },
     progress,
   );

@@ -30,9 +30,9 @@ const state = join(folder, "state");
  * A marker file that is written once seeding has finished. It contains the devcloud's network number. A state folder
  * without it is discarded.
  */
-const complete = join(state, "complete");
+const seededMarker = join(state, "complete");
 /** Returns the path of a lock file. It is outside the devcloud's folder, because that folder gets deleted. */
-const lockFile = (what: string) => `${folder}.${what}`;
+const lockFile = (suffix: string) => `${folder}.${suffix}`;
 
 /**
  * The path of the devcloud's clouds.yaml. It defines `devcloud-admin`, and `devcloud` and `devcloud-other`, which are
@@ -48,18 +48,18 @@ export async function requireMachine(progress: Progress): Promise<void> {
 
 /** Starts the devcloud, whatever state it is in. */
 export async function up(progress: Progress): Promise<void> {
-  await alone(progress, async () => {
-    const container = await wholeContainer(progress);
-    await startAll(container, existsSync(complete), progress);
-    writeFileSync(complete, `${container.place.number}`);
+  await runExclusively(progress, async () => {
+    const container = await ensureContainer(progress);
+    await startAll(container, existsSync(seededMarker), progress);
+    writeFileSync(seededMarker, `${container.place.number}`);
   });
 }
 
 /** Replaces the devcloud with one that runs guests and no OpenStack. It starts in seconds, and `down` removes it. */
 export function upWithoutOpenStack(progress: Progress): Promise<BareGuests> {
-  return alone(progress, async () => {
+  return runExclusively(progress, async () => {
     await remove();
-    const { container } = await newContainer([bareImage], () => preparedImage(progress), progress);
+    const { container } = await createContainer([bareImage], () => preparedImage(progress), progress);
     return BareGuests.start(container, folder);
   });
 }
@@ -71,14 +71,14 @@ export function reserve(progress: Progress): Promise<() => void> {
 
 /** Stops and deletes the devcloud. The build cache is kept. */
 export async function down(progress: Progress): Promise<void> {
-  await alone(progress, remove);
+  await runExclusively(progress, remove);
 }
 
 /**
  * Handles Ctrl-C: removes the devcloud if this process is in the middle of changing it, and otherwise leaves it alone.
  */
 export async function interrupt(): Promise<void> {
-  if (atWork) await remove();
+  if (isCommandRunning) await remove();
 }
 
 /** Returns the devcloud's status, or undefined if it is down. */
@@ -90,17 +90,17 @@ export async function status(): Promise<Status | undefined> {
 
 /** Returns the path of a service's log or of a server's console log. */
 export async function logOf(name: string): Promise<string> {
-  const container = whatRuns();
+  const container = requireRunningContainer();
   const service = join(folder, "log", `${name}.log`);
   return existsSync(service) ? service : join(state, "guests", await faults.machineOf(container, name), "console.log");
 }
 
 /** Returns the address at which guests reach this machine. */
-export const address = (): string => whatRuns().place.host;
+export const address = (): string => requireRunningContainer().place.host;
 
 /** Adds files, by path, to the root disk of every guest that is created or rebuilt from now on. */
 export function addGuestFiles(files: Record<string, string>): void {
-  whatRuns();
+  requireRunningContainer();
   for (const [path, content] of Object.entries(files)) {
     const file = join(folder, "etc/guest", path);
     mkdirSync(dirname(file), { recursive: true });
@@ -110,51 +110,51 @@ export function addGuestFiles(files: Record<string, string>): void {
 
 /** Runs a command in the devcloud's container. */
 export function exec(command: string[], options: execa.Options = {}): execa.ExecaChildProcess {
-  return execIn(whatRuns(), command, options);
+  return execIn(requireRunningContainer(), command, options);
 }
 
 /** Suspends all processes of the named servers. Their connections stay open. */
-export const freeze = async (servers: string[]): Promise<void> => faults.freeze(whatRuns(), servers);
+export const freeze = async (servers: string[]): Promise<void> => faults.freeze(requireRunningContainer(), servers);
 
 /** Resumes frozen servers. */
-export const thaw = async (servers: string[]): Promise<void> => faults.thaw(whatRuns(), servers);
+export const thaw = async (servers: string[]): Promise<void> => faults.thaw(requireRunningContainer(), servers);
 
 /**
  * Simulates a simultaneous power loss on the servers, and waits until Nova reports them as SHUTOFF. Unsynced writes to
  * their volumes are lost, and synced writes survive. Root disks lose nothing.
  */
-export const powerCut = async (servers: string[]): Promise<void> => faults.powerCut(whatRuns(), servers);
+export const powerCut = async (servers: string[]): Promise<void> => faults.powerCut(requireRunningContainer(), servers);
 
 /** Starts SHUTOFF servers and waits until they are ACTIVE, at which point they are only beginning to boot. */
-export const powerOn = async (servers: string[]): Promise<void> => faults.powerOn(whatRuns(), servers);
+export const powerOn = async (servers: string[]): Promise<void> => faults.powerOn(requireRunningContainer(), servers);
 
 /** Uses up all free space on the volume that a server has mounted on `point`, by writing a file named `filler`. */
 export const fillDisk = async (server: string, point: string): Promise<void> =>
-  faults.fillDisk(whatRuns(), server, point);
+  faults.fillDisk(requireRunningContainer(), server, point);
 
 /**
  * Delays the boot of servers that start from now on by a number of seconds. With "never", they never finish booting. 0
  * clears the fault.
  */
-export const hinderBoots = async (hindrance: number | "never"): Promise<void> =>
-  faults.hinderBoots(whatRuns(), hindrance);
+export const hinderBoots = async (delay: number | "never"): Promise<void> =>
+  faults.hinderBoots(requireRunningContainer(), delay);
 
 /**
  * Drops all traffic from the servers `from` to the servers `to` on the networks that they share. For a full partition,
  * block the reverse direction too. The fault lasts until `unblockTraffic` is called or a server restarts.
  */
 export const cutNetwork = async (from: string[], to: string[]): Promise<void> =>
-  faults.cutNetwork(whatRuns(), from, to);
+  faults.cutNetwork(requireRunningContainer(), from, to);
 
 /** Undoes a call of `blockTraffic` with the same servers. */
 export const mendNetwork = async (from: string[], to: string[]): Promise<void> =>
-  faults.mendNetwork(whatRuns(), from, to);
+  faults.mendNetwork(requireRunningContainer(), from, to);
 
 /** Stops one of the services that `status` lists, as if its process had failed permanently. */
-export const stopService = async (name: string): Promise<void> => stopDaemon(whatRuns(), name);
+export const stopService = async (name: string): Promise<void> => stopDaemon(requireRunningContainer(), name);
 
 /** Starts a stopped service. Returns before the service is ready. */
-export const startService = async (name: string): Promise<void> => startDaemon(whatRuns(), name);
+export const startService = async (name: string): Promise<void> => startDaemon(requireRunningContainer(), name);
 
 /**
  * Serves a Cassandra apt repository that mimics Apache's, which guests cannot reach. The first call on a machine builds
@@ -180,7 +180,7 @@ async function serveRepository(
   make: (progress: Progress) => Promise<Repository>,
   progress: Progress,
 ): Promise<PackageSource> {
-  whatRuns();
+  requireRunningContainer();
   const repository = await make(progress);
   const { address, key } = await servePackages(name, repository, progress);
   return { source: `${address} ${repository.suite} main`, key };
@@ -192,29 +192,29 @@ export async function servePackages(
   repository: Pick<Repository, "folder" | "key">,
   progress: Progress,
 ): Promise<Served> {
-  whatRuns();
-  return locked(lockFile("lock"), waitingFor(progress), () => serve(state, name, repository));
+  requireRunningContainer();
+  return locked(lockFile("lock"), reportWaiting(progress), () => serve(state, name, repository));
 }
 
 /** Starts a proxy that can fail and delay API requests. Clients reach it through its `cloudsYaml`. */
-export const front = (): Promise<Front> => Front.open(whatRuns().place.inside, cloudsYaml);
+export const front = (): Promise<Front> => Front.open(requireRunningContainer().place.inside, cloudsYaml);
 
-function whatRuns(): Container {
+function requireRunningContainer(): Container {
   const found = running(folder);
   if (!found) throw new Error("The devcloud is down: run `npm run devcloud -- up`.");
   return found;
 }
 
-let atWork = false;
+let isCommandRunning = false;
 
-const waitingFor = (progress: Progress) => () => progress("waiting for another command on this devcloud to finish");
+const reportWaiting = (progress: Progress) => () => progress("waiting for another command on this devcloud to finish");
 
 /** Runs `action` under the devcloud's lock, so that only one command runs at a time. */
-async function alone<T>(progress: Progress, act: () => Promise<T>): Promise<T> {
+async function runExclusively<T>(progress: Progress, action: () => Promise<T>): Promise<T> {
   requireLinuxAndRoot();
-  return locked(lockFile("lock"), waitingFor(progress), async () => {
-    atWork = true;
-    return act().finally(() => (atWork = false));
+  return locked(lockFile("lock"), reportWaiting(progress), async () => {
+    isCommandRunning = true;
+    return action().finally(() => (isCommandRunning = false));
   });
 }
 
@@ -222,17 +222,21 @@ async function alone<T>(progress: Progress, act: () => Promise<T>): Promise<T> {
  * Returns the running container if it was fully seeded. Otherwise starts a new one, and reuses the existing state if
  * that was fully seeded.
  */
-async function wholeContainer(progress: Progress): Promise<Container> {
+async function ensureContainer(progress: Progress): Promise<Container> {
   const found = running(folder);
-  if (found && existsSync(complete)) return found;
-  await end();
-  const { container, tree } = await newContainer(Object.keys(images), (name) => guestImage(name, progress), progress);
-  if (!existsSync(complete)) await databases(container, tree, state, progress);
+  if (found && existsSync(seededMarker)) return found;
+  await stopAndCleanUp();
+  const { container, tree } = await createContainer(
+    Object.keys(images),
+    (name) => guestImage(name, progress),
+    progress,
+  );
+  if (!existsSync(seededMarker)) await databases(container, tree, state, progress);
   return container;
 }
 
 /** Starts a container that has the named guest images and runs no daemon yet. `tree` is its root. */
-async function newContainer(
+async function createContainer(
   names: string[],
   imageOf: (name: string) => Promise<string>,
   progress: Progress,
@@ -241,14 +245,14 @@ async function newContainer(
   await requireKernel();
   const [tree, ...trees] = await Promise.all([controlPlaneTree(progress), ...names.map(imageOf)]);
   await requireKernel(tree);
-  if (!existsSync(complete)) rmSync(folder, { recursive: true, force: true });
+  if (!existsSync(seededMarker)) rmSync(folder, { recursive: true, force: true });
   for (const name of ["state", "log", "root"]) mkdirSync(join(folder, name), { recursive: true, mode: 0o700 });
-  const place = await claim(folder, existsSync(complete) ? Number(readFileSync(complete, "utf8")) : undefined);
+  const place = await claim(folder, existsSync(seededMarker) ? Number(readFileSync(seededMarker, "utf8")) : undefined);
   configure(join(folder, "etc"), cloudsYaml, place, await mirror());
   const container = await start(folder, place, {
     tree,
     images: names.map((name, index) => `${name}=${trees[index]}`),
-    packages: await packageCache(place),
+    packages: await preparePackageCache(place),
   });
   await connect(place, container.pid);
   return { container, tree };
@@ -258,7 +262,7 @@ async function newContainer(
  * Returns the folder for the apt package cache. Two cache servers would corrupt a shared folder, so the first devcloud
  * uses the original and the others use a copy.
  */
-async function packageCache({ number }: Place): Promise<string> {
+async function preparePackageCache({ number }: Place): Promise<string> {
   const [shared, copy] = [cacheFolder("packages"), join(state, "packages")];
   if (number === 0) return shared;
   if (!existsSync(copy)) await execa("cp", ["--archive", "--reflink=auto", shared, copy]);
@@ -266,11 +270,11 @@ async function packageCache({ number }: Place): Promise<string> {
 }
 
 async function remove(): Promise<void> {
-  await end();
+  await stopAndCleanUp();
   rmSync(folder, { recursive: true, force: true });
 }
 
-async function end(): Promise<void> {
+async function stopAndCleanUp(): Promise<void> {
   await stop(folder);
   await disconnect(folder);
   await removeLeftovers(state, linkOf(folder));

@@ -8,13 +8,13 @@ import { join } from "node:path";
  */
 export async function removeLeftovers(state: string, name: string): Promise<void> {
   for (const loop of await loopDevices(state)) await execa("losetup", ["--detach", loop]);
-  for (const hierarchy of cgroups(name)) removeCgroup(hierarchy);
+  for (const hierarchy of findCgroups(name)) removeCgroup(hierarchy);
 }
 
 /** Returns the loop devices that are backed by files in the state folder. */
 export async function loopDevices(state: string): Promise<string[]> {
   const { stdout } = await execa("losetup", ["--list", "--json", "--output", "NAME,BACK-INO,BACK-MAJ:MIN,BACK-FILE"]);
-  const { loopdevices } = stdout ? (JSON.parse(stdout) as { loopdevices: Loop[] }) : { loopdevices: [] };
+  const { loopdevices } = stdout ? (JSON.parse(stdout) as { loopdevices: LoopDevice[] }) : { loopdevices: [] };
   const volumes = join(state, "volumes");
   if (!existsSync(volumes)) return [];
   const { dev } = statSync(volumes);
@@ -29,7 +29,7 @@ export async function loopDevices(state: string): Promise<string[]> {
     .map((loop) => loop.name);
 }
 
-interface Loop {
+interface LoopDevice {
   name: string;
   "back-ino": number;
   "back-maj:min": string;
@@ -37,7 +37,7 @@ interface Loop {
 }
 
 /** Returns the cgroups named after the devcloud: one per hierarchy with cgroup v1, or a single one with v2. */
-function cgroups(name: string): string[] {
+function findCgroups(name: string): string[] {
   const root = "/sys/fs/cgroup";
   if (!existsSync(root)) return [];
   const hierarchies = [root, ...readdirSync(root).map((name) => join(root, name))];
@@ -47,8 +47,8 @@ function cgroups(name: string): string[] {
 /** Removes a cgroup, children first. Skips cgroups that are still in use or that disappear in the meantime. */
 function removeCgroup(cgroup: string): void {
   try {
-    const within = readdirSync(cgroup, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-    for (const { name } of within) removeCgroup(join(cgroup, name));
+    const children = readdirSync(cgroup, { withFileTypes: true }).filter((entry) => entry.isDirectory());
+    for (const { name } of children) removeCgroup(join(cgroup, name));
     rmdirSync(cgroup);
   } catch (error) {
     if (!["EBUSY", "ENOENT"].includes((error as NodeJS.ErrnoException).code ?? "")) throw error;

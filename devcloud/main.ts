@@ -6,15 +6,16 @@ import type { Progress } from "../tools/progress";
 import * as devcloud from "./index";
 import { cloudsYaml } from "./index";
 
-const began = Date.now();
-const progress: Progress = (line) => console.log(`[${((Date.now() - began) / 1000).toFixed(1).padStart(5)} s] ${line}`);
+const startedAt = Date.now();
+const progress: Progress = (line) =>
+  console.log(`[${((Date.now() - startedAt) / 1000).toFixed(1).padStart(5)} s] ${line}`);
 
 interface Command {
   usage: string;
   run(...args: string[]): Promise<void>;
 }
 
-const show = (head: string[], rows: (string | number)[][]) =>
+const printTable = (head: string[], rows: (string | number)[][]) =>
   console.log(
     `${table(
       head.map((word) => (process.stdout.isTTY ? styleText("bold", word) : word)),
@@ -29,7 +30,7 @@ const commands: Record<string, Command> = {
   up: {
     usage: "",
     async run() {
-      process.once("SIGINT", () => void (interruption = interrupted()));
+      process.once("SIGINT", () => void (interruption = handleInterrupt()));
       await devcloud.up(progress);
       progress("the devcloud is up; to use it:");
       console.log(`  export OS_CLIENT_CONFIG_FILE=${cloudsYaml} OS_CLOUD=devcloud`);
@@ -47,19 +48,19 @@ const commands: Record<string, Command> = {
     async run() {
       const found = await devcloud.status();
       if (!found) return console.log("The devcloud is down: run `npm run devcloud -- up` to start it.");
-      show(
+      printTable(
         ["service", "state"],
         found.services.map(({ name, says }) => [name, says]),
       );
-      show(
+      printTable(
         ["host", "zone", "servers"],
         found.hosts.map(({ name, zone, servers }) => [name, zone, servers]),
       );
-      show(
+      printTable(
         ["server", "state", "host", "flavor", "MiB", "addresses"],
         found.servers.map((each) => [each.name, each.state, each.host, each.flavor, each.mebibytes, each.addresses]),
       );
-      show(
+      printTable(
         ["volume", "state", "GiB", "server"],
         found.volumes.map((each) => [each.name, each.state, each.gibibytes, each.server]),
       );
@@ -86,20 +87,20 @@ const commands: Record<string, Command> = {
   "fill-disk": { usage: "SERVER PATH", run: (server = "", path = "") => devcloud.fillDisk(server, path) },
   "hinder-boots": {
     usage: "SECONDS|never",
-    run: (hindrance = "") => devcloud.hinderBoots(hindrance === "never" ? hindrance : Number(hindrance)),
+    run: (delay = "") => devcloud.hinderBoots(delay === "never" ? delay : Number(delay)),
   },
   "stop-service": { usage: "SERVICE", run: (name = "") => devcloud.stopService(name) },
   "start-service": { usage: "SERVICE", run: (name = "") => devcloud.startService(name) },
   front: {
     usage: "METHOD PATH STATUS|SECONDSs|none [TIMES]",
-    async run(method = "", path = "", what = "", times) {
+    async run(method = "", path = "", fault = "", times) {
       const proxy = await devcloud.front();
-      const seconds = /^(\d+)s$/.exec(what)?.[1];
+      const seconds = /^(\d+)s$/.exec(fault)?.[1];
       proxy.interfere({
         method,
         path: new RegExp(path),
         times: times ? Number(times) : undefined,
-        ...(seconds ? { seconds: Number(seconds) } : { answer: what === "none" ? what : Number(what) }),
+        ...(seconds ? { seconds: Number(seconds) } : { answer: fault === "none" ? fault : Number(fault) }),
       });
       console.log(
         `the proxy runs until you press Ctrl-C; to use it:\n  export OS_CLIENT_CONFIG_FILE=${proxy.cloudsYaml} OS_CLOUD=devcloud`,
@@ -111,7 +112,7 @@ const commands: Record<string, Command> = {
 let interruption: Promise<never> | undefined;
 
 /** Cleans up after the first Ctrl-C. A second Ctrl-C exits immediately and leaves the cleanup to the next command. */
-async function interrupted(): Promise<never> {
+async function handleInterrupt(): Promise<never> {
   process.once("SIGINT", () => process.exit(130));
   progress("interrupted, cleaning up");
   await devcloud.interrupt().catch((error: Error) => console.error(error.message));
@@ -120,13 +121,13 @@ async function interrupted(): Promise<never> {
 
 const [name = "", ...args] = process.argv.slice(2);
 const command = commands[name];
-const counts =
+const argumentRange =
   command &&
   ([
     command.usage.split(" ").filter((word) => word && !word.startsWith("[")).length,
     command.usage.split(" ").filter(Boolean).length,
   ] as const);
-if (!command || args.length < counts![0] || args.length > counts![1]) {
+if (!command || args.length < argumentRange![0] || args.length > argumentRange![1]) {
   console.error(
     [
       "Usage: npm run devcloud -- COMMAND",

@@ -9,7 +9,7 @@ export interface Mirror {
   proxy?: string;
 }
 
-const debian = [
+const defaultSources = [
   "deb http://deb.debian.org/debian bookworm main",
   "deb http://deb.debian.org/debian bookworm-updates main",
   "deb http://deb.debian.org/debian-security bookworm-security main",
@@ -24,6 +24,6 @@ export async function mirror(): Promise<Mirror> {
   const fetching = (settings ?? "").split("\n").filter((line) => /^Acquire::(https?|Check|Retries|Force)/.test(line));
   const configured = fetching.map((line) => /^Acquire::http::Proxy "(.+)";$/.exec(line)?.[1]).find(Boolean);
   const proxy = configured ?? process.env["http_proxy"];
-  const complete = sources.some((line) => line.endsWith("bookworm main"));
-  return { sources: complete ? sources : debian, fetching, ...(proxy ? { proxy } : {}) };
+  const hasMainSource = sources.some((line) => line.endsWith("bookworm main"));
+  return { sources: hasMainSource ? sources : defaultSources, fetching, ...(proxy ? { proxy } : {}) };
 }

@@ -25,16 +25,16 @@ export interface Place {
   lastFloating: string;
 }
 
-const places = 200;
+const maxNetworks = 200;
 
-type Part = (part: string) => string;
+type AddressBuilder = (part: string) => string;
 
 /** Returns the addresses for a network number. They are in 198.18.0.0/15, which is reserved for network testing. */
-function placeOf(folder: string, number: number): Place {
+function networkLayoutOf(folder: string, number: number): Place {
   const [link, inside] = [linkOf(folder), `198.19.${number}.2`];
   const [guests, floating] = ["18", "19"].map((net) => (part: string) => `198.${net}.${number}.${part}`) as [
-    Part,
-    Part,
+    AddressBuilder,
+    AddressBuilder,
   ];
   return {
     number,
@@ -64,52 +64,52 @@ const peerOf = (link: string) => link.replace("devcloud", "inside");
  * Allocates a network for the devcloud in `folder`: its previous one, or else the first free one. The route to the
  * guests acts as a lock, because the kernel lets only one process add it.
  */
-export async function claim(folder: string, had?: number): Promise<Place> {
+export async function claim(folder: string, previousNumber?: number): Promise<Place> {
   const link = linkOf(folder);
-  await removeStray();
+  await removeOrphanedLinks();
   await ip(`link add ${link} type veth peer name ${peerOf(link)}`);
   await execa("ip", ["link", "set", link, "alias", folder]);
   await ip(`link set ${link} up`);
-  for (const number of had === undefined ? Array(places).keys() : [had]) {
-    const place = placeOf(folder, number);
+  for (const number of previousNumber === undefined ? Array(maxNetworks).keys() : [previousNumber]) {
+    const layout = networkLayoutOf(folder, number);
     const { failed, stderr } = await execa(
       "ip",
-      ["route", "add", place.guests, "via", place.inside, "dev", link, "onlink"],
+      ["route", "add", layout.guests, "via", layout.inside, "dev", link, "onlink"],
       { reject: false },
     );
-    if (failed && !stderr.includes("File exists")) throw new Error(`ip route add ${place.guests}: ${stderr}`);
+    if (failed && !stderr.includes("File exists")) throw new Error(`ip route add ${layout.guests}: ${stderr}`);
     if (failed) continue;
-    await ip(`address add ${place.host}/30 dev ${link}`);
-    await ip(`route add ${place.floating} via ${place.inside} dev ${link} onlink`);
-    return place;
+    await ip(`address add ${layout.host}/30 dev ${link}`);
+    await ip(`route add ${layout.floating} via ${layout.inside} dev ${link} onlink`);
+    return layout;
   }
   await disconnect(folder);
   throw new Error(
-    had === undefined
-      ? `Cannot allocate a network, because all ${places} devcloud networks are in use. See \`ip route\`.`
-      : `Cannot use the network ${placeOf(folder, had).guests}, because another devcloud has taken it. Find that devcloud with \`ip route\` and \`ip link\`, and take it down. Or take this devcloud down and recreate it on a free network.`,
+    previousNumber === undefined
+      ? `Cannot allocate a network, because all ${maxNetworks} devcloud networks are in use. See \`ip route\`.`
+      : `Cannot use the network ${networkLayoutOf(folder, previousNumber).guests}, because another devcloud has taken it. Find that devcloud with \`ip route\` and \`ip link\`, and take it down. Or take this devcloud down and recreate it on a free network.`,
   );
 }
 
 /** Connects the host to the network namespace of process `pid`. */
 export async function connect({ link, inside }: Place, pid: number): Promise<void> {
   await ip(`link set ${peerOf(link)} netns ${pid} name host`);
-  await within(pid, `address add ${inside}/30 dev host`);
-  await within(pid, "link set host up");
+  await ipInNamespace(pid, `address add ${inside}/30 dev host`);
+  await ipInNamespace(pid, "link set host up");
 }
 
 /**
  * Removes orphaned links. A link is orphaned if its devcloud's folder is gone and both ends are still on the host,
  * which happens when its creator was killed before moving one end into a container.
  */
-async function removeStray(): Promise<void> {
+async function removeOrphanedLinks(): Promise<void> {
   const links = JSON.parse((await ip("-json link show type veth")).stdout) as { ifname: string; ifalias?: string }[];
-  const here = new Set(links.map(({ ifname }) => ifname));
-  const stray = links.filter(
+  const hostLinks = new Set(links.map(({ ifname }) => ifname));
+  const orphans = links.filter(
     ({ ifname, ifalias }) =>
-      ifname.startsWith("devcloud-") && here.has(peerOf(ifname)) && ifalias && !existsSync(ifalias),
+      ifname.startsWith("devcloud-") && hostLinks.has(peerOf(ifname)) && ifalias && !existsSync(ifalias),
   );
-  for (const { ifname } of stray) await execa("ip", ["link", "delete", ifname], { reject: false });
+  for (const { ifname } of orphans) await execa("ip", ["link", "delete", ifname], { reject: false });
 }
 
 /**
@@ -127,5 +127,5 @@ export async function disconnect(folder: string): Promise<void> {
 }
 
 const ip = (command: string) => execa("ip", command.split(" "));
-const within = (pid: number, command: string) =>
+const ipInNamespace = (pid: number, command: string) =>
   execa("nsenter", ["--target", `${pid}`, "--net", "ip", ...command.split(" ")]);

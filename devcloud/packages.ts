@@ -20,20 +20,20 @@ export async function serve(
   name: string,
   { folder, key }: Pick<Repository, "folder" | "key">,
 ): Promise<Served> {
-  const place = join(state, served.folder, name);
-  if (!existsSync(place) || signed(place) !== signed(folder)) {
+  const destination = join(state, served.folder, name);
+  if (!existsSync(destination) || readReleaseFiles(destination) !== readReleaseFiles(folder)) {
     mkdirSync(join(state, served.folder), { recursive: true });
-    const partial = `${place}.partial`;
+    const partial = `${destination}.partial`;
     rmSync(partial, { recursive: true, force: true });
     await execa("cp", ["--archive", "--reflink=auto", folder, partial]);
-    rmSync(place, { recursive: true, force: true });
-    renameSync(partial, place);
+    rmSync(destination, { recursive: true, force: true });
+    renameSync(partial, destination);
   }
   return { address: `http://${served.host}/${name}`, key };
 }
 
 /** Returns the concatenated InRelease files of all repositories in a folder. */
-function signed(folder: string): string {
+function readReleaseFiles(folder: string): string {
   const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith("InRelease"));
   return files
     .sort()

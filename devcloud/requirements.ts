@@ -7,8 +7,8 @@ import { debianPackages } from "../tools/debian";
 import type { Progress } from "../tools/progress";
 
 const gibibyte = 2 ** 30;
-const memory = 6 * gibibyte;
-const disk = 8 * gibibyte;
+const requiredMemory = 6 * gibibyte;
+const requiredDiskSpace = 8 * gibibyte;
 const inGibibytes = (bytes: number) => `${(bytes / gibibyte).toFixed(1)} GiB`;
 
 /** Throws unless this process runs as root on Linux, which every devcloud command requires. */
@@ -27,18 +27,18 @@ export function requireLinuxAndRoot(): void {
  */
 export async function requireRoom(folder: string, progress: Progress): Promise<void> {
   const available = Number(/MemAvailable:\s+(\d+)/.exec(readFileSync("/proc/meminfo", "utf8"))?.[1]) * 1024;
-  if (available < memory)
+  if (available < requiredMemory)
     throw new Error(
-      `The devcloud needs ${inGibibytes(memory)} of memory, but only ${inGibibytes(available)} is available. Stop other programs, or use a larger machine.`,
+      `The devcloud needs ${inGibibytes(requiredMemory)} of memory, but only ${inGibibytes(available)} is available. Stop other programs, or use a larger machine.`,
     );
-  for (const [place, remedy] of [
+  for (const [path, remedy] of [
     [dirname(folder), ""],
     [cacheFolder(), ", or set DATASTORES_CACHE to a folder on a bigger disk"],
   ] as const) {
-    const { bavail, bsize } = statfsSync(place);
-    if (bavail * bsize < disk)
+    const { bavail, bsize } = statfsSync(path);
+    if (bavail * bsize < requiredDiskSpace)
       throw new Error(
-        `The devcloud needs ${inGibibytes(disk)} of disk space, but ${place} has only ${inGibibytes(bavail * bsize)} free. Free up space${remedy}.`,
+        `The devcloud needs ${inGibibytes(requiredDiskSpace)} of disk space, but ${path} has only ${inGibibytes(bavail * bsize)} free. Free up space${remedy}.`,
       );
   }
   await debianPackages(["iproute2", "mount", "util-linux"], progress);
@@ -49,7 +49,7 @@ export async function requireRoom(folder: string, progress: Progress): Promise<v
 /**
  * The required kernel features, each with a probe command. The probes run in temporary namespaces and leave no trace.
  */
-const abilities: Record<string, string> = {
+const kernelProbes: Record<string, string> = {
   "overlay file systems":
     "mount -t tmpfs tmpfs /mnt && cd /mnt && mkdir lower upper work merged && mount -t overlay -o lowerdir=lower,upperdir=upper,workdir=work overlay merged",
   "loop devices": "losetup --find",
@@ -61,7 +61,7 @@ const abilities: Record<string, string> = {
 };
 
 /** Returns probes for the kernel features whose tools may exist only in the control plane's root file system. */
-const abilitiesOf = (tree: string): Record<string, string> => ({
+const chrootKernelProbes = (tree: string): Record<string, string> => ({
   iptables: `chroot '${tree}' iptables --table nat --list`,
   ebtables: `chroot '${tree}' ebtables --list`,
   ipset: `chroot '${tree}' ipset create devcloud hash:net`,
@@ -72,7 +72,7 @@ const abilitiesOf = (tree: string): Record<string, string> => ({
  * plane's tools. Without it, runs the others.
  */
 export async function requireKernel(tree?: string): Promise<void> {
-  const missing = await lacking(tree === undefined ? abilities : abilitiesOf(tree));
+  const missing = await lacking(tree === undefined ? kernelProbes : chrootKernelProbes(tree));
   if (missing.length > 0)
     throw new Error(
       `The devcloud cannot run without these kernel features: ${missing.join(", ")}. Kernel ${release()} was built without them, or this environment forbids them.`,
@@ -80,9 +80,9 @@ export async function requireKernel(tree?: string): Promise<void> {
 }
 
 /** Returns the names of the features whose probe fails. */
-export async function lacking(tried: Record<string, string>): Promise<string[]> {
-  const script = Object.entries(tried)
-    .map(([what, attempt]) => `(${attempt}) >&2 || echo '${what}'`)
+export async function lacking(probes: Record<string, string>): Promise<string[]> {
+  const script = Object.entries(probes)
+    .map(([feature, probe]) => `(${probe}) >&2 || echo '${feature}'`)
     .join("\n");
   const namespaces = ["--mount", "--pid", "--net", "--uts", "--ipc", "--fork", "--kill-child"];
   const { failed, stdout } = await execa("unshare", [...namespaces, "bash", "--norc", "-c", `${script}\n:`], {

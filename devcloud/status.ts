@@ -14,7 +14,7 @@ export interface Status {
 
 /** Reads the status from the databases and the kernel, so that it works even when the APIs are down. */
 export async function statusOf(container: Container): Promise<Status> {
-  const [services, servers, volumes, used] = await Promise.all([
+  const [services, servers, volumes, memoryByServer] = await Promise.all([
     supervised(container),
     rows(
       container,
@@ -29,7 +29,7 @@ export async function statusOf(container: Container): Promise<Status> {
       from cinder.volume_attachment join nova.instances on uuid = instance_uuid where volume_id = volumes.id and not volume_attachment.deleted), '')
       from cinder.volumes where not deleted order by display_name`,
     ),
-    memory(container),
+    measureMemory(container),
   ]);
   return {
     services,
@@ -39,7 +39,7 @@ export async function statusOf(container: Container): Promise<Status> {
       host,
       flavor,
       addresses,
-      mebibytes: used.get(id) ?? 0,
+      mebibytes: memoryByServer.get(id) ?? 0,
     })),
     volumes: volumes.map(([name = "", state = "", size, server = ""]) => ({
       name,
@@ -52,7 +52,7 @@ export async function statusOf(container: Container): Promise<Status> {
       zone,
       servers: servers.filter(([, , , host]) => host === name).length,
     })),
-    mebibytes: used.get("") ?? 0,
+    mebibytes: memoryByServer.get("") ?? 0,
   };
 }
 
@@ -60,10 +60,10 @@ export async function statusOf(container: Container): Promise<Status> {
  * Returns the memory use in MiB by server ID, based on each server's cgroup. All other processes are counted under the
  * empty key.
  */
-async function memory(container: Container): Promise<Map<string, number>> {
+async function measureMemory(container: Container): Promise<Map<string, number>> {
   const processes = "for each in /proc/[0-9]*; do echo process; cat $each/cgroup $each/smaps_rollup; done 2>/dev/null";
-  const sums = `/^process/ { server = "" } /\\/devcloud-/ { split($0, part, "/"); server = part[3] } /^Pss:/ { kibibytes[server] += $2 } END { for (each in kibibytes) print each "=" int(kibibytes[each] / 1024) }`;
-  const lines = (await run(container, `${processes} | awk '${sums}'`)).split("\n");
+  const sumByServerScript = `/^process/ { server = "" } /\\/devcloud-/ { split($0, part, "/"); server = part[3] } /^Pss:/ { kibibytes[server] += $2 } END { for (each in kibibytes) print each "=" int(kibibytes[each] / 1024) }`;
+  const lines = (await run(container, `${processes} | awk '${sumByServerScript}'`)).split("\n");
   return new Map(lines.map((line) => line.split("=")).map(([id = "", mebibytes]) => [id, Number(mebibytes)]));
 }
 

@@ -10,8 +10,8 @@ export interface Supervised {
 
 /** Asks the supervisor to start a daemon, without waiting. Does nothing if the daemon is already running. */
 export async function startDaemon(container: Container, name: string): Promise<void> {
-  const answer = await call(container, "startProcess", `<string>${name}</string>`, "<boolean>0</boolean>");
-  const fault = /<name>faultString<\/name>\s*<value><string>(.*?)<\/string>/s.exec(answer)?.[1];
+  const response = await callSupervisor(container, "startProcess", `<string>${name}</string>`, "<boolean>0</boolean>");
+  const fault = /<name>faultString<\/name>\s*<value><string>(.*?)<\/string>/s.exec(response)?.[1];
   if (fault && !fault.startsWith("ALREADY_STARTED")) throw new Error(`the supervisor cannot start ${name}: ${fault}`);
 }
 
@@ -29,7 +29,7 @@ export async function supervised(container: Container): Promise<Supervised[]> {
 }
 
 /** Makes an XML-RPC call directly, because each run of supervisorctl costs a third of a second of CPU time. */
-function call(container: Container, method: string, ...values: string[]): Promise<string> {
+function callSupervisor(container: Container, method: string, ...values: string[]): Promise<string> {
   const params = values.map((value) => `<param><value>${value}</value></param>`).join("");
   const body = `<?xml version="1.0"?><methodCall><methodName>supervisor.${method}</methodName><params>${params}</params></methodCall>`;
   return new Promise((resolve, reject) => {

@@ -52,8 +52,8 @@ export async function debianTree(
   progress: Progress,
 ): Promise<string> {
   await debianPackages(["mmdebstrap"], progress);
-  const { sources: ours, fetching } = await mirror();
-  const sources = ours.map((line) => line.replaceAll("bookworm", release));
+  const { sources: hostSources, fetching } = await mirror();
+  const sources = hostSources.map((line) => line.replaceAll("bookworm", release));
   const options = [
     ...["--mode=root", "--variant=minbase", `--include=${packages.join(",")}`],
     ...['APT::Install-Recommends "false"', 'Acquire::Languages "none"', ...fetching].map((line) => `--aptopt=${line}`),

@@ -38,61 +38,65 @@ export interface Entry {
  */
 export async function cached(entry: Entry, progress: Progress): Promise<string> {
   const hash = createHash("sha256").update(JSON.stringify(entry.from)).digest("hex").slice(0, 16);
-  const place = join(cacheFolder(entry.name), hash);
-  if (existsSync(place)) return place;
+  const entryPath = join(cacheFolder(entry.name), hash);
+  if (existsSync(entryPath)) return entryPath;
   await locked(
-    `${place}.lock`,
+    `${entryPath}.lock`,
     () => progress(`${entry.title}: waiting for another process to finish the same build`),
     async () => {
-      if (existsSync(place)) return;
-      await timed(entry.title, progress, () => buildBeside(place, entry));
+      if (existsSync(entryPath)) return;
+      await timed(entry.title, progress, () => buildAtomically(entryPath, entry));
     },
   );
-  return place;
+  return entryPath;
 }
 
-async function buildBeside(place: string, entry: Entry): Promise<void> {
-  const partial = `${place}.partial`;
+async function buildAtomically(entryPath: string, entry: Entry): Promise<void> {
+  const partial = `${entryPath}.partial`;
   remove(partial);
   mkdirSync(partial);
-  await interruptible(
+  await runInterruptibly(
     entry.title,
     () => remove(partial),
     async (run) => {
       await entry.build(partial, run);
-      renameSync(partial, place);
+      renameSync(partial, entryPath);
     },
   );
 }
 
-const interrupts = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
+const terminationSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /**
  * Runs a build, and kills its commands if this process receives a termination signal, which makes the build fail. After
  * cleaning up, raises the signal again, unless this process has other listeners that will handle it.
  */
-async function interruptible(title: string, clean: () => void, act: (run: Run) => Promise<void>): Promise<void> {
+async function runInterruptibly(
+  title: string,
+  cleanUp: () => void,
+  action: (run: Run) => Promise<void>,
+): Promise<void> {
   const groups = new Set<number>();
-  let interrupt: NodeJS.Signals | undefined;
+  let receivedSignal: NodeJS.Signals | undefined;
   const kill = () => groups.forEach(killGroup);
-  const stop = (signal: NodeJS.Signals) => {
-    interrupt = signal;
+  const onSignal = (signal: NodeJS.Signals) => {
+    receivedSignal = signal;
     kill();
   };
   process.on("exit", kill);
-  for (const signal of interrupts) process.on(signal, stop);
+  for (const signal of terminationSignals) process.on(signal, onSignal);
   try {
-    await act(async (file, args, options) => {
-      if (interrupt) throw new Error(`cannot start ${file} after receiving ${interrupt}`);
+    await action(async (file, args, options) => {
+      if (receivedSignal) throw new Error(`cannot start ${file} after receiving ${receivedSignal}`);
       return runInGroup(groups, file, args, options);
     });
   } catch (error) {
-    throw interrupt ? new Error(`${title}: interrupted by ${interrupt}`) : error;
+    throw receivedSignal ? new Error(`${title}: interrupted by ${receivedSignal}`) : error;
   } finally {
     process.off("exit", kill);
-    for (const signal of interrupts) process.off(signal, stop);
-    clean();
-    if (interrupt && process.listenerCount(interrupt) === 0) process.kill(process.pid, interrupt);
+    for (const signal of terminationSignals) process.off(signal, onSignal);
+    cleanUp();
+    if (receivedSignal && process.listenerCount(receivedSignal) === 0) process.kill(process.pid, receivedSignal);
   }
 }
 
@@ -126,10 +130,10 @@ function remove(path: string): void {
 }
 
 /** Runs `action` while holding an exclusive lock on the file. */
-export async function locked<T>(file: string, waiting: () => void, act: () => Promise<T>): Promise<T> {
-  const release = await lock(file, waiting);
+export async function locked<T>(file: string, onWait: () => void, action: () => Promise<T>): Promise<T> {
+  const release = await lock(file, onWait);
   try {
-    return await act();
+    return await action();
   } finally {
     release();
   }
@@ -139,18 +143,18 @@ export async function locked<T>(file: string, waiting: () => void, act: () => Pr
  * Locks a file and returns a function that releases the lock. `flock` locks a descriptor inherited from this process,
  * so the lock lasts only while this process keeps the file open. A crash cannot leave a stale lock.
  */
-export async function lock(file: string, waiting: () => void): Promise<() => void> {
-  const opened = openSync(file, "a", 0o600);
+export async function lock(file: string, onWait: () => void): Promise<() => void> {
+  const descriptor = openSync(file, "a", 0o600);
   try {
-    const stdio: execa.Options["stdio"] = ["ignore", "ignore", "pipe", opened];
+    const stdio: execa.Options["stdio"] = ["ignore", "ignore", "pipe", descriptor];
     const { exitCode } = await execa("flock", ["--exclusive", "--nonblock", "3"], { stdio, reject: false });
     if (exitCode !== 0) {
-      waiting();
+      onWait();
       await execa("flock", ["--exclusive", "3"], { stdio });
     }
-    return () => closeSync(opened);
+    return () => closeSync(descriptor);
   } catch (error) {
-    closeSync(opened);
+    closeSync(descriptor);
     throw error;
   }
 }

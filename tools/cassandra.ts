@@ -9,11 +9,11 @@ import { type Repository, repositoryOf } from "./repository";
 export const releases = ["5.0.8", "5.0.9"] as const;
 
 /** The settings of each major version. Apache publishes one apt suite per major version. */
-const majors = {
+const majorVersions = {
   "4.1": { suite: "41x", releases: ["4.1.10"], java: "11" },
   "5.0": { suite: "50x", releases, java: "17" },
 };
-export type Major = keyof typeof majors;
+export type Major = keyof typeof majorVersions;
 
 /** The Java 11 release that the 4.1 repository includes, because Debian 12 has no Java 11. */
 const java11 = "11.0.30";
@@ -33,14 +33,14 @@ export const cassandraRepository = (major: Major, progress: Progress): Promise<R
     {
       name: `cassandra-${major}`,
       what: "Cassandra",
-      ...majors[major],
+      ...majorVersions[major],
       scripts,
       from: [pom(""), java11],
       programs: { mvn: "maven" },
       build: async (pool, folder, run) => {
-        const { java } = majors[major];
+        const { java } = majorVersions[major];
         if (java === "11") await packageJava(pool, folder, run);
-        for (const version of majors[major].releases) {
+        for (const version of majorVersions[major].releases) {
           const jars = join(folder, "jars");
           await fetchJars(version, jars, run);
           const name = join(pool, "main/c/cassandra", `cassandra_${version}_all.deb`);

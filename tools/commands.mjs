@@ -12,7 +12,7 @@ process.on("SIGINT", () => undefined);
 for (const signal of ["SIGTERM", "SIGHUP"]) process.on(signal, () => children.forEach((child) => child.kill(signal)));
 
 /** Runs a command and returns its exit status. */
-async function statusOf(command, args) {
+async function runForStatus(command, args) {
   const child = spawn(command, args, { cwd: root, stdio: "inherit" });
   children.add(child);
   const [status, signal] = await once(child, "close");
@@ -22,7 +22,7 @@ async function statusOf(command, args) {
 
 /** Runs a command. If it fails, exits this process with the same status. */
 export async function run(command, args) {
-  const status = await statusOf(command, args);
+  const status = await runForStatus(command, args);
   if (status !== 0) process.exit(status);
 }
 

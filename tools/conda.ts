@@ -13,8 +13,8 @@ export async function condaPackages(packages: string[], folder: string, run: Run
     );
   // A separate root prefix keeps the downloads out of the user's own micromamba folder.
   const root = `${folder}.fetched`;
-  const into = ["--root-prefix", root, "--prefix", folder, "--relocate-prefix", "/usr/lib/conda"];
-  const from = ["--override-channels", "--channel", "conda-forge"];
-  await run("micromamba", ["create", "--yes", "--quiet", ...into, ...from, ...packages]);
+  const prefixOptions = ["--root-prefix", root, "--prefix", folder, "--relocate-prefix", "/usr/lib/conda"];
+  const channelOptions = ["--override-channels", "--channel", "conda-forge"];
+  await run("micromamba", ["create", "--yes", "--quiet", ...prefixOptions, ...channelOptions, ...packages]);
   await run("rm", ["--recursive", root]);
 }

@@ -27,25 +27,25 @@ export interface Engine {
 }
 
 const sources = join(__dirname, "engine");
-const openstack = "pulumi-resource-openstack";
+const openstackPlugin = "pulumi-resource-openstack";
 const nodePrograms = ["pulumi-language-nodejs", "pulumi-resource-pulumi-nodejs"];
 
 /** Returns the Pulumi engine and its plugins. Any part that is not installed on this machine is built and cached. */
 export async function engine(progress: Progress): Promise<Engine> {
-  const plugin = onPath(openstack) ?? installedPlugin();
-  const goPrograms = [!onPath("pulumi") && "pulumi", !plugin && openstack].filter((name) => name !== false);
+  const plugin = findOnPath(openstackPlugin) ?? findInstalledPlugin();
+  const goPrograms = [!findOnPath("pulumi") && "pulumi", !plugin && openstackPlugin].filter((name) => name !== false);
   const built = goPrograms.length > 0 ? await enginePrograms(goPrograms, progress) : undefined;
-  const bin = await putTogether(built && !onPath("pulumi") ? join(built, "pulumi") : undefined, progress);
-  return { bin, env: environment(plugin ?? join(built!, openstack)) };
+  const bin = await assembleBinFolder(built && !findOnPath("pulumi") ? join(built, "pulumi") : undefined, progress);
+  return { bin, env: prepareEnvironment(plugin ?? join(built!, openstackPlugin)) };
 }
 
 /**
  * Returns a cached folder with the given `pulumi` binary and the Node.js plugins that are not on PATH. The engine
  * expects language hosts next to its own executable, so the binary is hard-linked instead of symlinked.
  */
-function putTogether(pulumi: string | undefined, progress: Progress): Promise<string> {
+function assembleBinFolder(pulumi: string | undefined, progress: Progress): Promise<string> {
   const scripts = nodePrograms
-    .filter((name) => !onPath(name))
+    .filter((name) => !findOnPath(name))
     .map((name) => ({ name, file: join(sources, `${name}.js`) }));
   return cached(
     {
@@ -70,28 +70,28 @@ function putTogether(pulumi: string | undefined, progress: Progress): Promise<st
  * plugin is linked into the home as if installed, because the engine warns on every run about plugins that are only on
  * PATH.
  */
-function environment(plugin: string): Record<string, string> {
+function prepareEnvironment(plugin: string): Record<string, string> {
   const home = cacheFolder("pulumi-home", createHash("sha256").update(plugin).digest("hex").slice(0, 16));
   const folder = join(home, "plugins", `resource-openstack-${version}`);
   mkdirSync(folder, { recursive: true });
-  const link = join(folder, openstack);
+  const link = join(folder, openstackPlugin);
   // Replace the link atomically, because another process may be creating it too.
-  const own = `${link}.${process.pid}`;
-  rmSync(own, { force: true });
-  symlinkSync(plugin, own);
-  renameSync(own, link);
+  const temporaryLink = `${link}.${process.pid}`;
+  rmSync(temporaryLink, { force: true });
+  symlinkSync(plugin, temporaryLink);
+  renameSync(temporaryLink, link);
   return { PULUMI_HOME: home, PULUMI_SKIP_UPDATE_CHECK: "true", PULUMI_DISABLE_AUTOMATIC_PLUGIN_ACQUISITION: "true" };
 }
 
 /** Finds an executable on PATH. Ignores the build cache, because the calling shell may have added it to PATH. */
-function onPath(name: string): string | undefined {
+function findOnPath(name: string): string | undefined {
   const folders = (process.env.PATH ?? "").split(delimiter).filter((folder) => !folder.startsWith(cacheFolder()));
   return folders.map((folder) => join(folder, name)).find(isExecutable);
 }
 
-function installedPlugin(): string | undefined {
+function findInstalledPlugin(): string | undefined {
   const home = process.env.PULUMI_HOME || join(homedir(), ".pulumi");
-  const file = join(home, "plugins", `resource-openstack-${version}`, openstack);
+  const file = join(home, "plugins", `resource-openstack-${version}`, openstackPlugin);
   return !home.startsWith(cacheFolder()) && isExecutable(file) ? file : undefined;
 }
 

@@ -42,7 +42,7 @@ export function goBuild(programs: GoPrograms, progress: Progress): Promise<strin
       build: (folder, run) => {
         pendingBuilds += 1;
         return locked(
-          `${caches()}.lock`,
+          `${goCacheFolder()}.lock`,
           () => progress("waiting for another Go build to finish"),
           () => build(programs, folder, run, progress),
         ).finally(() => (pendingBuilds -= 1));
@@ -55,7 +55,7 @@ export function goBuild(programs: GoPrograms, progress: Progress): Promise<strin
 /**
  * Returns the folder of Go's caches (about 3 GB). They are kept only after an interrupted build or for a waiting one.
  */
-const caches = () => cacheFolder("go");
+const goCacheFolder = () => cacheFolder("go");
 
 async function build(
   { module, packages, linkerFlags }: GoPrograms,
@@ -63,13 +63,13 @@ async function build(
   run: Run,
   progress: Progress,
 ): Promise<void> {
-  const scratch = join(caches(), "scratch");
+  const scratch = join(goCacheFolder(), "scratch");
   rmSync(scratch, { recursive: true, force: true });
   mkdirSync(scratch);
   const env = {
-    GOTOOLCHAIN: await toolchain(readFileSync(join(module, "go.mod"), "utf8"), progress),
-    GOMODCACHE: join(caches(), "modules"),
-    GOCACHE: join(caches(), "compiled"),
+    GOTOOLCHAIN: await chooseToolchain(readFileSync(join(module, "go.mod"), "utf8"), progress),
+    GOMODCACHE: join(goCacheFolder(), "modules"),
+    GOCACHE: join(goCacheFolder(), "compiled"),
     GOTMPDIR: scratch,
     GOFLAGS: flags.join(" "),
     GOWORK: "off",
@@ -98,13 +98,13 @@ async function build(
       cause: error,
     });
   }
-  if (pendingBuilds === 1) rmSync(caches(), { recursive: true });
+  if (pendingBuilds === 1) rmSync(goCacheFolder(), { recursive: true });
 }
 
 /** Returns the value for GOTOOLCHAIN. Since 1.21, Go can download a newer toolchain if the module requires one. */
-async function toolchain(goMod: string, progress: Progress): Promise<"local" | "auto"> {
-  const wanted = /^go (\S+)$/m.exec(goMod)![1]!;
-  const advice = `Install Go 1.21 or newer from https://go.dev/dl (it downloads Go ${wanted} automatically), or install Pulumi with its OpenStack plugin.`;
+async function chooseToolchain(goMod: string, progress: Progress): Promise<"local" | "auto"> {
+  const required = /^go (\S+)$/m.exec(goMod)![1]!;
+  const advice = `Install Go 1.21 or newer from https://go.dev/dl (it downloads Go ${required} automatically), or install Pulumi with its OpenStack plugin.`;
   const { stdout, failed } = await execa("go", ["env", "GOVERSION"], {
     cwd: "/",
     env: { GOTOOLCHAIN: "local" },
@@ -112,13 +112,13 @@ async function toolchain(goMod: string, progress: Progress): Promise<"local" | "
   });
   if (failed) throw new Error(`Cannot build Pulumi, because Go is not installed. ${advice}`);
   const installed = stdout.replace(/^go/, "");
-  if (olderThan(installed, "1.21"))
+  if (isOlderThan(installed, "1.21"))
     throw new Error(`Cannot build Pulumi, because Go ${installed} is too old. ${advice}`);
-  if (!olderThan(installed, wanted)) return "local";
-  progress(`the installed Go is ${installed}, so the build will download Go ${wanted}`);
+  if (!isOlderThan(installed, required)) return "local";
+  progress(`the installed Go is ${installed}, so the build will download Go ${required}`);
   return "auto";
 }
 
-function olderThan(version: string, wanted: string): boolean {
-  return version.localeCompare(wanted, undefined, { numeric: true }) < 0;
+function isOlderThan(version: string, required: string): boolean {
+  return version.localeCompare(required, undefined, { numeric: true }) < 0;
 }

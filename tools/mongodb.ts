@@ -10,7 +10,7 @@ export const releases = { "7.0": "7.0.34", "8.0": "8.0.23" } as const;
 export type Major = keyof typeof releases;
 
 /** The versions of the client software. MongoDB ships the same client releases for all major versions. */
-const clients = { mongosh: "2.12.0", node: "24.16.0", tools: "100.13.0", esbuild: "0.28.2" };
+const clientVersions = { mongosh: "2.12.0", node: "24.16.0", tools: "100.13.0", esbuild: "0.28.2" };
 
 const scripts = join(__dirname, "mongodb");
 const programs = { strip: "binutils", gpg: "gnupg", "dpkg-deb": "dpkg" };
@@ -24,7 +24,7 @@ const programs = { strip: "binutils", gpg: "gnupg", "dpkg-deb": "dpkg" };
  */
 export async function mongoDbRepository(major: Major, progress: Progress): Promise<Repository> {
   const version = releases[major];
-  const shared = await clientPackages(progress);
+  const clientPackagesFolder = await buildClientPackages(progress);
   return repositoryOf(
     {
       name: "mongodb",
@@ -32,16 +32,17 @@ export async function mongoDbRepository(major: Major, progress: Progress): Promi
       suite: `bookworm/mongodb-org/${major}`,
       releases: [version],
       scripts,
-      from: clients,
+      from: clientVersions,
       programs,
       build: async (pool, folder, run) => {
         const conda = join(folder, "conda");
         await condaPackages([`mongodb=${version}`], conda, run);
-        const make = packager({ folder, conda, pool, run });
-        await make("mongodb-org-server", version, "mongod");
-        await make("mongodb-org-mongos", version, "mongos");
-        await make("mongodb-org", version);
-        for (const file of readdirSync(shared)) copyFileSync(join(shared, file), join(pool, file));
+        const buildPackage = createPackager({ folder, conda, pool, run });
+        await buildPackage("mongodb-org-server", version, "mongod");
+        await buildPackage("mongodb-org-mongos", version, "mongos");
+        await buildPackage("mongodb-org", version);
+        for (const file of readdirSync(clientPackagesFolder))
+          copyFileSync(join(clientPackagesFolder, file), join(pool, file));
         await run("rm", ["--recursive", conda]);
       },
     },
@@ -49,7 +50,7 @@ export async function mongoDbRepository(major: Major, progress: Progress): Promi
   );
 }
 
-interface Workplace {
+interface PackagingContext {
   /** The working directory. */
   folder: string;
   /** The folder with the unpacked conda-forge packages. */
@@ -60,28 +61,28 @@ interface Workplace {
 }
 
 /** Returns a function that builds a Debian package from its name, version and programs. */
-const packager =
-  ({ folder, conda, pool, run }: Workplace) =>
+const createPackager =
+  ({ folder, conda, pool, run }: PackagingContext) =>
   (name: string, version: string, ...names: string[]) =>
     run(join(scripts, "package.sh"), [name, version, conda, join(folder, "tree"), pool, ...names]);
 
 /** Returns a folder with the Debian packages of mongosh and the database tools. */
-const clientPackages = (progress: Progress): Promise<string> =>
+const buildClientPackages = (progress: Progress): Promise<string> =>
   cached(
     {
       name: "mongodb-clients",
       title: "packaging MongoDB's shell and tools",
-      from: { clients, files: textsIn(scripts) },
+      from: { clients: clientVersions, files: textsIn(scripts) },
       build: async (folder, run) => {
         await requirePrograms("MongoDB's packages", programs, run);
         const conda = join(folder, "conda");
-        await condaPackages([`nodejs=${clients.node}`, `mongo-tools=${clients.tools}`], conda, run);
-        const make = packager({ folder, conda, pool: folder, run });
+        await condaPackages([`nodejs=${clientVersions.node}`, `mongo-tools=${clientVersions.tools}`], conda, run);
+        const buildPackage = createPackager({ folder, conda, pool: folder, run });
         await bundleShell(folder, join(folder, "mongosh.js"), run);
         await snapshotShell(folder, join(conda, "bin/node"), run);
-        await make("mongodb-mongosh", clients.mongosh, "node");
+        await buildPackage("mongodb-mongosh", clientVersions.mongosh, "node");
         const tools = ["bsondump", "mongodump", "mongoexport", "mongofiles", "mongoimport", "mongorestore"];
-        await make("mongodb-database-tools", clients.tools, ...tools, "mongostat", "mongotop");
+        await buildPackage("mongodb-database-tools", clientVersions.tools, ...tools, "mongostat", "mongotop");
         await run("rm", ["--recursive", conda]);
       },
     },
@@ -89,28 +90,41 @@ const clientPackages = (progress: Progress): Promise<string> =>
   );
 
 /** Optional mongosh dependencies that are left out of the bundle. This build of the shell works without them. */
-const absent = ["bindings", "electron", "ipv6-normalize", "pac-proxy-agent", "source-map", "@babel/preset-typescript"];
+const excludedModules = [
+  "bindings",
+  "electron",
+  "ipv6-normalize",
+  "pac-proxy-agent",
+  "source-map",
+  "@babel/preset-typescript",
+];
 
 /** Bundles mongosh and its hundreds of dependencies into one file, from which a startup snapshot can be built. */
 async function bundleShell(folder: string, file: string, run: Run): Promise<void> {
   const modules = join(folder, "npm");
   mkdirSync(modules);
   const quiet = ["--no-fund", "--no-audit", "--loglevel=error"];
-  const wanted = [`mongosh@${clients.mongosh}`, `@esbuild/linux-x64@${clients.esbuild}`];
-  await run("npm", ["install", "--prefix", modules, "--ignore-scripts", "--omit=optional", ...quiet, ...wanted]);
-  const options = ["--bundle", "--minify", "--platform=node", `--target=node${clients.node}`, "--log-level=error"];
-  const forSnapshot = [
+  const npmPackages = [`mongosh@${clientVersions.mongosh}`, `@esbuild/linux-x64@${clientVersions.esbuild}`];
+  await run("npm", ["install", "--prefix", modules, "--ignore-scripts", "--omit=optional", ...quiet, ...npmPackages]);
+  const options = [
+    "--bundle",
+    "--minify",
+    "--platform=node",
+    `--target=node${clientVersions.node}`,
+    "--log-level=error",
+  ];
+  const snapshotOptions = [
     "--supported:dynamic-import=false",
     `--banner:js=${readFileSync(join(scripts, "snapshot.js"), "utf8")}`,
   ];
-  const without = absent.map((name) => `--external:${name}`);
+  const externalOptions = excludedModules.map((name) => `--external:${name}`);
   await run(
     join(modules, "node_modules/@esbuild/linux-x64/bin/esbuild"),
     [
       join(modules, "node_modules/@mongosh/cli-repl/bin/mongosh.js"),
       ...options,
-      ...forSnapshot,
-      ...without,
+      ...snapshotOptions,
+      ...externalOptions,
       `--outfile=${file}`,
     ],
     { cwd: modules },
@@ -120,12 +134,12 @@ async function bundleShell(folder: string, file: string, run: Run): Promise<void
 
 /** Builds a Node.js startup snapshot of mongosh. It halves the startup time, and a run starts hundreds of shells. */
 async function snapshotShell(folder: string, node: string, run: Run): Promise<void> {
-  const [bundle, place] = [join(folder, "mongosh.js"), join(folder, "tree/usr/lib/mongodb-mongosh")];
-  mkdirSync(place, { recursive: true });
+  const [bundle, installFolder] = [join(folder, "mongosh.js"), join(folder, "tree/usr/lib/mongodb-mongosh")];
+  mkdirSync(installFolder, { recursive: true });
   await run(node, [
     "--max-semi-space-size=1",
     "--snapshot-blob",
-    join(place, "mongosh.blob"),
+    join(installFolder, "mongosh.blob"),
     "--build-snapshot",
     bundle,
   ]);

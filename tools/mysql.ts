@@ -30,10 +30,10 @@ export const mysql = (release: string, progress: Progress): Promise<string> =>
       title: `unpacking MySQL ${release}`,
       from: { release, programs, options },
       build: async (folder, run) => {
-        for (const each of ["usr/lib", "usr/bin", "usr/sbin", "etc/mysql/mysql.conf.d", "var/log/mysql"])
-          mkdirSync(join(folder, each), { recursive: true });
+        for (const path of ["usr/lib", "usr/bin", "usr/sbin", "etc/mysql/mysql.conf.d", "var/log/mysql"])
+          mkdirSync(join(folder, path), { recursive: true });
         await condaPackages([`mysql-server=${release}`, `mysql-client=${release}`], join(folder, "usr/lib/conda"), run);
-        for (const each of programs) symlinkSync(`/usr/lib/conda/bin/${basename(each)}`, join(folder, "usr", each));
+        for (const path of programs) symlinkSync(`/usr/lib/conda/bin/${basename(path)}`, join(folder, "usr", path));
         writeFileSync(join(folder, "etc/mysql/my.cnf"), options);
       },
     },

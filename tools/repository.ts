@@ -35,19 +35,19 @@ const indexer = join(__dirname, "repository.sh");
 
 /** Returns the repository, and builds it if it is not cached. */
 export async function repositoryOf(source: Source, progress: Progress): Promise<Repository> {
-  const { name, what, suite, releases, scripts, from, build } = source;
+  const { name, what: product, suite, releases, scripts, from, build } = source;
   const programs = { ...source.programs, gpg: "gnupg", "dpkg-deb": "dpkg" };
   const folder = await cached(
     {
       name,
-      title: `packaging ${what} ${releases.join(" and ")}`,
+      title: `packaging ${product} ${releases.join(" and ")}`,
       from: { suite, releases, from, files: textsIn(scripts), indexer: readFileSync(indexer, "utf8") },
-      build: async (made, run) => {
-        await requirePrograms(`${what}'s packages`, programs, run);
-        const pool = join(made, "repository/pool");
+      build: async (buildFolder, run) => {
+        await requirePrograms(`${product}'s packages`, programs, run);
+        const pool = join(buildFolder, "repository/pool");
         mkdirSync(pool, { recursive: true });
-        await build(pool, made, run);
-        await run(indexer, [what, suite, join(made, "key.asc"), join(made, "repository")]);
+        await build(pool, buildFolder, run);
+        await run(indexer, [product, suite, join(buildFolder, "key.asc"), join(buildFolder, "repository")]);
       },
     },
     progress,
@@ -63,18 +63,18 @@ export const textsIn = (folder: string): [string, string][] =>
     .map((name) => [name, readFileSync(join(folder, name), "utf8")]);
 
 /** Throws an error with installation instructions if any of the build programs is missing. */
-export async function requirePrograms(what: string, programs: Record<string, string>, run: Run): Promise<void> {
+export async function requirePrograms(product: string, programs: Record<string, string>, run: Run): Promise<void> {
   const names = Object.keys(programs);
   const missing = await missingOf(names, run);
   if (missing.length === 0) return;
   throw new Error(
-    `Cannot build ${what}, because these programs are missing: ${missing.join(", ")}. ` +
+    `Cannot build ${product}, because these programs are missing: ${missing.join(", ")}. ` +
       `Run "sudo apt-get install ${missing.map((name) => programs[name]).join(" ")}".`,
   );
 }
 
 /** Returns the named programs that are not on the PATH. */
 export async function missingOf(names: string[], run: Run): Promise<string[]> {
-  const look = 'for name; do command -v "$name" >/dev/null || echo "$name"; done';
-  return (await run("sh", ["-c", look, "sh", ...names])).stdout.split("\n").filter(Boolean);
+  const script = 'for name; do command -v "$name" >/dev/null || echo "$name"; done';
+  return (await run("sh", ["-c", script, "sh", ...names])).stdout.split("\n").filter(Boolean);
 }

@@ -16,26 +16,26 @@ export function unpacked(suite: Suite, name: string, progress: Progress): Promis
     {
       name: "unpacked",
       title: `downloading ${name} from Debian ${suite}`,
-      from: { suite, name, starter },
+      from: { suite, name, starter: launcherScript },
       build: (folder, run) => fetchAndUnpack({ suite, name, folder, run }),
     },
     progress,
   );
 }
 
-interface Wanted {
+interface UnpackRequest {
   suite: Suite;
   name: string;
   folder: string;
   run: Run;
 }
 
-async function fetchAndUnpack({ suite, name, folder, run }: Wanted): Promise<void> {
+async function fetchAndUnpack({ suite, name, folder, run }: UnpackRequest): Promise<void> {
   const apt = join(folder, "apt");
   const archives = join(apt, "archives");
-  for (const each of ["lists", "archives"]) mkdirSync(join(apt, each, "partial"), { recursive: true });
-  const source = (archive: string, of: string) =>
-    `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/${archive} ${of} main\n`;
+  for (const entry of ["lists", "archives"]) mkdirSync(join(apt, entry, "partial"), { recursive: true });
+  const source = (archive: string, distribution: string) =>
+    `deb [signed-by=/usr/share/keyrings/debian-archive-keyring.gpg] http://deb.debian.org/${archive} ${distribution} main\n`;
   writeFileSync(join(apt, "sources.list"), source("debian", suite) + source("debian-security", `${suite}-security`));
   // With an empty status file, apt assumes that nothing is installed and downloads every dependency.
   writeFileSync(join(apt, "status"), "");
@@ -51,16 +51,16 @@ async function fetchAndUnpack({ suite, name, folder, run }: Wanted): Promise<voi
   };
   const options = Object.entries(settings).flatMap(([key, value]) => ["--option", `${key}=${value}`]);
   await run("apt-get", ["--quiet", ...options, "update"]);
-  const only = ["--yes", "--no-install-recommends", "--download-only"];
-  await run("apt-get", ["--quiet", ...options, ...only, "install", name]);
-  for (const file of readdirSync(archives).filter((each) => each.endsWith(".deb")))
+  const downloadOnlyOptions = ["--yes", "--no-install-recommends", "--download-only"];
+  await run("apt-get", ["--quiet", ...options, ...downloadOnlyOptions, "install", name]);
+  for (const file of readdirSync(archives).filter((entry) => entry.endsWith(".deb")))
     await run("dpkg", ["--extract", join(archives, file), folder]);
   await run("rm", ["--recursive", apt]);
-  writeFileSync(join(folder, "run"), starter, { mode: 0o755 });
+  writeFileSync(join(folder, "run"), launcherScript, { mode: 0o755 });
 }
 
 /** A script that starts a program with the unpacked dynamic loader and libraries. */
-const starter = `#!/bin/bash
+const launcherScript = `#!/bin/bash
 here=$(dirname "$0")
 name=$1
 shift

@@ -7,7 +7,7 @@ const packages: Record<string, string> = {
   pulumi: "github.com/pulumi/pulumi/pkg/v3/cmd/pulumi",
   "pulumi-resource-openstack": "./pulumi-resource-openstack",
 };
-const version = (module: string) =>
+const moduleVersion = (module: string) =>
   new RegExp(`\\s${module} v(\\S+)`).exec(readFileSync(join(__dirname, "go.mod"), "utf8"))![1]!;
 
 /** Builds the named engine programs, which share one Go module, and returns the folder that contains them. */
@@ -18,7 +18,7 @@ export function enginePrograms(names: string[], progress: Progress): Promise<str
       module: __dirname,
       packages: Object.fromEntries(names.map((name) => [name, packages[name]!])),
       files: ["go.mod", "go.sum", "pulumi-resource-openstack/main.go"],
-      linkerFlags: `-s -w -X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=v${version("github.com/pulumi/pulumi/pkg/v3")}`,
+      linkerFlags: `-s -w -X github.com/pulumi/pulumi/sdk/v3/go/common/version.Version=v${moduleVersion("github.com/pulumi/pulumi/pkg/v3")}`,
     },
     progress,
   );

@@ -40,7 +40,7 @@ export async function runJob(job: Job, verbose: boolean, logs = join(root, ".tes
   const [log, reportFile] = [`${base}.log`, `${base}.json`];
   mkdirSync(logs, { recursive: true });
   for (const file of [log, reportFile]) rmSync(file, { force: true });
-  const began = Date.now();
+  const startedAt = Date.now();
   const child = spawn(job.program ?? process.execPath, job.args, {
     cwd: root,
     env: { ...process.env, TEST_REPORT: reportFile },
@@ -63,7 +63,7 @@ export async function runJob(job: Job, verbose: boolean, logs = join(root, ".tes
   const [code, signal] = (await once(child, "close")) as [number | null, string | null];
   process.off("SIGTERM", forward).off("SIGHUP", forward);
 
-  const seconds = (Date.now() - began) / 1000;
+  const seconds = (Date.now() - startedAt) / 1000;
   const hasReport = existsSync(reportFile);
   const report: Report = hasReport
     ? JSON.parse(readFileSync(reportFile, "utf8"))

@@ -7,8 +7,8 @@ import { select, UsageError } from "./select";
 import { summarize, timings } from "./summary";
 import { guests } from "./tiers";
 
-const began = Date.now();
-const log = (line: string): void => console.log(`[${((Date.now() - began) / 60_000).toFixed(1)} min] ${line}`);
+const startedAt = Date.now();
+const log = (line: string): void => console.log(`[${((Date.now() - startedAt) / 60_000).toFixed(1)} min] ${line}`);
 
 /** A failure in one of these tiers ends the run early. */
 const quickTiers = ["check", "unit"];
