@@ -1,12 +1,13 @@
 import * as pulumi from "@pulumi/pulumi";
 
 /**
- * The URNs that the SDK has worked out for a resource's former names, its parents' included. It keeps them to itself.
+ * Returns the alias URNs that the Pulumi SDK computed for a resource, including the ones inherited from its parents.
+ * The SDK keeps them in a private field.
  */
 export const aliasesOf = (resource: pulumi.Resource): pulumi.Input<string>[] =>
   (resource as { __aliases?: pulumi.Input<string>[] }).__aliases ?? [];
 
-/** What a resource was called while the one around it had another place or type. */
+/** Adds an alias to a child resource for each previous URN of its parent. */
 const withParent: pulumi.ResourceTransformation = ({ type, name, props, opts }) => {
   const former = opts.parent ? aliasesOf(opts.parent) : [];
   const aliases = former.map((parent) =>
@@ -18,9 +19,9 @@ const withParent: pulumi.ResourceTransformation = ({ type, name, props, opts }) 
 };
 
 /**
- * The options of a component whose servers and volumes stay the same when it is moved with an alias. The engine sees to
- * that by itself, but no more once it has met the component at its new place, as in a run that was refused for want of
- * the alias.
+ * Returns component options that pass the component's aliases on to its children, so that moving the component keeps
+ * its servers and volumes. The engine normally does this itself, but not once it has registered the component under its
+ * new URN, for example in a run that was refused because the alias was missing.
  */
 export const movable = (opts: pulumi.ComponentResourceOptions = {}): pulumi.ComponentResourceOptions => ({
   ...opts,

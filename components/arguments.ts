@@ -1,236 +1,353 @@
 import type * as pulumi from "@pulumi/pulumi";
 
-/** How the members' servers are spread over hosts; the words are Nova's server group policies. */
+/** Placement of the members' servers on hypervisor hosts. The values are Nova's server group policies. */
 export const Locality = {
-  /** All on one host: a member that finds no room there fails to be made. */
+  /** All servers must be on the same host. Creating a server fails if that host is full. */
   Affinity: "affinity",
-  /** Each on a host of its own: a member for which none is left fails to be made. */
+  /** Each server must be on a different host. Creating a server fails if no unused host is left. */
   AntiAffinity: "anti-affinity",
-  /** On one host as far as it has room. */
+  /** Servers are placed on the same host while it has capacity. */
   SoftAffinity: "soft-affinity",
-  /** On different hosts as far as there are enough. */
+  /** Servers are placed on different hosts, and share a host only if there are too few. */
   SoftAntiAffinity: "soft-anti-affinity",
 } as const;
 export type Locality = (typeof Locality)[keyof typeof Locality];
 
-/** What may be lost by a number of members, to be named in `allowUnsafe` by who takes the risk. */
+/** Risky cluster layouts, which are refused unless they are listed in `allowUnsafe`. */
 export const Unsafe = {
-  /** With one or two members the cluster stops, or stands alone, when one fails. */
+  /**
+   * Allows 1 or 2 members, and `kSafety: 0` for Vertica. One member has no failover. With two members, the survivor of
+   * a failure has no majority.
+   */
   UnderThreeMembers: "under-three-members",
   /**
-   * An even number survives no more failures than one fewer, and a cut network can leave two halves without a majority.
+   * Allows an even number of members. The cluster tolerates no more failures than with one member fewer, and a network
+   * partition into equal halves stops both.
    */
   EvenMembers: "even-members",
-  /** A shard without a replica is away while its one server is, and with its volume its keys are lost. */
+  /**
+   * Allows `replicasPerShard: 0`. A shard is then unavailable while its only server is down, and its keys are lost if
+   * its volume is lost.
+   */
   NoReplicas: "no-replicas",
-  /** Racks of unequal size: members of the smaller ones hold more rows than others. */
+  /** Allows Cassandra racks that differ in size. Members of the smaller racks hold more rows than the others. */
   UnevenRacks: "uneven-racks",
 } as const;
 export type Unsafe = (typeof Unsafe)[keyof typeof Unsafe];
 
-/** Where the packages of a database come from. */
+/** The apt repository from which the database is installed. */
 export interface PackagesArgs {
-  /** A package source as apt has it: `deb https://debian.cassandra.apache.org 50x main`, or a mirror of your own. */
+  /** An apt source line, such as `deb https://debian.cassandra.apache.org 50x main`. It can point to a mirror. */
   source: pulumi.Input<string>;
-  /** The public key that signs it, in ASCII armour, or the https address where it is to be had. */
+  /** The repository's public signing key in ASCII armour, or the https URL of that key. */
   key: pulumi.Input<string>;
 }
 
 /** The data volume of each member. */
 export interface VolumeArgs {
   /**
-   * GiB, at least 1. Of a cluster that exists it may become more: volumes and file systems grow under servers that run.
+   * Size in GiB, at least 1. Increasing it grows the volumes and file systems while the servers keep running. Volumes
+   * cannot shrink.
    */
   size: pulumi.Input<number>;
   /**
-   * Cinder volume type. Default: the cloud's own default. Of a cluster that exists another one comes to a member with a
-   * new server and a new, empty volume, on which it gets its data from the others, when the member is named in
-   * `replace`: one with each `pulumi up`. Left out again it asks for none.
+   * Cinder volume type. After a change, an existing member gets the new type only when you list it in `replace`, one
+   * member per `pulumi up`. The member then gets a new server and an empty volume, and copies its data from the other
+   * members. Removing this argument leaves existing volumes unchanged.
+   *
+   * @default The cloud's default volume type.
    */
   type?: pulumi.Input<string>;
   /**
-   * Whether volumes survive when their member or the cluster goes. Default: true. Kept volumes are removed
-   * with `openstack volume delete`.
+   * Whether a volume is kept when its member or the cluster is deleted. Delete kept volumes with `openstack volume
+   * delete`.
+   *
+   * @default `true`
    */
   keep?: boolean;
 }
 
-/** A machine through which the members are reached. */
+/** An SSH jump host through which the members are reached. */
 export interface BastionArgs {
-  /** Name or address. */
+  /** Host name or IP address of the bastion. */
   host: pulumi.Input<string>;
-  /** Who logs in to it, with the same private key as to the members. */
+  /** SSH user on the bastion. The bastion must accept the same private key as the members. */
   user: pulumi.Input<string>;
-  /** TCP port of its SSH server. Default: 22. */
+  /**
+   * TCP port of the bastion's SSH server.
+   *
+   * @default `22`
+   */
   port?: pulumi.Input<number>;
   /**
-   * Its public host key, as `ssh-keyscan` prints it. Default: trusted on first use, then pinned to `host` and `port`.
+   * Public host key of the bastion, as `ssh-keyscan` prints it.
+   *
+   * @default The key is trusted on first use, then pinned to `host` and `port`.
    */
   hostKey?: pulumi.Input<string>;
 }
 
-/** How the provider reaches the members' servers by SSH. */
+/** SSH access to the members' servers. */
 export interface AccessArgs {
-  /** A user who may `sudo` without a password, as cloud images have: `debian` on Debian's, `ubuntu` on Ubuntu's. */
+  /**
+   * SSH user, who must be able to use `sudo` without a password: `debian` on Debian cloud images, `ubuntu` on Ubuntu
+   * cloud images.
+   */
   user: pulumi.Input<string>;
   /**
-   * The key to log in with, in OpenSSH or PEM form, without a passphrase. Its public half is given to the servers as
-   * their Nova keypair. Of a cluster that exists another one is let in by the members beside the former, tried, and
-   * given to Nova, and then the former is taken out; who else is let in stays. A bastion has to let it in before.
+   * Private SSH key of `user`, in OpenSSH or PEM form, without a passphrase. Its public key is registered as the
+   * servers' Nova key pair.
+   *
+   * Changing it rotates the key: the new key is authorized on the members, tested and registered with Nova, and then
+   * the previous key is removed. Other authorized keys are kept. If you use a bastion, authorize the new key there
+   * first.
    */
   privateKey: pulumi.Input<string>;
-  /** A machine to go through, when the members cannot be reached from where `pulumi` runs. Default: none. */
+  /**
+   * SSH jump host. Set it if the machine that runs `pulumi` cannot reach the members directly.
+   *
+   * @default Members are reached directly.
+   */
   bastion?: BastionArgs;
   /**
-   * Public host keys by member name, as `ssh-keyscan` prints them. Default: trusted on first use, then pinned to the
-   * server.
+   * Public host keys of the members, by member name, as `ssh-keyscan` prints them.
+   *
+   * @default Each key is trusted on first use, then pinned to its server.
    */
   hostKeys?: pulumi.Input<Record<string, pulumi.Input<string>>>;
-  /** Who may reach port 22, as CIDRs. Default: any IPv4 address (with the key). */
+  /**
+   * Networks from which port 22 of the members can be reached, as CIDRs. Logging in always requires the key.
+   *
+   * @default `["0.0.0.0/0"]`
+   */
   allowedCidrs?: string[];
 }
 
-/** Whether a cluster's databases are to run. */
+/** The desired state of a cluster's databases. */
 export const State = {
-  /** They run. */
+  /** The databases are running. */
   Running: "running",
-  /** They are stopped, and stay so when a server boots. Servers, volumes and data stay as they are. */
+  /** The databases are stopped, and stay stopped when a server boots. Servers, volumes and data are kept. */
   Stopped: "stopped",
 } as const;
 export type State = (typeof State)[keyof typeof State];
 
-/** What one member has in place of what all have. */
+/** Settings of one member that override the cluster-wide arguments. */
 export interface MemberOverrideArgs {
-  /** Availability zone. May change, as `availabilityZones`. */
+  /**
+   * Availability zone of this member. An existing member moves only when you list it in `replace`. Cassandra does not
+   * accept this override.
+   *
+   * @default The zone assigned from `availabilityZones`.
+   */
   zone?: pulumi.Input<string>;
-  /** Further networks, by name or id, beside the cluster's. */
+  /**
+   * Networks that this member is attached to in addition to `network`, by name or id. They cannot change for an
+   * existing member.
+   *
+   * @default `[]`
+   */
   networks?: string[];
-  /** Flavor name. May change, as that of all. */
+  /**
+   * Name of this member's Nova flavor. Changing it resizes the server.
+   *
+   * @default The cluster's `flavor`; for MongoDB, the flavor of the member's role.
+   */
   flavor?: pulumi.Input<string>;
 }
 
-/** How a change that comes to members in turn goes on. */
+/** Options for rolling changes, such as restarts, resizes and rebuilds. */
 export interface RolloutArgs {
   /**
-   * Whether new settings come to one member alone, and to the others only with the next `pulumi up`. Default: false.
+   * Whether a change of settings, flavor, image or version is first applied to the last member only. The next `pulumi
+   * up` applies it to the other members.
+   *
+   * @default `false`
    */
   canary?: boolean;
-  /** Seconds, 3600 at most, between a member that is well again after its restart and the next. Default: 0. */
+  /**
+   * Seconds to wait after a member is healthy again before the next one is changed, at most 3600.
+   *
+   * @default `0`
+   */
   pauseSeconds?: number;
   /**
-   * How many members may be away at a time for a restart, a resize or a rebuild, 1 or more. Refused where those and one
-   * more that fails would leave no majority: of Galera 2 take 7 members, 3 take 9; of Redis it is one of each shard at
-   * most, and of shards without replicas as of Galera's members. Members of Galera stop side by side, and come back one
-   * after another: no second one receives its data while another does. What keeps one member from coming back is found
-   * with as many. Default: 1.
+   * Number of members that may be unavailable at the same time during a restart, resize or rebuild, at least 1. A value
+   * is refused if one additional failure would cost the cluster its majority. A faulty change can take down this many
+   * members before the rollout stops.
+   *
+   * Galera needs 7 members for a value of 2, and 9 members for a value of 3. Its members stop in parallel but rejoin
+   * one at a time, so that only one state transfer runs at once. Redis takes down at most one member of each shard;
+   * without replicas, its shards have the same limits as Galera's members.
+   *
+   * @default `1`
    */
   maxUnavailable?: number;
 }
 
 /**
- * What every cluster type takes. Once a first `pulumi up` has begun, a change of `network`, `locality`,
- * and `networks` of members that stay, is refused by name.
+ * Arguments common to all cluster types. Once the first `pulumi up` has started, `network`, `locality` and the
+ * `networks` of existing members cannot change.
  */
 export interface BasicClusterArgs {
   /**
-   * Nova flavor, by name. Of a cluster that exists a change resizes the servers, one at a time, each once its database
-   * was stopped in order.
+   * Name of the Nova flavor, which must have a root disk. Changing it resizes the servers one at a time, each after a
+   * clean shutdown of its database.
    */
   flavor: pulumi.Input<string>;
   /**
-   * Glance image, by name: a Debian 12 cloud image; for Valkey one of Debian 13. One of Ubuntu 24.04 is taken with a
-   * warning, for it was not tried. Of a cluster that exists a change gives each server in turn a new disk; its volume
-   * stays.
+   * Name of the Glance image. Use a Debian 12 cloud image, or Debian 13 for Valkey, MariaDB 11.8 and Redis 8.0. Ubuntu
+   * 24.04 is untested and accepted with a warning. Changing the image rebuilds the servers one at a time; their data
+   * volumes are kept.
    */
   image: pulumi.Input<string>;
-  /** The network of the members, by name or id. It never changes: of a cluster that exists another one is refused. */
+  /** Network of the members, by name or id. It cannot change after the cluster is created. */
   network: string;
-  /** The volume that each member keeps its data on. */
+  /** The volume on which each member stores its data. */
   volume: VolumeArgs;
   /**
-   * Members are dealt to these in turn. Default: Nova's choice. A change moves nobody by itself: a member comes to its
-   * new zone when it is named in `replace`, one with each `pulumi up`, the first with the change; each preview says who
-   * is still to move.
+   * Availability zones to which the members are assigned round-robin. After a change, an existing member moves to its
+   * new zone only when you list it in `replace`, one member per `pulumi up`. List the first member in the same update
+   * as the change; each preview shows which members have yet to move. Cassandra's zones cannot change.
+   *
+   * @default Nova chooses the zones.
    */
   availabilityZones?: string[];
-  /** Default: `soft-anti-affinity`, which prefers different hosts and still works when there are too few. */
+  /**
+   * Policy of the Nova server group, which determines whether members run on different hosts. The default prefers
+   * different hosts and still works when there are too few. It cannot change after the cluster is created.
+   *
+   * @default `"soft-anti-affinity"`
+   */
   locality?: Locality;
-  /** Who may reach the datastore's port, as CIDRs. Default: only the members. */
+  /**
+   * Networks from which clients may connect to the database's port, as CIDRs.
+   *
+   * @default `[]`, so only the members can connect.
+   */
   allowedCidrs?: string[];
-  /** How the provider reaches the members' servers. */
+  /** SSH access to the members' servers. */
   access: AccessArgs;
-  /** By member name, such as `orders-2`. */
+  /**
+   * Overrides for individual members, by member name: `{ "orders-2": { flavor: "m1.large" } }`.
+   *
+   * @default No overrides.
+   */
   memberOverrides?: Record<string, MemberOverrideArgs>;
   /**
-   * Member names that are given up: who leaves in a shrink. They stay named for ever. Default: the highest numbers
-   * leave.
+   * Names of members to remove. When the cluster shrinks, these members leave; when its size is unchanged, new members
+   * replace them. Keep the names in the list permanently.
+   *
+   * @default `[]`, so the members with the highest numbers leave when the cluster shrinks.
    */
   without?: string[];
   /**
-   * A member whose server is to be made again, one at a time, while all others run, in the zone that is asked for now.
-   * Its address stays, and so does its volume, unless `volume.type` asks for another: then the former goes as
-   * `volume.keep` says once the member has its data from the others. Its server is stopped first; Nova cuts its power
-   * when that takes too long, so it is refused where the others would be no majority, where a shard has no other
-   * member, and of a shard's primary: change `restartTrigger` first, with which another of the shard takes over. When
-   * the name is taken out again nothing happens; to replace once more, take it out, `pulumi up`, put it back. Default:
-   * none.
+   * Name of one member whose server is recreated, in the zone that the arguments now assign to it. All other members
+   * must be running. The member keeps its address. It also keeps its volume, unless `volume.type` asks for another
+   * type: then it copies its data from the other members, and the previous volume is kept or deleted according to
+   * `volume.keep`.
+   *
+   * The server is stopped first, and Nova powers it off if that takes too long. Replacement is therefore refused if the
+   * other members would have no majority, for the only member of a shard, and for the primary of a Redis shard. To
+   * promote a replica first, change `restartTrigger`.
+   *
+   * Removing the name has no effect. To replace the same member again, remove the name, run `pulumi up`, and add it
+   * again.
+   *
+   * @default `[]`
    */
   replace?: string[];
   /**
-   * Leaving members that can never be seen again. One that still answers leaves as any other; for one that does not,
-   * the cluster must run without counting it. Default: none.
+   * Names of leaving members that are permanently unreachable. The cluster must already be running without them. A
+   * member that still responds leaves in the normal way. Vertica cannot remove an unreachable node.
+   *
+   * @default `[]`
    */
   forget?: string[];
   /**
-   * How settings that change, and restarts, come to one member after another. Default: to all in one `pulumi up`,
-   * without a pause.
+   * Options for rolling changes, such as new settings and restarts.
+   *
+   * @default One `pulumi up` changes all members, one at a time and without a pause.
    */
   rollout?: RolloutArgs;
-  /** Any text: another one restarts the members, one at a time, without another change. Default: none. */
+  /**
+   * Any string. Changing it restarts the members, one at a time.
+   *
+   * @default Not set.
+   */
   restartTrigger?: pulumi.Input<string>;
   /**
-   * Names of the cluster's certificate authorities, three at most: members and clients trust all of them, and the first
-   * signs the members' certificates. The authority of a name that is new is made, of one that is taken out forgotten.
-   * So they are rotated without an outage, by one `pulumi up` each: `["1", "2"]`, `["2", "1"]`, `["2"]`; give clients
-   * the new `caCertificate` after the first. Default: one, named `1`.
+   * Names of the cluster's certificate authorities (CAs), at most 3. Members and clients trust all of them, and the
+   * first signs the members' certificates. Adding a name creates a CA, and removing a name discards its CA.
+   *
+   * To rotate the CA without an outage, run `pulumi up` with each of `["1", "2"]`, `["2", "1"]` and `["2"]`. Give
+   * clients the new `caCertificate` after the first of these updates.
+   *
+   * @default `["1"]`
    */
   authorities?: string[];
-  /** Risks that are taken on purpose. Default: none. */
+  /**
+   * Risks that you accept, such as `["no-replicas"]`. A risky cluster layout is refused unless it is listed here.
+   *
+   * @default `[]`
+   */
   allowUnsafe?: Unsafe[];
   /**
-   * By which entry of `clouds.yaml` Nova is asked for what Pulumi's own resources would do to all servers at once:
-   * another `flavor`, `image` or key. Default: the login of the OpenStack provider that makes the servers, as an
-   * explicit one is given it, the stack's configuration has it, or OS_CLOUD, OS_AUTH_URL and their like tell it.
-   * Secrets of it do not pass: where they are in no clouds.yaml, set OS_PASSWORD and its like.
+   * Entry of `clouds.yaml` for the Nova calls that this package makes itself. It calls Nova to change the `flavor`, the
+   * `image` or the SSH key, because Pulumi's OpenStack resources would change all servers at once.
+   *
+   * Secrets are never copied from the OpenStack provider. If they are not in `clouds.yaml`, set `OS_PASSWORD` or the
+   * variable for your kind of login.
+   *
+   * @default The login of the servers' OpenStack provider: the arguments of an explicit provider, or else the stack's
+   * configuration. Missing values come from `OS_CLOUD`, `OS_AUTH_URL` and the other `OS_` variables.
    */
   cloud?: pulumi.Input<string>;
   /**
-   * With `stopped` the databases are stopped in order, one after another, the data of each on its disk, and no boot of
-   * a server starts one, until this is `running` or left out again: then they are started from the newest data, without
-   * a loss. It begins while all members are in; a cluster that is down already is only kept so. Servers stay up, and
-   * nothing is deleted. As long as it is stopped no other argument may change, but `deletionProtection`, `access`,
-   * `rollout`, `cloud` and `maintenance`; with the start all may. Default: `running`.
+   * Desired state of the databases. `"stopped"` shuts them down cleanly and keeps them stopped when a server boots. The
+   * servers keep running, and nothing is deleted. `"running"` starts the databases again from the newest data, without
+   * data loss.
+   *
+   * Galera stops one member at a time. Redis stops its replicas and then its primaries, MongoDB stops one role at a
+   * time, and Cassandra and Vertica stop all members together. A running cluster can be stopped only while all its
+   * members are healthy. A cluster that is already down is kept down.
+   *
+   * While the cluster is stopped, only `deletionProtection`, `access`, `rollout`, `cloud` and `maintenance` can change.
+   * The update that starts it may include other changes.
+   *
+   * @default `"running"`
    */
   state?: State;
   /**
-   * While true, the package changes nothing on the servers, so that people can work on them. A change that would touch
-   * them is refused, a refresh starts nothing, and Galera's automatic recovery is paused. Default: false.
+   * While true, the package changes nothing on the servers, so that people can work on them. A change that would affect
+   * them is refused, a refresh starts nothing, and Galera's automatic recovery is paused.
+   *
+   * @default `false`
    */
   maintenance?: pulumi.Input<boolean>;
-  /** While true the cluster cannot be destroyed. Default: true. */
+  /**
+   * While true, the cluster cannot be destroyed. To destroy it, set this to `false` and run `pulumi up` first.
+   *
+   * @default `true`
+   */
   deletionProtection?: pulumi.Input<boolean>;
 }
 
-/** What every cluster type takes whose database comes from a package source. */
+/** Arguments common to the cluster types whose database is installed from an apt repository. */
 export interface ClusterArgs extends BasicClusterArgs {
   /**
-   * Where apt gets the database, for a cloud that reaches no other place, or a release that the image's own sources lack.
-   * Default: these; for Cassandra, which Debian has not, Apache's repository.
+   * The apt repository from which the database is installed. Set it for a cloud without internet access, or for a
+   * release that the image's package sources lack.
+   *
+   * @default The image's package sources. Cassandra, MongoDB and Percona use the vendor's repository if those sources
+   * lack the database.
    */
   packages?: PackagesArgs;
   /**
-   * Any text: another one brings the newest release of the database's packages, of the same major version, to one member
-   * after another. So security fixes come. Default: none.
+   * Any string. Changing it installs the newest release of the same major version, with its security fixes, on one
+   * member at a time.
+   *
+   * @default Not set.
    */
   upgradeTrigger?: pulumi.Input<string>;
 }

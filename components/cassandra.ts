@@ -9,41 +9,59 @@ import { refuseArguments, type Kind } from "./refusals";
 const port = 9042;
 
 /**
- * Arguments of a Cassandra cluster. Of one that exists a change of `availabilityZones`, `dataCenter` and `numTokens` is
- * refused, too: they decide where each row lies.
+ * Arguments of a Cassandra cluster. `availabilityZones`, `dataCenter` and `numTokens` cannot change after the cluster
+ * is created, because they determine where each row is stored.
  */
 export interface CassandraClusterArgs extends ClusterArgs {
   /**
-   * How many members, at least 3. They are dealt to racks, one for each of `availabilityZones`: give as many for each
-   * rack, so that each holds as much.
+   * Number of members, at least 3. They are assigned round-robin to racks, one rack for each of `availabilityZones`.
+   * All racks must have the same number of members, so that the data are spread evenly.
    */
   members: number;
   /**
-   * Major version, such as `5.0`. Default: what the image's package sources offer, or Apache's repository for 5.0.
+   * Major version, such as `"5.0"`.
+   *
+   * @default The version that the image's package sources offer, or else 5.0 from Apache's repository.
    */
   version?: pulumi.Input<string>;
-  /** The name of the data center, by which keyspaces say how many copies there are. Default: `dc1`. */
+  /**
+   * Name of the data center, which clients and the replication settings of keyspaces use. It cannot change.
+   *
+   * @default `"dc1"`
+   */
   dataCenter?: string;
-  /** Into how many ranges the rows of a member are dealt. Default: 16. */
+  /**
+   * Number of token ranges (virtual nodes) per member, 1 to 256. It cannot change.
+   *
+   * @default `16`
+   */
   numTokens?: number;
-  /** How much memory the server's JVM takes: `8G`. Default: Cassandra's own, by the memory of the flavor. */
+  /**
+   * JVM heap size, such as `"8G"`.
+   *
+   * @default Calculated by Cassandra from the server's memory.
+   */
   heap?: pulumi.Input<string>;
   /**
-   * Settings as they stand in cassandra.yaml: `{ compaction_throughput: "64MiB/s" }`. Those that the package sets itself
-   * are refused. The preview says which change restarts the members, one at a time.
+   * Settings as in `cassandra.yaml`: `{ compaction_throughput: "64MiB/s" }`. Settings that the package manages are
+   * refused. The preview shows which changes need a rolling restart.
+   *
+   * @default `{}`
    */
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types; what is no setting's value is refused by name
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer does not support union types; invalid values are refused at run time
   configuration?: Record<string, any>;
   /**
-   * Password of the superuser `admin`, over TLS: 8 to 200 characters. With another one the former ends for new
-   * connections: give applications roles of their own. Default: generated, and kept in the state.
+   * Password of the superuser `admin`, 8 to 200 characters, accepted over TLS only. After a change, new connections
+   * cannot use the previous password, so give applications their own roles.
+   *
+   * @default A generated password, stored in Pulumi's state.
    */
   password?: pulumi.Input<string>;
 }
 
 /**
- * An Apache Cassandra cluster: rows are dealt to members, and copied to others in other racks. Members and clients use
- * TLS, and clients a password, from the first start.
+ * An Apache Cassandra cluster. Rows are distributed among the members and replicated to members in other racks. All
+ * connections use TLS, and clients need a password, from the first start.
  *
  * @example
  * ```ts
@@ -57,49 +75,53 @@ export interface CassandraClusterArgs extends ClusterArgs {
  * ```
  */
 export class CassandraCluster extends pulumi.ComponentResource {
-  /** Names of the members; they never change. */
+  /** Names of the members. A member's name never changes. */
   declare readonly members: pulumi.Output<string[]>;
-  /** Addresses of the members, in the same order: clients' contact points. */
+  /** IPv4 addresses of the members, in the order of `members`. Clients use them as contact points. */
   declare readonly addresses: pulumi.Output<string[]>;
   /** `address:port` of each member, for clients. */
   declare readonly endpoints: pulumi.Output<string[]>;
-  /** The name of the data center, which clients name as their local one. */
+  /** Name of the data center. Clients configure it as their local data center. */
   declare readonly dataCenter: pulumi.Output<string>;
-  /** Password of the superuser `admin`: as it was given, or generated. Secret. */
+  /** Current password of the superuser `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
   /**
-   * The authorities that are trusted, in PEM, first the one that signs the members' certificates: with them clients
-   * verify whom they talk to.
+   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
+   * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The last change: its title, and its steps in order. */
+  /** The last change, as a map from its title to its steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
    * attention), `unreachable` (no member was reached) or `failed` (the last run did not finish).
    */
   declare readonly status: pulumi.Output<string>;
-  /** What the cloud has not kept of `locality` and `availabilityZones`, as Nova last told where the servers are. */
+  /**
+   * Server placements that violate `locality` or `availabilityZones`, as Nova last reported them. Empty if the package
+   * has no access to Nova.
+   */
   declare readonly warnings: pulumi.Output<string[]>;
-  /** By member name the availability zone that its server is in, as Nova says. */
+  /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
-  /** By member name the type that its volume has, as Cinder says. */
+  /** Cinder type of each member's volume, by member name. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */
   declare readonly topology: pulumi.Output<string>;
-  /** Id of the Nova server group that spreads the members over hosts. */
+  /** Id of the Nova server group that applies `locality` to the members. */
   declare readonly serverGroupId: pulumi.Output<string>;
-  /** Id of the Neutron security group of the members, for rules of your own. */
+  /** Id of the members' Neutron security group, to which you can add your own rules. */
   declare readonly securityGroupId: pulumi.Output<string>;
 
   /**
-   * Registers the servers, ports and volumes of a cluster, and the cluster itself. Arguments that are wrong are refused
-   * before anything is registered.
-   * @param name Of the cluster. Its members are named after it, `events-1` and so on, for ever: lower-case letters,
-   * digits and dashes, a letter first, 51 at most.
-   * @param args What the cluster should be.
-   * @param opts Pulumi's own options of a component, such as `provider`, for a certain cloud.
-   * @throws `pulumi.RunError` that names each wrong argument of one kind, its rule, what was given and the way forward.
+   * Registers the cluster with its servers, ports and volumes. Invalid arguments are refused before anything is
+   * registered. Checks that need the cloud or the servers run later, in the preview or the update.
+   *
+   * @param name Name of the cluster: at most 51 lower-case letters, digits and dashes, starting with a letter. Member
+   * names, such as `events-1`, are derived from it and never change.
+   * @param args Desired configuration of the cluster.
+   * @param opts Pulumi's component options, such as `provider` to select a cloud.
+   * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: CassandraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
@@ -140,7 +162,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
   }
 }
 
-/** The racks, in the order in which members are dealt to them: a rack is an availability zone. */
+/** Returns the racks, in the order in which members are assigned to them. Each availability zone is a rack. */
 const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): string[] => availabilityZones;
 
 const kind: Kind<CassandraClusterArgs> = {
@@ -149,29 +171,32 @@ const kind: Kind<CassandraClusterArgs> = {
   wrongTogether: (args, cluster) => [...wrongCount(args), ...wrongRacks(args, cluster)],
 };
 
-/** Refuses a number of members that is a risk, unless `allowUnsafe` names that. */
+/** Returns an error for fewer than 3 members, unless `allowUnsafe` accepts that risk. */
 function wrongCount({ members, allowUnsafe = [] }: CassandraClusterArgs): string[] {
   if (members >= 3 || allowUnsafe.includes(Unsafe.UnderThreeMembers)) return [];
   return [
-    `members must be at least 3; it is ${members}, so no majority of a row's copies is left when one fails. To take that risk, name it: allowUnsafe: ["${Unsafe.UnderThreeMembers}"]`,
+    `members must be at least 3; it is ${members}, so a row loses the majority of its replicas when one member fails. To accept this risk, set allowUnsafe: ["${Unsafe.UnderThreeMembers}"]`,
   ];
 }
 
-/** Refuses racks that differ in size: each holds a copy of all rows, so members of the smaller ones hold more. */
+/**
+ * Returns errors for zone overrides and for racks that differ in size. Each rack holds a replica of every row, so
+ * members of smaller racks would hold more rows.
+ */
 function wrongRacks(args: CassandraClusterArgs, cluster: string): string[] {
   const { allowUnsafe = [], memberOverrides = {} } = args;
   const racks = racksOf(args);
   const moved = Object.entries(memberOverrides).filter(([, { zone }]) => zone !== undefined);
   const wrong = moved.map(
     ([member]) =>
-      `memberOverrides.${member}.zone cannot be: a member's zone is its rack, as availabilityZones deal them`,
+      `memberOverrides.${member}.zone cannot be set, because a member's zone is its rack. Racks are assigned from availabilityZones`,
   );
   const sizes = [...new Set(racks)].map(
     (rack) => placesOf(cluster, args).filter(({ turn }) => racks[turn % racks.length] === rack).length,
   );
   if (new Set(sizes).size > 1 && !allowUnsafe.includes(Unsafe.UnevenRacks))
     wrong.push(
-      `members must be as many in each rack, which is an availability zone; they are ${sizes.join(", ")}, so members of the smaller racks hold more than others. To take that, name it: allowUnsafe: ["${Unsafe.UnevenRacks}"]`,
+      `members must be spread evenly over the racks (availability zones); the racks have ${sizes.join(", ")} members, so members of the smaller racks hold more rows. To accept this risk, set allowUnsafe: ["${Unsafe.UnevenRacks}"]`,
     );
   return wrong;
 }

@@ -6,25 +6,25 @@ import type { ClusterArgs } from "./arguments";
 
 const { compute, images, networking, blockstorage, identity } = openstack;
 
-/** What decides which servers and volumes there are. */
+/** The inputs that determine which servers and volumes a cluster has. */
 interface Machines {
   members: string[];
   replace?: string[];
   servers: object;
 }
 
-/** What is to be made of a cluster, and what the stack has of it. */
+/** The desired servers and volumes of a cluster, together with its previous state. */
 export interface Change extends Machines {
-  /** The name of the key pair that is to be made. */
+  /** Name of the cluster's Nova key pair. */
   keyPairName: string;
   before: Promise<Before>;
 }
 
-/** Whether the stack has all of these already: then there is nothing to judge by the cloud. */
+/** Checks whether the state already has the desired servers and volumes, in which case no cloud lookup is needed. */
 async function isMade({ members, replace, servers }: Machines, { cluster }: Before): Promise<boolean> {
   if (!cluster) return false;
   const wanted = await known<object>(pulumi.output(servers));
-  // As the state has them: without keys that have no value.
+  // Drop undefined properties, as Pulumi's state does.
   const plain = (value: unknown): unknown => JSON.parse(JSON.stringify(value ?? null));
   const had = {
     members: (cluster.members as { name: string }[] | undefined)?.map(({ name }) => name),
@@ -35,9 +35,9 @@ async function isMade({ members, replace, servers }: Machines, { cluster }: Befo
 }
 
 /**
- * Asks the cloud what a cluster needs to know of it, where anything is to be made or changed. What the cloud does not
- * tell, be it for want of a permission, stays out. The flavors that servers had before are asked for too: a server that
- * gets another one is compared with what it is.
+ * Looks up the flavors, images, networks, zones and quotas that a cluster needs, if any server or volume is to be
+ * created or changed. A fact is omitted if the cloud does not return it, for example because a permission is missing.
+ * The servers' previous flavors are looked up too, so that a resize can be compared with them.
  */
 export async function factsOf(args: ClusterArgs, change: Change, parent: pulumi.Resource): Promise<Facts> {
   if (await isMade(change, await change.before)) return { flavors: {}, images: {}, networks: {}, quotas: {} };
@@ -68,7 +68,7 @@ export async function factsOf(args: ClusterArgs, change: Change, parent: pulumi.
   };
 }
 
-/** The texts among inputs that are known now, each once. */
+/** Returns the distinct values of the inputs that are already known. */
 async function knownTexts(inputs: pulumi.Input<string | undefined>[]): Promise<string[]> {
   const values = await Promise.all(inputs.map(known));
   return [...new Set(values)].filter((value) => value !== undefined);
@@ -84,7 +84,7 @@ const flavorFact = (name: string, ask: Ask) =>
     ask(`flavor ${name}`, async (options) => {
       const flavor: Partial<openstack.compute.GetFlavorResult> = await compute.getFlavor({ name }, options);
       const { ram, vcpus = 0, disk = 0 } = flavor;
-      // Nothing is known of a flavor while the OpenStack provider itself is not known.
+      // In a preview, the result is empty while the OpenStack provider's own configuration is unknown.
       return ram === undefined ? undefined : { ram, vcpus, disk };
     }),
   );
@@ -98,7 +98,7 @@ const imageFact = (name: string, ask: Ask) =>
   );
 
 async function networkFact(name: string, ask: Ask) {
-  // Of a network that is given by its id nothing more need be known: so the question may be left without an answer.
+  // A network that is given by id is usable without the lookup, so a failed lookup is ignored.
   const network = isId(name) ? await ifAnswered(networkOf(name, ask)) : await networkOf(name, ask);
   return typeof network === "object" && "id" in network ? network.subnets && { subnets: network.subnets } : network;
 }
@@ -106,13 +106,13 @@ async function networkFact(name: string, ask: Ask) {
 const zoneNames = (ask: Ask): Promise<string[] | undefined> =>
   ifAnswered(ask("zones", async (options) => (await compute.getAvailabilityZones({}, options)).names)).then(ifSingle);
 
-/** The fingerprint of the key pair with this name; undefined where there is none. */
+/** Returns the fingerprint of the named key pair, or undefined if it does not exist. */
 const fingerprintOf = (keyPair: string, ask: Ask): Promise<string | undefined> =>
   ifAnswered(
     ask(`keypair ${keyPair}`, async (options) => (await compute.getKeypair({ name: keyPair }, options)).fingerprint),
   ).then(ifSingle);
 
-/** The flavors that servers of a cluster were asked to have. */
+/** Returns the flavors that the previous state specifies for the cluster's servers. */
 function flavorsIn({ cluster }: Before): string[] {
   const { flavor, memberOverrides = {} } = (cluster?.servers ?? {}) as {
     flavor?: unknown;
@@ -127,8 +127,8 @@ const namesZone = ({ availabilityZones, memberOverrides = {} }: ClusterArgs): bo
   availabilityZones !== undefined || Object.values(memberOverrides).some(({ zone }) => zone !== undefined);
 
 /**
- * The id of a network. Where that is not known the network's name, with which no port can be made: new members are
- * refused before, and for others the cloud's complaint names it.
+ * Resolves a network to its id. If the lookup fails, returns the name, with which no port can be created. New members
+ * have been refused by then, and for existing members the cloud's error shows the name.
  */
 export async function networkId(network: string, parent: pulumi.Resource): Promise<string> {
   if (isId(network)) return network;
@@ -138,13 +138,14 @@ export async function networkId(network: string, parent: pulumi.Resource): Promi
 
 const networkOf = (network: string, ask: Ask) =>
   ask(`network ${network}`, async (options) => {
-    // In a preview in which the OpenStack provider itself is not known yet all of it is undefined.
+    // In a preview, all fields are undefined while the OpenStack provider's own configuration is unknown.
     const found: Partial<openstack.networking.GetNetworkResult> = await networking.getNetwork(
       byNameOrId(network),
       options,
     );
     const { id, subnets } = found;
-    // A project may use a network of which it may not see the subnets: then it is for the cloud to say what is wrong.
+    // A project may use a network without permission to read its subnets. Assume IPv4, and let the cloud report any
+    // problem.
     const versionOf = async (subnetId: string) =>
       networking.getSubnet({ subnetId }, options).then(
         ({ ipVersion }) => ipVersion,
@@ -156,7 +157,7 @@ const networkOf = (network: string, ask: Ask) =>
 const byNameOrId = (network: string) => (isId(network) ? { networkId: network } : { name: network });
 const isId = (network: string): boolean => /^[0-9a-f]{8}-?([0-9a-f]{4}-?){3}[0-9a-f]{12}$/.test(network);
 
-/** The project's quotas, and the volume types that there are, for each has one of its own. */
+/** Returns the project's quotas and the available volume types. The types are derived from their per-type quotas. */
 async function quotasOf(ask: Ask): Promise<Pick<Facts, "quotas" | "volumeTypes">> {
   const ofProject = <T>(
     what: string,
@@ -171,7 +172,7 @@ async function quotasOf(ask: Ask): Promise<Pick<Facts, "quotas" | "volumeTypes">
       }),
     ).then(ifSingle);
   const [limits, storage, network] = await Promise.all([
-    // Of one's own project: another, even if it is the same by name, is for administrators.
+    // An empty id means the current project. Passing an id, even that project's own, requires the admin role.
     ifAnswered(ask("limits", (options) => compute.getLimitsV2({ projectId: "" }, options))).then(ifSingle),
     ofProject("volumes", (projectId, options) => blockstorage.getQuotasetV3({ projectId }, options)),
     ofProject("ports", (projectId, options) => networking.getQuotaV2({ projectId }, options)),
@@ -193,19 +194,19 @@ async function quotasOf(ask: Ask): Promise<Pick<Facts, "quotas" | "volumeTypes">
 
 type Ask = <T>(what: string, question: (options: pulumi.InvokeOptions) => Promise<T>) => Promise<Named<T>>;
 
-/** An answer that can be done without: undefined where the question failed, for a cloud may forbid it. */
+/** Returns the result of an optional lookup, or undefined if it failed, because a cloud's policy may forbid it. */
 const ifAnswered = async <T>(answer: Promise<Named<T>>): Promise<T | "none" | "several" | undefined> => {
   const fact = await answer;
   return typeof fact === "object" && fact !== null && "unasked" in fact ? undefined : fact;
 };
 
-/** The thing that a name stands for; undefined where it stands for nothing or for several. */
+/** Returns the result of a lookup by name, or undefined if the name matched nothing or several objects. */
 const ifSingle = <T>(fact: T | "none" | "several" | undefined): T | undefined =>
   fact === "none" || fact === "several" ? undefined : fact;
 
 /**
- * A program with fifty clusters asks each question once, of each provider. The answers go with the run: the next may
- * have another cloud.
+ * Cached lookups, so that a program with many clusters makes each lookup once per OpenStack provider. The cache lasts
+ * for one run, because the next run may use a different cloud.
  */
 const answered = new WeakMap<object, Map<string, Promise<unknown>>>();
 
@@ -220,12 +221,12 @@ function askerOf(parent: pulumi.Resource): Ask {
   };
 }
 
-/** What the plugin says where a name stands for nothing, or for several. */
+/** Classifies an error of the OpenStack plugin: no match, several matches, or a failed lookup. */
 function absence({ message }: Error): "none" | "several" | { unasked: string } {
   if (message.includes("returned no results")) return "none";
   return message.includes("returned more than one result") ? "several" : { unasked: message };
 }
 
-/** The value of an input; undefined while a preview does not know it. */
+/** Returns the value of an input, or undefined if it is unknown during a preview. */
 export const known = async <T>(input: pulumi.Input<T | undefined>): Promise<T | undefined> =>
   (pulumi.output(input) as unknown as { promise(): Promise<T | undefined> }).promise();

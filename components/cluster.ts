@@ -9,7 +9,7 @@ import { lastOf } from "./state";
 import { mermaid } from "./topology";
 import { withShortTraces } from "./traces";
 
-/** Marks the secrets of arguments that all clusters take: a component's arguments are stored with it. */
+/** Marks the sensitive common arguments as secrets, because Pulumi stores a component's arguments in its state. */
 export const sealed = <Args extends CommonArgs>(args: Args): Args => ({
   ...args,
   access: { ...args.access, privateKey: pulumi.secret(args.access.privateKey) },
@@ -17,8 +17,9 @@ export const sealed = <Args extends CommonArgs>(args: Args): Args => ({
 });
 
 /**
- * Registers the servers, ports and volumes of a cluster, and the cluster itself. Returns the outputs that all kinds of
- * clusters have, and what each kind needs for outputs of its own: `urlOf` makes them of the endpoints and the password.
+ * Registers the servers, ports and volumes of a cluster, and the cluster resource. Returns the outputs common to all
+ * cluster types, and the values from which each type builds its own outputs. `urlOf` builds connection strings from the
+ * endpoints and the password.
  */
 export function createCluster(spec: ClusterSpec) {
   const { component, name, places, port } = spec;
@@ -31,11 +32,12 @@ export function createCluster(spec: ClusterSpec) {
   const cluster = new Cluster(
     name,
     { ...document, members, places: placed, servers, journal },
-    // The rules go after the cluster: a destroy that its protection refuses must not cut the members' network.
+    // Delete the security group rules after the cluster, so that a destroy refused by deletion protection leaves the
+    // members' network intact.
     { parent: component, dependsOn: rules },
   );
 
-  // From the resources, not from the cluster: so they stay known in a preview.
+  // Read the addresses from the ports rather than from the cluster resource, so that they stay known in a preview.
   const all = pulumi.all(members.map(({ address }) => address));
   const addresses = all.apply((each) => each.filter(Boolean));
   const memberNames = places.map((place) => place.name);

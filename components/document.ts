@@ -3,7 +3,7 @@ import { State } from "./arguments";
 import { loginOf } from "./login";
 import type { ClusterSpec } from "./spec";
 
-/** The document that the provider is handed of a cluster, but for its members. */
+/** Builds the cluster's input document for the dynamic provider, without the members. */
 export function documentOf({ name, resource, component, args, own }: ClusterSpec) {
   const { user, privateKey, bastion, hostKeys } = args.access;
   const { restartTrigger, upgradeTrigger } = args;

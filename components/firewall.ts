@@ -3,8 +3,8 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { ClusterArgs } from "./arguments";
 
 /**
- * Registers the security group of a cluster's members, and its rules. Members reach each other on all ports through one
- * rule about the group itself, so that a cluster that grows changes no rule.
+ * Registers the members' security group and its rules. A single rule that references the group itself lets members
+ * reach each other on all ports, so adding members changes no rule.
  */
 export function createSecurityGroup(
   name: string,

@@ -9,93 +9,112 @@ import { refuseAll } from "./rules";
 
 const port = 3306;
 
-/** Builds of Galera. */
+/** The supported Galera distributions. */
 export const GaleraVendor = {
-  /** MariaDB and its own Galera library, from Debian's packages. */
+  /** MariaDB with its Galera library, from Debian's packages. */
   MariaDB: "mariadb",
-  /** Percona XtraDB Cluster, from Percona's own repository or `packages`. It was tested with a stand-in only. */
+  /** Percona XtraDB Cluster, from Percona's repository or `packages`. It was tested only against a stand-in. */
   Percona: "percona",
 } as const;
 export type GaleraVendor = (typeof GaleraVendor)[keyof typeof GaleraVendor];
 
-/** A person's decision on how a cluster that is down goes on. */
+/** An operator's decision on how to recover a cluster that is down. Copy both values from the refusal. */
 export interface RecoveryArgs {
-  /** The member from whose data it goes on, such as `orders-2`: a wanted one, or one that has still to leave. */
+  /**
+   * Name of the member whose data the cluster recovers from, such as `orders-2`. It may be a member that has yet to
+   * leave.
+   */
   from: string;
   /**
-   * What the refusal calls that which was seen: 12 hex digits. Of anything else that is seen the decision is refused.
+   * The 12 hex digits printed in the refusal. They identify the state of the members at that time. If that state has
+   * changed, the recovery is refused and a new value is printed.
    */
   evidence: string;
 }
 
 /**
- * For each kind of client the string that it takes. Where a string ends, the name of a database may follow. Each needs
- * `caCertificate` beside it, to verify who answers. They begin with the first member, so that all write to the same
- * one.
+ * Connection strings for common clients. You can append a database name to each. Clients also need `caCertificate` to
+ * verify the server. All strings point to the first member first, so that all clients write to the same member.
  */
 export interface ConnectionStrings {
-  /** A URL as `mysql2` of npm takes it, and most that ask for a MySQL URL. */
+  /** URL for the npm package `mysql2`, and for most other clients that accept a MySQL URL. */
   mysql2: string;
-  /** A URL as `mariadb` of npm takes it, which wants the name of a database. */
+  /** URL for the npm package `mariadb`, which requires a database name to be appended. */
   mariadb: string;
-  /** A URL as SQLAlchemy takes it, with PyMySQL. */
+  /** URL for SQLAlchemy with PyMySQL. */
   sqlalchemy: string;
-  /** A URL as MariaDB Connector/J takes it: it has all members, and no password, which JDBC is given by itself. */
+  /** URL for MariaDB Connector/J. It lists all members and has no password; pass the password to JDBC separately. */
   jdbc: string;
 }
 
-/** Arguments of a Galera cluster. Of one that exists a change of `vendor` is refused, too. */
+/** Arguments of a Galera cluster. */
 export interface GaleraClusterArgs extends ClusterArgs {
   /**
-   * How many servers: odd and at least three, so that one may fail; another number is a risk to name in `allowUnsafe`.
+   * Number of members: odd and at least 3, so that one can fail. For any other number, accept the risk in
+   * `allowUnsafe`.
    */
   members: number;
-  /** Which build of Galera. */
+  /** The Galera distribution to install. It cannot change after the cluster is created. */
   vendor: GaleraVendor;
   /**
-   * Major version, such as `10.11`. Default: what the image's package sources offer. Of a cluster that exists it
-   * becomes `11.4` or `11.8`, with an `image` that has it in the same change: one member at a time, as
-   * https://mariadb.com/docs/galera-cluster/galera-management/upgrading-galera-cluster says. Another way, and any to an
-   * older version, is refused.
+   * Major version, such as `"10.11"`. To upgrade MariaDB to `"11.4"` or `"11.8"`, or Percona to `"8.4"`, change
+   * `version` and `image` in the same update. Members are upgraded one at a time, as described in
+   * https://mariadb.com/docs/galera-cluster/galera-management/upgrading-galera-cluster. Downgrades and unsupported
+   * upgrade paths are refused.
+   *
+   * @default The version that the image's package sources offer. For Percona, 8.4 if those sources lack it.
    */
   version?: pulumi.Input<string>;
   /**
-   * Options of the `[mysqld]` section, as they stand in an option file: `{ max_connections: 500, slow_query_log: true
-   * }`; an empty text for a flag without a value. Galera's own are parts of one text: `{ wsrep_provider_options:
-   * "gcs.fc_limit=256; gcs.fc_factor=0.8" }`. Those that the package decides (`datadir`, …) are refused, each with the
-   * reason. Of a cluster that runs a change is made live where MariaDB takes it so, for connections from then on; for
-   * others the members are restarted, one at a time. The preview says of each which it is. `innodb_page_size` and
-   * `lower_case_table_names` count when the cluster is made, and stay.
+   * Server options, as in the `[mysqld]` section of an option file:
+   * `{ max_connections: 500, slow_query_log: true }`. Use an empty string for a flag without a value.
+   * Galera's options go in one string: `{ wsrep_provider_options: "gcs.fc_limit=256; gcs.fc_factor=0.8" }`.
+   * Options that the package manages, such as `datadir`, are refused with the reason.
+   *
+   * A change to a dynamic option applies to new connections without a restart. Other changes restart the members one at
+   * a time. The preview shows which applies. `innodb_page_size` and `lower_case_table_names` cannot change after the
+   * cluster is created.
+   *
+   * @default `{}`
    */
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types; what is no setting's value is refused by name
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer does not support union types; invalid values are refused at run time
   configuration?: Record<string, any>;
   /**
-   * How much room each member's volume has for the last writes, which a member that was away gets instead of all data:
-   * `512M`, `2G`; Galera's `gcache.size`. Another one restarts the members, one at a time. At most half of the volume.
-   * Default: Galera's own, 128 MiB.
+   * Space on each volume for recent writes (Galera's `gcache.size`), such as `"512M"` or `"2G"`; at most half of the
+   * volume. A member that was down receives the writes it missed from this cache instead of a full state transfer.
+   * Changing it restarts the members, one at a time.
+   *
+   * @default 128 MiB, Galera's own default.
    */
   gcacheSize?: pulumi.Input<string>;
   /**
-   * From whose data a cluster that is down is started, where it refuses to choose: a refusal prints what to write, and
-   * the preview says what is set aside of the others' data, which stay on their volumes. It counts only for what was
-   * seen then, and not once the cluster runs. Default: none.
+   * The member from which to bootstrap a cluster that is down. Set it only when the package refuses to choose a member;
+   * the refusal prints the value. The preview shows which data of the other members are moved aside; those data stay on
+   * their volumes. The value applies only to the member state in the refusal, and has no effect once the cluster is
+   * running.
+   *
+   * @default Not set.
    */
   recovery?: RecoveryArgs;
   /**
-   * Password of `root` for clients, over TLS: 8 to 200 characters. With another one the former ends for new
-   * connections, unless `formerPasswords` has it. Default: generated, and kept in the state.
+   * Password of `root` for clients, 8 to 200 characters, accepted over TLS only. After a change, new connections cannot
+   * use the previous password unless `formerPasswords` lists it.
+   *
+   * @default A generated password, stored in Pulumi's state.
    */
   rootPassword?: pulumi.Input<string>;
   /**
-   * Up to 3 passwords of `root` that work beside the present one, while clients change over; taken out, they end for
-   * new connections. Default: none.
+   * Up to 3 previous passwords of `root` (1 with Percona) that remain valid while clients switch to the new one. New
+   * connections cannot use a password once it is removed from the list.
+   *
+   * @default `[]`
    */
   formerPasswords?: pulumi.Input<pulumi.Input<string>[]>;
 }
 
 /**
- * A synchronous multi-master MariaDB cluster: each member holds all data and takes reads and writes.
- * Replication, state transfer and clients use TLS from the first start.
+ * A MariaDB or Percona XtraDB cluster with synchronous replication. Each member holds all data and accepts reads and
+ * writes. Replication, state transfers and client connections use TLS from the first start.
  *
  * @example
  * ```ts
@@ -110,27 +129,27 @@ export interface GaleraClusterArgs extends ClusterArgs {
  * ```
  */
 export class GaleraCluster extends pulumi.ComponentResource {
-  /** Names of the members; they never change. */
+  /** Names of the members. A member's name never changes. */
   declare readonly members: pulumi.Output<string[]>;
-  /** Addresses of the members, in the same order. */
+  /** IPv4 addresses of the members, in the order of `members`. */
   declare readonly addresses: pulumi.Output<string[]>;
   /** `address:port` of each member, for clients. */
   declare readonly endpoints: pulumi.Output<string[]>;
   /**
-   * A URL with all endpoints and the administrator's password. Few clients take several: see `connectionStrings`.
-   * Secret.
+   * A URL with all endpoints and the password of `root`. Few clients accept several hosts in a URL, so prefer
+   * `connectionStrings`. Secret.
    */
   declare readonly connectionString: pulumi.Output<string>;
-  /** For each kind of client the string that it takes, such as `connectionStrings.mysql2`. Secret. */
+  /** A URL for each kind of client, such as `connectionStrings.mysql2`. Secret. */
   declare readonly connectionStrings: pulumi.Output<ConnectionStrings>;
-  /** Password of `root` for clients, the present one: as it was given, or generated. Secret. */
+  /** Current password of `root` for clients, whether given or generated. Secret. */
   declare readonly rootPassword: pulumi.Output<string>;
   /**
-   * The authorities that are trusted, in PEM, first the one that signs the members' certificates: with them clients
-   * verify whom they talk to.
+   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
+   * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The last change: its title, and its steps in order. */
+  /** The last change, as a map from its title to its steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -138,31 +157,30 @@ export class GaleraCluster extends pulumi.ComponentResource {
    */
   declare readonly status: pulumi.Output<string>;
   /**
-   * What the cloud has not kept of `locality` and `availabilityZones`, as Nova last told where the servers are; nothing
-   * where there is no access to it.
+   * Server placements that violate `locality` or `availabilityZones`, as Nova last reported them. Empty if the package
+   * has no access to Nova.
    */
   declare readonly warnings: pulumi.Output<string[]>;
-  /** By member name the availability zone that its server is in, as Nova says. */
+  /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
-  /** By member name the type that its volume has, as Cinder says. */
+  /** Cinder type of each member's volume, by member name. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */
   declare readonly topology: pulumi.Output<string>;
-  /** Id of the Nova server group that spreads the members over hosts. */
+  /** Id of the Nova server group that applies `locality` to the members. */
   declare readonly serverGroupId: pulumi.Output<string>;
-  /** Id of the Neutron security group of the members, for rules of your own. */
+  /** Id of the members' Neutron security group, to which you can add your own rules. */
   declare readonly securityGroupId: pulumi.Output<string>;
 
   /**
-   * Registers the servers, ports and volumes of a cluster, and the cluster itself. Arguments that are wrong are refused
-   * before anything is registered, all of one kind at once: first what each must be, then what does not go together,
-   * then the key. What only the provider or the guests can tell is refused in a preview, or when `pulumi up` looks at
-   * the guests.
-   * @param name Of the cluster. Its members are named after it, `orders-1` and so on, for ever: lower-case letters,
-   * digits and dashes, a letter first, 51 at most.
-   * @param args What the cluster should be.
-   * @param opts Pulumi's own options of a component, such as `provider`, for a certain cloud.
-   * @throws `pulumi.RunError` that names each wrong argument of one kind, its rule, what was given and the way forward.
+   * Registers the cluster with its servers, ports and volumes. Invalid arguments are refused before anything is
+   * registered. Checks that need the cloud or the servers run later, in the preview or the update.
+   *
+   * @param name Name of the cluster: at most 51 lower-case letters, digits and dashes, starting with a letter. Member
+   * names, such as `orders-1`, are derived from it and never change.
+   * @param args Desired configuration of the cluster.
+   * @param opts Pulumi's component options, such as `provider` to select a cloud.
+   * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: GaleraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
@@ -202,7 +220,7 @@ export class GaleraCluster extends pulumi.ComponentResource {
   }
 }
 
-/** For each kind of client the string that it takes. */
+/** Returns a connection string for each kind of client. */
 export function connectionStrings(endpoints: string[], password: string): ConnectionStrings {
   const [first] = endpoints;
   const url = (scheme: string, encoded: string) => `${scheme}://root:${encoded}@${first}/`;
@@ -210,10 +228,10 @@ export function connectionStrings(endpoints: string[], password: string): Connec
   return {
     mysql2: url("mysql", plain),
     mariadb: url("mariadb", plain),
-    // PyMySQL sends a password's characters as Latin-1, and MariaDB knows it as UTF-8: so each byte of that is a
-    // character here.
+    // PyMySQL encodes a password as Latin-1, but MariaDB stored it as UTF-8. So write each UTF-8 byte as one Latin-1
+    // character.
     sqlalchemy: url("mysql+pymysql", encodeURIComponent(Buffer.from(password).toString("latin1"))),
-    // Connector/J decodes nothing: a password with `&` would end in the middle.
+    // Omit the password: Connector/J does not URL-decode, so it would truncate a password that contains `&`.
     jdbc: `jdbc:mariadb:sequential://${endpoints.join(",")}/`,
   };
 }
@@ -224,59 +242,59 @@ const kind: Kind<GaleraClusterArgs> = {
   wrongTogether: (args) => [...wrongCount(args), ...wrongCacheSize(args), ...wrongFormerPasswords(args)],
 };
 
-/** Throws, with every argument that is wrong. What is known only later is checked then, by what is returned. */
+/** Throws an error that lists the invalid arguments. Returns deferred checks for arguments that are not yet known. */
 export function refuseWrong(cluster: string, args: GaleraClusterArgs): pulumi.Output<void>[] {
   const late = refuseArguments(cluster, args, kind);
   const cacheFits = pulumi
     .all([args.gcacheSize, args.volume.size])
     .apply(([size, volume]) =>
-      refuseAll(cluster, leavesRoom(size, volume) ? [] : [`${halfOfVolume}: lower it, or raise volume.size`]),
+      refuseAll(cluster, leavesRoom(size, volume) ? [] : [`${halfOfVolume}. Lower it, or raise volume.size`]),
     );
   return [...late, cacheFits];
 }
 
-/** Refuses more passwords than Percona's server keeps of an account. */
+/** Returns an error if `formerPasswords` lists more passwords than Percona can keep for an account. */
 function wrongFormerPasswords({ vendor, formerPasswords }: GaleraClusterArgs): string[] {
   const count = Array.isArray(formerPasswords) ? formerPasswords.length : 0;
   return vendor === GaleraVendor.Percona && count > 1
     ? [
-        `formerPasswords has one password at most with Percona, whose server keeps two; it has ${count}: drop the oldest`,
+        `formerPasswords must have at most 1 password, because Percona keeps only two per account; it has ${count}. Remove the oldest`,
       ]
     : [];
 }
 
-/** Refuses a number of members that is a risk, unless `allowUnsafe` names that risk. */
+/** Returns an error for an unsafe number of members, unless `allowUnsafe` accepts that risk. */
 function wrongCount({ members, allowUnsafe = [] }: GaleraClusterArgs): string[] {
   const risk = riskOf(members);
   if (risk === undefined || allowUnsafe.includes(risk)) return [];
   return [
-    `members must be odd and at least 3; it is ${members}, so ${lossOf(members)}. To take that risk, name it: allowUnsafe: ["${risk}"]`,
+    `members must be odd and at least 3; it is ${members}, so ${lossOf(members)}. To accept this risk, set allowUnsafe: ["${risk}"]`,
   ];
 }
 
-/** The word in `allowUnsafe` for the risk of this number of members. */
+/** Returns the `allowUnsafe` value that this number of members requires, if any. */
 function riskOf(members: number): Unsafe | undefined {
   if (members < 3) return Unsafe.UnderThreeMembers;
   return members % 2 === 0 ? Unsafe.EvenMembers : undefined;
 }
 
-/** What this number of members cannot bear. */
+/** Describes the risk of running this number of members. */
 function lossOf(members: number): string {
-  if (members === 1) return "all is lost with its one server";
-  if (members === 2) return "when one fails the other stops too, for one of two is no majority";
-  return `no more failures are survived than with ${members - 1}, and a network cut in the middle stops both halves`;
+  if (members === 1) return "losing the only server loses the whole cluster";
+  if (members === 2) return "if one member fails, the other loses quorum and stops too";
+  return `the cluster tolerates no more failures than with ${members - 1}, and an even network split stops both halves`;
 }
 
-const halfOfVolume = "gcacheSize is at most half of the volume, for the data lie beside it";
+const halfOfVolume = "gcacheSize must be at most half of the volume, which also holds the data";
 
 const wrongCacheSize = ({ gcacheSize, volume }: GaleraClusterArgs): string[] =>
   leavesRoom(gcacheSize, volume.size)
     ? []
-    : [`${halfOfVolume}; it is ${String(gcacheSize)} of ${String(volume.size)} GiB: lower it, or raise volume.size`];
+    : [`${halfOfVolume}; it is ${String(gcacheSize)} of ${String(volume.size)} GiB. Lower it, or raise volume.size`];
 
 /**
- * Whether a cache of this size leaves half of a volume to the data. True also where one of the two is not known yet, or
- * where the size is not in Galera's words, which the provider refuses.
+ * Checks whether a gcache of this size leaves at least half of the volume for data. Also returns true if either value
+ * is not yet known, or if the size is malformed, which the provider refuses later.
  */
 const leavesRoom = (size: unknown, volume: unknown): boolean =>
   typeof size !== "string" ||

@@ -1,22 +1,22 @@
 import * as pulumi from "@pulumi/pulumi";
 import * as sshpk from "sshpk";
 
-const passphrase = "take the passphrase off a copy of it, with `ssh-keygen -p -N '' -f COPY`, and give that";
+const passphrase = "remove the passphrase from a copy of the key with `ssh-keygen -p -N '' -f COPY`, and pass the copy";
 
-/** The public half of a cluster's private key, in OpenSSH form. It is no secret, though the private key is. */
+/** Returns the public key of a cluster's private key as a non-secret output, in OpenSSH form. */
 export const publicKeyOf = (cluster: string, privateKey: pulumi.Input<string>): pulumi.Output<string> =>
   pulumi.unsecret(pulumi.output(privateKey).apply((key) => publicHalf(cluster, key)));
 
-/** The public half of a private key. Throws, in words for people, where the text is no such key. */
+/** Derives the public key from a private key. Throws a user-facing error if the private key cannot be parsed. */
 export function publicHalf(cluster: string, key: string): string {
   try {
     return sshpk.parsePrivateKey(key).toPublic().toString("ssh");
   } catch (error) {
-    // The parser's own message is left out: it may quote the key.
+    // Omit the parser's message, because it may quote the key.
     const wayForward =
       error instanceof sshpk.KeyEncryptedError
         ? passphrase
-        : `give what is in the key's file, whole: not the file's name, and not the public half. If it has a passphrase, ${passphrase}`;
+        : `pass the full contents of the private key file, not its path or the public key. If the key has a passphrase, ${passphrase}`;
     throw new pulumi.RunError(
       `${cluster}: access.privateKey must be an unencrypted private key in OpenSSH or PEM form: ${wayForward}`,
     );

@@ -30,8 +30,8 @@ const settings = [
 ];
 
 /**
- * Settings that stay out of a resource's inputs, as does any other that is marked as secret: only their names are
- * handed over.
+ * Settings whose values are never copied into a resource's inputs; only their names are passed on. The same applies to
+ * any setting that is marked as secret.
  */
 const secrets = ["password", "token", "applicationCredentialSecret"];
 const all = [...settings, ...secrets];
@@ -46,8 +46,8 @@ interface Setting {
 }
 
 /**
- * The login that the OpenStack provider of this component's resources is given: the explicit provider by the program,
- * the default one by the stack's configuration. Undefined where it is given none.
+ * Returns the login settings of the component's OpenStack provider: the arguments of an explicit provider, or else the
+ * stack's configuration. Returns undefined if there are none.
  */
 export function loginOf(component: pulumi.ComponentResource): pulumi.Input<Login | undefined> {
   const provider = component.getProvider("openstack:index:provider") as unknown as Record<string, unknown> | undefined;
@@ -56,7 +56,7 @@ export function loginOf(component: pulumi.ComponentResource): pulumi.Input<Login
 
 function loginOfConfiguration(): Login | undefined {
   const configuration = new pulumi.Config("openstack");
-  // Pulumi has this function, but not in its types. Where it is missing any value may be a secret.
+  // Pulumi exports this function but omits it from its types. If it is missing, treat every value as a secret.
   const { isConfigSecret } = pulumi.runtime as { isConfigSecret?: (key: string) => boolean };
   return loginBy(
     all.map((name) => ({
@@ -73,7 +73,8 @@ function loginOfProvider(provider: Record<string, unknown>): pulumi.Output<Login
     return pulumi.Output.isInstance(value) ? [{ name, value }] : [];
   });
   if (outputs.length === 0) return pulumi.output({ withheld: ["provider"] });
-  // A preview does not know of a setting whether it is left out. It asks no cloud, so that what it does know is enough.
+  // In a preview, an unknown setting looks like an unset one. That is harmless, because a preview does not use this
+  // login.
   const values = outputs.map(async ({ name, value }): Promise<Setting> => ({
     name,
     value: await known<unknown>(value),
@@ -82,7 +83,7 @@ function loginOfProvider(provider: Record<string, unknown>): pulumi.Output<Login
   return pulumi.output(Promise.all(values).then(loginBy));
 }
 
-/** The login that follows from settings. Of secrets it has the names alone, in `withheld`. */
+/** Builds a login from provider settings. Secret settings are listed by name only, in `withheld`. */
 function loginBy(given: Setting[]): Login | undefined {
   const present = given.filter(({ value }) => value !== undefined && value !== null);
   const withheld = present.filter((setting) => isSecret(setting) && setting.value !== "").map(({ name }) => name);

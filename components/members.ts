@@ -11,8 +11,8 @@ import { createRequirements } from "./requirements";
 import type { ClusterSpec, Document, Place } from "./spec";
 
 /**
- * Registers the servers of a cluster and all that belongs to them. A member's port and volume outlive its server, so
- * that it keeps its address and its data.
+ * Registers the servers of a cluster and their supporting resources. A member's port and volume outlive its server, so
+ * that the member keeps its address and its data.
  */
 export function createMembers(spec: ClusterSpec, document: Document, before: Promise<Before>) {
   const { name, component: parent, places, args, port } = spec;
@@ -25,7 +25,7 @@ export function createMembers(spec: ClusterSpec, document: Document, before: Pro
   const grouped = groupsOf(places);
 
   const requirements = createRequirements(spec, document, { servers, grouped, keyPairName, publicKey, before });
-  // Nothing is made before it is known that all of it can be.
+  // Create nothing until the requirement checks have passed for the whole cluster.
   const options = { parent, dependsOn: requirements };
   const serverGroups = Object.keys(grouped).map((group) => createServerGroup(group, locality, options));
   const { group: securityGroup, rules } = createSecurityGroup(name, port, args, options);
@@ -51,20 +51,21 @@ export function createMembers(spec: ClusterSpec, document: Document, before: Pro
 }
 
 /**
- * The name of a cluster's key pair in Nova. It has the project and the stack in it, for key pairs are unique per user,
- * and two stacks may have a cluster of the same name. It has no dots, which Nova refuses before its microversion 2.92.
+ * Returns the name of a cluster's Nova key pair. It includes the project and the stack, because key pair names are
+ * unique per user and two stacks may have clusters of the same name. Dots are replaced, because Nova rejects them
+ * before microversion 2.92.
  */
 const keyPairNameOf = (cluster: string): string =>
   `${pulumi.getProject()}-${pulumi.getStack()}-${cluster}`.replace(/[^\w-]/g, "-");
 
-/** What a member's volume is to be. */
+/** Returns a member's volume arguments, with its overrides applied. */
 const volumeArgsOf = ({ volume: own }: Place, { volume }: ClusterArgs): VolumeArgs => ({
   size: own?.size ?? volume.size,
   type: own?.type ?? volume.type,
   keep: volume.keep,
 });
 
-/** By member, the volumes that are not as `volume` says. A size of 0 is no volume. */
+/** Returns the volumes that differ from the `volume` argument, by member name. A size of 0 means no volume. */
 function ownVolumes(places: Place[], args: ClusterArgs): { volumes?: object } {
   const own = places
     .filter((place) => place.hasNoVolume ?? place.volume)
@@ -75,7 +76,7 @@ function ownVolumes(places: Place[], args: ClusterArgs): { volumes?: object } {
   return own.length === 0 ? {} : { volumes: Object.fromEntries(own) };
 }
 
-/** The names of the members in each server group. */
+/** Returns the names of the members in each server group. */
 function groupsOf(places: Place[]): Record<string, string[]> {
   const membersOf = (group: string) => places.filter((place) => place.group === group).map((place) => place.name);
   return Object.fromEntries(places.map(({ group }) => [group, membersOf(group)]));
@@ -88,11 +89,11 @@ const createServerGroup = (name: string, locality: Locality, options: pulumi.Cus
     { ...options, ignoreChanges: ["policies"] },
   );
 
-/** What the resources of a member need beside its name. */
+/** The arguments and shared resources that are needed to create a member. */
 interface Surroundings {
   args: ClusterArgs;
   parent: pulumi.Resource;
-  /** The options of resources that wait until the cluster's requirements are met. */
+  /** Resource options that make a resource wait for the cluster's requirement checks. */
   options: pulumi.CustomResourceOptions;
   securityGroup: openstack.networking.SecGroup;
   keyPair: openstack.compute.Keypair;
@@ -116,7 +117,7 @@ function createMember(place: Place, surroundings: Surroundings) {
       skipMissing((addresses) => addresses.find((address) => !address.includes(":"))!),
     ),
     server: server.id,
-    // Taken from the attachment, not from the volume: so the cluster is made once the disk is there.
+    // Read the id from the attachment rather than the volume, so that the cluster waits until the disk is attached.
     volume: attachment?.volumeId ?? "",
     place: {
       asked: { zone, volumeType: volumeArgsOf(place, args).type },
@@ -126,8 +127,9 @@ function createMember(place: Place, surroundings: Surroundings) {
 }
 
 /**
- * Registers the attachment of a volume. It ends with its server, which is stopped first. Detached before, the disk would
- * be pulled from under the database; and `deletedWith` does not keep the engine from that when it replaces the server.
+ * Registers a volume attachment. Pulumi never deletes it: it disappears with its server, which is stopped first.
+ * Deleting it would detach the disk from a running database, and `deletedWith` does not prevent that when the engine
+ * replaces the server.
  */
 const attach = (name: string, server: pulumi.CustomResource, volume: pulumi.CustomResource, parent: pulumi.Resource) =>
   new openstack.compute.VolumeAttach(
@@ -137,12 +139,12 @@ const attach = (name: string, server: pulumi.CustomResource, volume: pulumi.Cust
   );
 
 /**
- * Whether a member is named in `replace`. To be named replaces its server once, and its volume where that has another
- * type; to be named no more takes the mark on the server back in place.
+ * Checks whether a member is listed in `replace`. Adding the name replaces the server once, and the volume too if its
+ * type changed. Removing the name only removes the server's `replaced` metadata, in place.
  */
 const isReplaced = (name: string, { replace = [] }: ClusterArgs): boolean => replace.includes(name);
 
-/** Registers a member's port on the cluster's network, and those on its further networks. */
+/** Registers a member's ports: one on the cluster's network, and one on each additional network. */
 function createPorts(name: string, { args, parent, options, securityGroup }: Surroundings) {
   const createPort = (network: string, portName: string) =>
     new openstack.networking.Port(
@@ -163,9 +165,9 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Sur
 }
 
 /**
- * Registers a member's volume. A change of its type is ignored unless the member is replaced: left to the plugin, 5.x
- * has Cinder give a volume another type under the database that runs on it, and those before delete the former while
- * its server still runs.
+ * Registers a member's volume. A change of type is ignored unless the member is being replaced. Otherwise version 5.x
+ * of the OpenStack plugin would retype the volume under a running database, and earlier versions would delete the
+ * previous volume while its server is still running.
  */
 function createVolume(place: Place, { args, options }: Surroundings) {
   const { name } = place;
@@ -182,7 +184,7 @@ function createVolume(place: Place, { args, options }: Surroundings) {
   );
 }
 
-/** What a member's server is made with. */
+/** The zone, ports and volume of a member's server. */
 interface Parts {
   zone: pulumi.Input<string> | undefined;
   ports: openstack.networking.Port[];
@@ -207,7 +209,7 @@ function createServer(name: string, surroundings: Surroundings, { zone, ports, v
     },
     {
       parent,
-      // The provider detaches a volume that it deletes from whatever server has it: so the server goes first.
+      // Delete the server before its volume, because the OpenStack provider detaches a volume in order to delete it.
       dependsOn: volume ? [volume] : [],
       deleteBeforeReplace: true,
       ignoreChanges: frozen,
@@ -217,10 +219,10 @@ function createServer(name: string, surroundings: Surroundings, { zone, ports, v
 }
 
 /**
- * The properties of a server whose changes the engine ignores: each would replace, rebuild or resize all members at
- * once, before the cluster hears of it. What is ignored is not done: the cluster's `check` gets the same values as
- * `servers`, and refuses a change by name. `networks` is not among them: through it a refresh finds a server that could
- * not be made, and makes it again.
+ * Server properties whose changes the engine must ignore, because each would replace, rebuild or resize all members at
+ * once, before the cluster resource sees the change. The cluster's `check` receives the same values in `servers`, and
+ * refuses an unsupported change by name. `networks` is deliberately not listed: it lets a refresh detect a server whose
+ * creation failed, so that the server is recreated.
  */
 const frozen = [
   "imageId",

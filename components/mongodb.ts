@@ -10,84 +10,153 @@ import type { Place } from "./spec";
 
 const port = 27017;
 
-/** Builds of the server. */
+/** The supported MongoDB distributions. */
 export const MongoDbVendor = {
-  /** MongoDB Community Edition, from MongoDB's own repository or `packages`. */
+  /** MongoDB Community Edition, from MongoDB's repository or `packages`. */
   MongoDb: "mongodb",
-  /** Percona Server for MongoDB, from Percona's own repository or `packages`. It was never run by this project. */
+  /** Percona Server for MongoDB, from Percona's repository or `packages`. This project has never run it. */
   Percona: "percona",
 } as const;
 export type MongoDbVendor = (typeof MongoDbVendor)[keyof typeof MongoDbVendor];
 
-/* eslint-disable @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types; what is no setting's value is refused by name */
-/** Settings by role, with the names of mongod.conf and dots between their parts: `{ "net.maxIncomingConnections": 500 }`. */
+/* eslint-disable @typescript-eslint/no-explicit-any -- Pulumi's analyzer does not support union types; invalid values are refused at run time */
+/** Settings for each role. Keys are `mongod.conf` options in dotted form: `{ "net.maxIncomingConnections": 500 }`. */
 export interface MongoDbConfigurationArgs {
-  /** Of the config servers. */
+  /**
+   * Settings of the config servers.
+   *
+   * @default `{}`
+   */
   config?: Record<string, any>;
-  /** Of the members of shards. */
+  /**
+   * Settings of the shard members.
+   *
+   * @default `{}`
+   */
   shard?: Record<string, any>;
-  /** Of the routers. */
+  /**
+   * Settings of the routers.
+   *
+   * @default `{}`
+   */
   router?: Record<string, any>;
 }
-/* eslint-enable @typescript-eslint/no-explicit-any -- that was all */
+/* eslint-enable @typescript-eslint/no-explicit-any -- end of the untyped settings */
 
-/** Flavors of roles that need another one than `flavor`. */
+/** Flavors for the roles that should not use the cluster's `flavor`. */
 export interface MongoDbFlavorsArgs {
-  /** Of the config servers. */
+  /**
+   * Name of the config servers' flavor.
+   *
+   * @default The cluster's `flavor`.
+   */
   config?: pulumi.Input<string>;
-  /** Of the routers. */
+  /**
+   * Name of the routers' flavor.
+   *
+   * @default The cluster's `flavor`.
+   */
   router?: pulumi.Input<string>;
 }
 
-/** The volume of a role, where it is not as `volume` says. Both may change as those of `volume` do. */
+/** Overrides of `volume` for one role. Changes are applied in the same way as changes to `volume`. */
 export interface MongoDbVolumeArgs {
-  /** GiB, at least 1. Default: `volume.size`. */
+  /**
+   * Size in GiB, at least 1.
+   *
+   * @default The cluster's `volume.size`.
+   */
   size?: pulumi.Input<number>;
-  /** Cinder volume type. Default: `volume.type`. */
+  /**
+   * Cinder volume type.
+   *
+   * @default The cluster's `volume.type`.
+   */
   type?: pulumi.Input<string>;
 }
 
-/** Volumes of roles that need another one than `volume`. Routers have none. */
+/** Volumes for the roles that should not use the cluster's `volume`. Routers have no volume. */
 export interface MongoDbVolumesArgs {
-  /** Of the config servers, which hold little. */
+  /**
+   * Volume of each config server. Config servers store little data.
+   *
+   * @default The cluster's `volume`.
+   */
   config?: MongoDbVolumeArgs;
 }
 
-/** Arguments of a MongoDB cluster. Of one that exists a change of `vendor` is refused, too. */
+/** Arguments of a MongoDB cluster. */
 export interface MongoDbClusterArgs extends ClusterArgs {
-  /** How many replica sets the data are dealt to, at least 1. */
+  /** Number of shards, at least 1. Each shard is a replica set that holds part of the data. */
   shards: number;
-  /** How many members each shard has: 3, 5 or 7. All of them vote. Default: 3. */
+  /**
+   * Number of members in each shard: 3, 5 or 7. All of them vote.
+   *
+   * @default `3`
+   */
   membersPerShard?: number;
-  /** How many config servers know where the data are: 3, 5 or 7. Default: 3. */
+  /**
+   * Number of config servers, which store the sharding metadata: 3, 5 or 7.
+   *
+   * @default `3`
+   */
   configServers?: number;
-  /** How many routers clients connect to, at least 1. They have no volume. Default: 2. */
+  /**
+   * Number of routers (`mongos`) that clients connect to, at least 1. Routers have no volume.
+   *
+   * @default `2`
+   */
   routers?: number;
-  /** Flavors of config servers and routers. Default: `flavor`, which shards have. */
+  /**
+   * Flavors of the config servers and routers. Shard members use `flavor`.
+   *
+   * @default All roles use `flavor`.
+   */
   flavors?: MongoDbFlavorsArgs;
-  /** Volumes of config servers. Default: `volume`, which shards have. */
+  /**
+   * Volumes of the config servers. Shard members use `volume`.
+   *
+   * @default Config servers use `volume` too.
+   */
   volumes?: MongoDbVolumesArgs;
-  /** Which build of the server. Default: `mongodb`. */
+  /**
+   * The MongoDB distribution to install. It cannot change after the cluster is created.
+   *
+   * @default `"mongodb"`
+   */
   vendor?: MongoDbVendor;
-  /** Major version, such as `8.0`. Default: what the image's package sources offer, or the vendor's repository for 8.0. */
+  /**
+   * Major version: `"7.0"` or `"8.0"`.
+   *
+   * @default The version that the image's package sources offer, or else 8.0 from the vendor's repository.
+   */
   version?: pulumi.Input<string>;
-  /** Settings by role. A change restarts the members of that role, one at a time. Those that the package sets are refused. */
+  /**
+   * Settings for each role. A change restarts the members of that role, one at a time. Settings that the package
+   * manages are refused.
+   *
+   * @default `{}`
+   */
   configuration?: MongoDbConfigurationArgs;
   /**
-   * Password of the user `admin`, over TLS: 8 to 200 characters. With another one the former ends for new connections:
-   * give applications users of their own. Default: generated, and kept in the state.
+   * Password of the user `admin`, 8 to 200 characters, accepted over TLS only. After a change, new connections cannot
+   * use the previous password, so give applications their own users.
+   *
+   * @default A generated password, stored in Pulumi's state.
    */
   password?: pulumi.Input<string>;
   /**
-   * From whose data a replica set goes on that has lost most of its votes. Write it as the refusal prints it. It has no
-   * effect once the set has a primary. Default: none.
+   * The member to recover from when a replica set has lost the majority of its voting members. Copy the value from the
+   * refusal. It has no effect once the replica set has a primary.
+   *
+   * @default Not set.
    */
   recovery?: RecoveryArgs;
 }
 
 /**
- * A sharded MongoDB cluster: config servers, shards that are replica sets, and routers for clients. Members and clients
- * use TLS and log in from the first start.
+ * A sharded MongoDB cluster: config servers, shards that are replica sets, and routers for clients. All connections
+ * use TLS and authentication from the first start.
  *
  * @example
  * ```ts
@@ -102,51 +171,55 @@ export interface MongoDbClusterArgs extends ClusterArgs {
 export class MongoDbCluster extends pulumi.ComponentResource {
   /** Names of the members: `NAME-config-NUMBER`, `NAME-router-NUMBER` and `NAME-SHARD-NUMBER`. They never change. */
   declare readonly members: pulumi.Output<string[]>;
-  /** Addresses of the members, in the same order. */
+  /** IPv4 addresses of the members, in the order of `members`. */
   declare readonly addresses: pulumi.Output<string[]>;
   /** `address:port` of each router, for clients. */
   declare readonly endpoints: pulumi.Output<string[]>;
-  /** A URL of all routers with the password, as MongoDB's drivers take it. Give them `caCertificate` too. Secret. */
+  /** A URL for MongoDB drivers, with all routers and the password. Clients also need `caCertificate`. Secret. */
   declare readonly connectionString: pulumi.Output<string>;
-  /** Password of the user `admin`: as it was given, or generated. Secret. */
+  /** Current password of the user `admin`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
   /**
-   * The authorities that are trusted, in PEM, first the one that signs the members' certificates: with them clients
-   * verify whom they talk to.
+   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
+   * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** What each member is: `config`, `shard` or `router`. */
+  /** Role of each member, by member name: `config`, `shard` or `router`. */
   declare readonly roles: pulumi.Output<Record<string, string>>;
-  /** The members of each shard, by its name in MongoDB. */
+  /** Members of each shard, by the shard's name in MongoDB. */
   declare readonly shards: pulumi.Output<Record<string, string[]>>;
-  /** The last change: its title, and its steps in order. */
+  /** The last change, as a map from its title to its steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
    * attention), `unreachable` (no member was reached) or `failed` (the last run did not finish).
    */
   declare readonly status: pulumi.Output<string>;
-  /** What the cloud has not kept of `locality` and `availabilityZones`, as Nova last told where the servers are. */
+  /**
+   * Server placements that violate `locality` or `availabilityZones`, as Nova last reported them. Empty if the package
+   * has no access to Nova.
+   */
   declare readonly warnings: pulumi.Output<string[]>;
-  /** By member name the availability zone that its server is in, as Nova says. */
+  /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
-  /** By member name the type that its volume has, as Cinder says. Routers have none. */
+  /** Cinder type of each member's volume, by member name. Routers have no volume. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */
   declare readonly topology: pulumi.Output<string>;
-  /** Ids of the Nova server groups: of the config servers, of the routers, and of each shard. */
+  /** Ids of the Nova server groups: one for the config servers, one for the routers, and one for each shard. */
   declare readonly serverGroupIds: pulumi.Output<string[]>;
-  /** Id of the Neutron security group of the members, for rules of your own. */
+  /** Id of the members' Neutron security group, to which you can add your own rules. */
   declare readonly securityGroupId: pulumi.Output<string>;
 
   /**
-   * Registers the servers, ports and volumes of a cluster, and the cluster itself. Arguments that are wrong are refused
-   * before anything is registered.
-   * @param name Of the cluster. Its members are named after it, for ever: lower-case letters, digits and dashes, a letter
-   * first, 51 at most.
-   * @param args What the cluster should be.
-   * @param opts Pulumi's own options of a component, such as `provider`, for a certain cloud.
-   * @throws `pulumi.RunError` that names each wrong argument of one kind, its rule, what was given and the way forward.
+   * Registers the cluster with its servers, ports and volumes. Invalid arguments are refused before anything is
+   * registered. Checks that need the cloud or the servers run later, in the preview or the update.
+   *
+   * @param name Name of the cluster: at most 51 lower-case letters, digits and dashes, starting with a letter. Member
+   * names, such as `catalog-1-1`, are derived from it and never change.
+   * @param args Desired configuration of the cluster.
+   * @param opts Pulumi's component options, such as `provider` to select a cloud.
+   * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: MongoDbClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
@@ -188,7 +261,10 @@ export class MongoDbCluster extends pulumi.ComponentResource {
 
 type RolePlace = Place & { role: "config" | "shard" | "router" };
 
-/** Where each member is to be. Neighbours in a group are in different zones, and so are the first members of groups. */
+/**
+ * Returns the placement of each member. Consecutive members of a group are in different zones, and so are the first
+ * members of consecutive shards.
+ */
 function placesOf(cluster: string, args: MongoDbClusterArgs): RolePlace[] {
   const { shards, membersPerShard = 3, configServers = 3, routers = 2, without, volumes } = args;
   const groupOf = (role: RolePlace["role"], suffix: string, count: number, firstTurn: number): RolePlace[] => {
@@ -208,7 +284,7 @@ function placesOf(cluster: string, args: MongoDbClusterArgs): RolePlace[] {
   ];
 }
 
-/** What differs by member: the flavor of its role, unless `memberOverrides` names another. */
+/** Returns `memberOverrides` with the flavor of each member's role added, unless the member overrides its flavor. */
 function overridesOf(
   places: RolePlace[],
   { flavors, memberOverrides }: MongoDbClusterArgs,
@@ -238,16 +314,16 @@ const kind: Kind<MongoDbClusterArgs> = {
   }),
 };
 
-/** Refuses a size of a replica set that is a risk, unless `allowUnsafe` names that. */
+/** Returns an error for an unsafe replica set size, unless `allowUnsafe` accepts that risk. */
 function wrongVoters(argument: "membersPerShard" | "configServers", args: MongoDbClusterArgs): string[] {
   const { [argument]: count = 3, allowUnsafe = [] } = args;
   if (count >= 3 && count % 2 === 1) return [];
   const [risk, harm] =
     count < 3
-      ? [Unsafe.UnderThreeMembers, "the replica set takes no writes when one member fails"]
-      : [Unsafe.EvenMembers, "the replica set survives no more failures than with one member fewer"];
+      ? [Unsafe.UnderThreeMembers, "the replica set stops accepting writes when one member fails"]
+      : [Unsafe.EvenMembers, "the replica set tolerates no more failures than with one member fewer"];
   if (allowUnsafe.includes(risk)) return [];
   return [
-    `${argument} must be 3, 5 or 7; it is ${count}, so ${harm}. To take that risk, name it: allowUnsafe: ["${risk}"]`,
+    `${argument} must be 3, 5 or 7; it is ${count}, so ${harm}. To accept this risk, set allowUnsafe: ["${risk}"]`,
   ];
 }

@@ -2,16 +2,16 @@ import type { ClusterArgs } from "./arguments";
 import type { Kind } from "./refusals";
 import type { Place } from "./spec";
 
-/** The arguments of a cluster whose members do all the same, and are named `CLUSTER-NUMBER`. */
+/** Arguments of a cluster whose members all have the same role and are named `CLUSTER-NUMBER`. */
 type NumberedArgs = ClusterArgs & { members: number };
 
-/** The first `count` names of members that are not in `without`. */
+/** Returns the first `count` member names that are not in `without`. */
 export function memberNames(cluster: string, count: number, without: string[] = []): string[] {
   const names = Array.from({ length: count + without.length }, (_, index) => `${cluster}-${index + 1}`);
   return names.filter((name) => !without.includes(name)).slice(0, count);
 }
 
-/** Where each member is to be: neighbours in different zones, and all in one server group. */
+/** Returns the placement of each member: consecutive members in different zones, and all in one server group. */
 export const placesOf = (cluster: string, { members, without }: NumberedArgs): Place[] =>
   memberNames(cluster, members, without).map((name) => ({
     name,
@@ -19,7 +19,7 @@ export const placesOf = (cluster: string, { members, without }: NumberedArgs): P
     group: cluster,
   }));
 
-/** How arguments say what members there are, and what these are called. */
+/** The size argument and naming scheme of clusters whose members are named `CLUSTER-NUMBER`. */
 export const numbered: Pick<Kind<NumberedArgs>, "size" | "membersOf" | "namingOf"> = {
   size: ["members"],
   membersOf: (cluster, { members, without }) => memberNames(cluster, members, without),

@@ -3,7 +3,8 @@ import { version } from "@pulumi/openstack/package.json";
 import type { Locality } from "./arguments";
 
 /**
- * The policy of a server group as the installed `@pulumi/openstack` takes it: from 5.0 on a text, before a list of one.
+ * Returns a server group policy in the form that the installed `@pulumi/openstack` expects: a string since 5.0, and a
+ * one-element list in earlier versions.
  */
 export const policiesOf = (locality: Locality, installed = version): openstack.compute.ServerGroupArgs["policies"] =>
   (Number(/\d+/.exec(installed)) >= 5 ? locality : [locality]) as openstack.compute.ServerGroupArgs["policies"];

@@ -9,103 +9,134 @@ import type { Place } from "./spec";
 
 const port = 6379;
 
-/** Builds of the server. */
+/** The supported Redis-compatible servers. */
 export const RedisVendor = {
   /** Redis, from Debian's packages. */
   Redis: "redis",
-  /** Valkey, from Debian's packages, from Debian 13 on. */
+  /** Valkey, from Debian's packages. It requires Debian 13 or later. */
   Valkey: "valkey",
 } as const;
 export type RedisVendor = (typeof RedisVendor)[keyof typeof RedisVendor];
 
-/** What is on the disks when all members of a shard lose power at once. */
+/** Persistence modes, which determine the writes that survive when all members of a shard lose power at once. */
 export const Persistence = {
-  /** All but the writes of the last second or two: Redis's `appendfsync everysec`. */
+  /** All writes survive except those of the last second or two (`appendfsync everysec`). */
   EverySecond: "every-second",
-  /** All that was acknowledged: `appendfsync always`. Each write waits for the disk. */
+  /** All acknowledged writes survive (`appendfsync always`). Each write waits for the disk. */
   Always: "always",
-  /** What was there at the last snapshot, as the setting `save` has them made. */
+  /** Only the last snapshot survives. The `save` setting determines when snapshots are taken. */
   Snapshots: "snapshots",
 } as const;
 export type Persistence = (typeof Persistence)[keyof typeof Persistence];
 
-/** Commands that clients have only where `clientCommands` allows them. */
+/** Commands that clients can use only if `clientCommands.allow` lists them. */
 export const ExtraCommand = {
-  /** Deletes all keys of a server. */
+  /** `FLUSHDB`, which deletes all keys on a server. */
   FlushDb: "flushdb",
-  /** The same. */
+  /** `FLUSHALL`, which deletes all keys on a server. */
   FlushAll: "flushall",
   /**
-   * Makes a key of what `DUMP` has told. A server trusts that, unless the setting `sanitize-dump-payload` is `clients`.
+   * `RESTORE`, which creates a key from the output of `DUMP`. The server trusts that payload, unless the setting
+   * `sanitize-dump-payload` is `clients`.
    */
   Restore: "restore",
 } as const;
 export type ExtraCommand = (typeof ExtraCommand)[keyof typeof ExtraCommand];
 
-/** What clients may do, as the user `default`, beside or without the usual. */
+/** Changes to the set of commands that clients, who log in as the user `default`, may use. */
 export interface ClientCommandsArgs {
-  /** Commands that clients may use beside the usual ones. Default: none. */
+  /**
+   * Commands that clients may use in addition to the standard set.
+   *
+   * @default `[]`
+   */
   allow?: ExtraCommand[];
   /**
-   * Commands that clients may not use, such as `keys`, parts of one, such as `script|flush`, and categories, such as
-   * `@scripting`. Default: none.
+   * Commands (`keys`), subcommands (`script|flush`) and categories (`@scripting`) that clients may not use.
+   *
+   * @default `[]`
    */
   refuse?: string[];
 }
 
-/** Arguments of a Redis cluster. Of one that exists a change of `vendor` and `persistence` is refused, too. */
+/** Arguments of a Redis or Valkey cluster. */
 export interface RedisClusterArgs extends ClusterArgs {
   /**
-   * How many parts the keys are dealt to, at least 3: each has one primary, and a majority of these decides a failover.
+   * Number of shards, at least 3. Each shard has one primary, and a failover needs the votes of a majority of the
+   * primaries.
    */
   shards: number;
   /**
-   * How many further members each shard has, that hold its keys too and take over when its primary fails. Default: 1.
+   * Number of replicas of each primary. One of them takes over when the primary fails. For 0, accept the risk in
+   * `allowUnsafe`.
+   *
+   * @default `1`
    */
   replicasPerShard?: number;
-  /** Which build of the server. */
+  /** The server to install: Redis or Valkey. It cannot change after the cluster is created. */
   vendor: RedisVendor;
   /**
-   * Major version, such as `7.0`. Default: what the image's package sources offer. Of a cluster that exists it becomes
-   * a later one, with an `image` that has it in the same change: replicas first, then each primary once one of them has
-   * taken over, as https://redis.io/docs/latest/operate/oss_and_stack/install/upgrade/cluster says. What the vendor has
-   * not tried, and any older version, is refused.
+   * Major version, such as `"7.0"`. To upgrade, change `version` and `image` in the same update. Replicas are upgraded
+   * first, then each primary after a replica has taken over, as described in
+   * https://redis.io/docs/latest/operate/oss_and_stack/install/upgrade/cluster. Downgrades, and upgrade paths that the
+   * vendor has not tested, are refused.
+   *
+   * @default The version that the image's package sources offer.
    */
   version?: pulumi.Input<string>;
   /**
-   * Settings with their values as they stand in redis.conf: `{ "maxmemory-policy": "allkeys-lru", "maxmemory-samples":
-   * 10, "lazyfree-lazy-user-del": true }`. Several values are one string: `{ "client-output-buffer-limit": "normal 0 0
-   * 0 pubsub 64mb 16mb 60" }`. Those that the package sets itself are refused, by each of their names.
+   * Settings as in `redis.conf`:
+   * `{ "maxmemory-policy": "allkeys-lru", "maxmemory-samples": 10, "lazyfree-lazy-user-del": true }`.
+   * Pass several values as one string: `{ "client-output-buffer-limit": "normal 0 0 0 pubsub 64mb 16mb 60" }`.
+   * Settings that the package manages are refused, and so are their aliases.
+   *
+   * @default `{}`
    */
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types; what is no setting's value is refused by name
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer does not support union types; invalid values are refused at run time
   configuration?: Record<string, any>;
-  /** How much memory each member may fill with keys, as in redis.conf: `512mb`. Default: no limit. */
+  /**
+   * Memory limit for the keys on each member, in the format of `redis.conf`, such as `"512mb"`.
+   *
+   * @default No limit.
+   */
   maxMemory?: pulumi.Input<string>;
-  /** Default: `every-second`. */
+  /**
+   * Persistence mode, which determines the writes that survive when all members of a shard lose power. It cannot change
+   * after the cluster is created.
+   *
+   * @default `"every-second"`
+   */
   persistence?: Persistence;
   /**
-   * Password of the user `default` for clients, over TLS: 8 to 200 characters. With another one the former ends for new
-   * connections, unless `formerPasswords` has it. Default: generated, and kept in the state.
+   * Password of the user `default` for clients, 8 to 200 characters, accepted over TLS only. After a change, new
+   * connections cannot use the previous password unless `formerPasswords` lists it.
+   *
+   * @default A generated password, stored in Pulumi's state.
    */
   password?: pulumi.Input<string>;
   /**
-   * Changes what clients may do, live. Default: all that is about keys, and to ask how servers are, as `INFO`, `ROLE`,
-   * `CLIENT LIST` and `SLOWLOG GET` do; nothing that stops, reshapes or empties the cluster or tells its secrets, so no
-   * `CONFIG`. What Spring Session and others would set by `CONFIG SET notify-keyspace-events` is given in
-   * `configuration`. `KEYS` holds a server for a second or so for each million keys: refuse it where one has more than
-   * some ten million.
+   * Commands that clients may or may not use. Changes apply without a restart.
+   *
+   * `CONFIG` is not available, so libraries that call `CONFIG SET notify-keyspace-events`, such as Spring Session, need
+   * that setting in `configuration`. `KEYS` blocks a server for about a second per million keys; refuse it if a server
+   * has more than about ten million keys.
+   *
+   * @default Clients may use all commands on keys, and status commands such as `INFO`, `ROLE`, `CLIENT LIST` and
+   * `SLOWLOG GET`. They may not stop, reconfigure or flush the cluster, or read its secrets.
    */
   clientCommands?: ClientCommandsArgs;
   /**
-   * Up to 3 passwords of `default` that work beside the present one, while clients change over; taken out, they end for
-   * new connections. Default: none.
+   * Up to 3 previous passwords of the user `default` that remain valid while clients switch to the new one. New
+   * connections cannot use a password once it is removed from the list.
+   *
+   * @default `[]`
    */
   formerPasswords?: pulumi.Input<pulumi.Input<string>[]>;
 }
 
 /**
- * A Redis or Valkey cluster: keys are dealt to shards, each a primary that takes writes and replicas that follow it.
- * Replication, the cluster's own bus and clients use TLS from the first start.
+ * A Redis or Valkey cluster. Keys are divided among shards; each shard has one primary, which accepts writes, and
+ * replicas of that primary. Replication, the cluster bus and client connections use TLS from the first start.
  *
  * @example
  * ```ts
@@ -122,27 +153,24 @@ export interface RedisClusterArgs extends ClusterArgs {
 export class RedisCluster extends pulumi.ComponentResource {
   /** Names of the members, `NAME-SHARD-NUMBER`; they never change. */
   declare readonly members: pulumi.Output<string[]>;
-  /** Addresses of the members, in the same order. */
+  /** IPv4 addresses of the members, in the order of `members`. */
   declare readonly addresses: pulumi.Output<string[]>;
-  /** `address:port` of each member, for clients that know clusters: any of them tells where the others are. */
+  /** `address:port` of each member. A cluster-aware client can discover all members from any of them. */
   declare readonly endpoints: pulumi.Output<string[]>;
-  /** A URL of the first member with the password: a client learns of the others from it. Secret. */
+  /** A URL with the password and the first member, from which a client discovers the others. Secret. */
   declare readonly connectionString: pulumi.Output<string>;
-  /** Password of the user `default`, the present one: as it was given, or generated. Secret. */
+  /** Current password of the user `default`, whether given or generated. Secret. */
   declare readonly password: pulumi.Output<string>;
   /**
-   * The authorities that are trusted, in PEM, first the one that signs the members' certificates: with them clients
-   * verify whom they talk to.
+   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
+   * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The members of each shard, by its number. */
+  /** Members of each shard, by shard number. */
   declare readonly shards: pulumi.Output<Record<string, string[]>>;
-  /**
-   * What each member was when it was last looked at: `primary` or `replica`. A failover changes it, and the next look
-   * shows that.
-   */
+  /** Role of each member as last observed: `primary` or `replica`. After a failover, `pulumi refresh` updates it. */
   declare readonly roles: pulumi.Output<Record<string, string>>;
-  /** The last change: its title, and its steps in order. */
+  /** The last change, as a map from its title to its steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
@@ -150,29 +178,30 @@ export class RedisCluster extends pulumi.ComponentResource {
    */
   declare readonly status: pulumi.Output<string>;
   /**
-   * What the cloud has not kept of `locality` and `availabilityZones`, as Nova last told where the servers are; nothing
-   * where there is no access to it.
+   * Server placements that violate `locality` or `availabilityZones`, as Nova last reported them. Empty if the package
+   * has no access to Nova.
    */
   declare readonly warnings: pulumi.Output<string[]>;
-  /** By member name the availability zone that its server is in, as Nova says. */
+  /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
-  /** By member name the type that its volume has, as Cinder says. */
+  /** Cinder type of each member's volume, by member name. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */
   declare readonly topology: pulumi.Output<string>;
-  /** Ids of the Nova server groups, one a shard, that keep a shard's members on different hosts. */
+  /** Ids of the Nova server groups, one for each shard, that apply `locality` to the shard's members. */
   declare readonly serverGroupIds: pulumi.Output<string[]>;
-  /** Id of the Neutron security group of the members, for rules of your own. */
+  /** Id of the members' Neutron security group, to which you can add your own rules. */
   declare readonly securityGroupId: pulumi.Output<string>;
 
   /**
-   * Registers the servers, ports and volumes of a cluster, and the cluster itself. Arguments that are wrong are refused
-   * before anything is registered, all of one kind at once.
-   * @param name Of the cluster. Its members are named after it, `sessions-1-1` and so on, for ever: lower-case letters,
-   * digits and dashes, a letter first, 51 at most.
-   * @param args What the cluster should be.
-   * @param opts Pulumi's own options of a component, such as `provider`, for a certain cloud.
-   * @throws `pulumi.RunError` that names each wrong argument of one kind, its rule, what was given and the way forward.
+   * Registers the cluster with its servers, ports and volumes. Invalid arguments are refused before anything is
+   * registered. Checks that need the cloud or the servers run later, in the preview or the update.
+   *
+   * @param name Name of the cluster: at most 51 lower-case letters, digits and dashes, starting with a letter. Member
+   * names, such as `sessions-1-1`, are derived from it and never change.
+   * @param args Desired configuration of the cluster.
+   * @param opts Pulumi's component options, such as `provider` to select a cloud.
+   * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: RedisClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
@@ -211,7 +240,7 @@ export class RedisCluster extends pulumi.ComponentResource {
   }
 }
 
-/** The members of each shard, by its number. */
+/** Returns the members of each shard, by shard number. */
 const shardsIn = (name: string, shards: number, places: Place[]): Record<string, string[]> =>
   Object.fromEntries(
     Array.from({ length: shards }, (_, index) => {
@@ -220,13 +249,13 @@ const shardsIn = (name: string, shards: number, places: Place[]): Record<string,
     }),
   );
 
-/** The role of each member of which one was seen. */
+/** Returns the observed role of each member, omitting members whose role is unknown. */
 const rolesIn = (seen: Record<string, { role?: string }>): Record<string, string> =>
   Object.fromEntries(Object.entries(seen).flatMap(([member, { role }]) => (role ? [[member, role]] : [])));
 
 /**
- * Where each member is to be. A member's name tells its shard for ever, whichever member is the shard's primary.
- * Neighbours of a shard are in different zones, and so are the first members of shards.
+ * Returns the placement of each member. A member's name permanently identifies its shard, whichever member is the
+ * primary. Consecutive members of a shard are in different zones, and so are the first members of consecutive shards.
  */
 function placesOf(cluster: string, args: RedisClusterArgs): Place[] {
   const { shards, replicasPerShard = 1, without = [] } = args;
@@ -262,10 +291,10 @@ const kind: Kind<RedisClusterArgs> = {
   }),
 };
 
-/** Refuses shards without a replica, unless `allowUnsafe` names that risk. */
+/** Returns an error for shards without replicas, unless `allowUnsafe` accepts that risk. */
 function wrongReplicas({ replicasPerShard = 1, allowUnsafe = [] }: RedisClusterArgs): string[] {
   if (replicasPerShard > 0 || allowUnsafe.includes(Unsafe.NoReplicas)) return [];
   return [
-    `replicasPerShard must be at least 1; it is 0, so a shard is away while its one server is, and its keys are lost with its volume. To take that risk, name it: allowUnsafe: ["${Unsafe.NoReplicas}"]`,
+    `replicasPerShard must be at least 1; it is 0, so a shard is unavailable while its only server is down, and its keys are lost if its volume is lost. To accept this risk, set allowUnsafe: ["${Unsafe.NoReplicas}"]`,
   ];
 }

@@ -3,32 +3,32 @@ import { publicHalf } from "./keys";
 import { isLater, refuse, refuseAll, type Size } from "./rules";
 import type { CommonArgs } from "./spec";
 
-/** The arguments of any kind of cluster. Galera, MongoDB and Vertica take `recovery`. */
+/** The arguments of any cluster type. Only Galera, MongoDB and Vertica accept `recovery`. */
 type Args = CommonArgs & { recovery?: { from: string } };
 
-/** How the members of a cluster are named: in words for people, and as a pattern that each name matches. */
+/** A cluster's naming scheme for members: examples for error messages, and a pattern that every name matches. */
 interface Naming {
   words: string;
   pattern: RegExp;
 }
 
-/** How the arguments of one kind of cluster differ from those of the others. */
+/** The validation rules that are specific to one cluster type. */
 export interface Kind<KindArgs extends Args> {
-  /** The arguments that say how large a cluster is. */
+  /** The arguments that determine the cluster's size. */
   size: Size[];
-  /** The other arguments that only this kind takes. */
+  /** The other arguments that are specific to this cluster type. */
   own: string[];
-  /** What is wrong between arguments of which each is right by itself. */
+  /** Returns errors for combinations of arguments that are each valid on their own. */
   wrongTogether: (args: KindArgs, cluster: string) => string[];
-  /** The names of all members. */
+  /** Returns the names of all members. */
   membersOf: (cluster: string, args: KindArgs) => string[];
   namingOf: (cluster: string) => Naming;
 }
 
 /**
- * Throws, with every argument that is wrong: first with those that are wrong by themselves, then with those that do not
- * go together, then with the private key. Arguments that are known only later are checked then, by what is returned:
- * nothing may be made before that.
+ * Validates a cluster's arguments in three stages: each argument on its own, combinations of arguments, and the private
+ * key. Throws all errors of the first stage that fails. Returns deferred checks for arguments that are not yet known;
+ * no resource may be created until they pass.
  */
 export function refuseArguments<KindArgs extends Args>(
   cluster: string,
@@ -37,22 +37,22 @@ export function refuseArguments<KindArgs extends Args>(
 ): pulumi.Output<void>[] {
   const late = refuse(cluster, args, kind.size, kind.own);
   const wrong = wrongName(cluster);
-  // What members are called is judged only where their cluster's name can stand.
+  // Member names are derived from the cluster's name, so check them only if that name is valid.
   if (wrong.length === 0) wrong.push(...wrongMembers(kind.membersOf(cluster, args), kind.namingOf(cluster), args));
   refuseAll(cluster, [...kind.wrongTogether(args, cluster), ...wrong]);
   if (typeof args.access.privateKey === "string") publicHalf(cluster, args.access.privateKey);
   return late;
 }
 
-/** What is wrong with the name of a cluster: those of its servers, and so of hosts, are made of it. */
+/** Returns an error if the cluster's name cannot be used in the host names of its servers. */
 const wrongName = (name: string): string[] =>
   /^[a-z][a-z0-9-]{0,50}$/.test(name)
     ? []
     : [
-        `name becomes the servers' host names: give lower-case letters, digits and dashes, a letter first, 51 at most; it is ${JSON.stringify(name)}`,
+        `name must start with a letter and have at most 51 lower-case letters, digits and dashes, because it is used in host names; it is ${JSON.stringify(name)}`,
       ];
 
-/** What is wrong with the arguments that name members, of a cluster with these `members`. */
+/** Returns errors for the arguments that refer to members by name. */
 function wrongMembers(members: string[], naming: Naming, args: Args): string[] {
   const { forget = [], replace = [], access, recovery } = args;
   const hostKeys = isLater(access.hostKeys) ? {} : ((access.hostKeys as object | undefined) ?? {});
@@ -68,26 +68,34 @@ function wrongMembers(members: string[], naming: Naming, args: Args): string[] {
   ];
 }
 
-/** Refuses names that no member of this cluster ever had. */
+/** Returns an error for names that do not match the cluster's naming scheme. */
 function misnamed(argument: string, names: string[], { words, pattern }: Naming): string[] {
   const wrong = names.filter((name) => !pattern.test(name));
-  return wrong.length > 0 ? [`${argument} names ${wrong.join(", ")}, but members are named ${words}`] : [];
+  return wrong.length > 0
+    ? [`${argument} must use valid member names; it lists ${wrong.join(", ")}, but members are named ${words}`]
+    : [];
 }
 
-/** Refuses names of members that the cluster does not have. */
+/** Returns an error for names that are not current members of the cluster. */
 function absent(argument: string, names: string[], members: string[]): string[] {
   const wrong = names.filter((name) => !members.includes(name));
-  return wrong.length > 0 ? [`${argument} names ${wrong.join(", ")}, but the members are ${members.join(", ")}`] : [];
+  return wrong.length > 0
+    ? [
+        `${argument} must refer to current members; it lists ${wrong.join(", ")}, but the members are ${members.join(", ")}`,
+      ]
+    : [];
 }
 
 const forgottenButWanted = (names: string[]): string[] =>
   names.length > 0
     ? [
-        `forget names ${names.join(", ")}, which is wanted: forget is for members that leave; name it in without, or lower members`,
+        `forget must list only leaving members; it lists ${names.join(", ")}, which the cluster still includes. Add the name to without, or lower members`,
       ]
     : [];
 
 const severalReplaced = (names: string[]): string[] =>
   names.length > 1
-    ? [`replace names ${names.join(", ")}: one at a time, so that one more may fail. Name the next after \`pulumi up\``]
+    ? [
+        `replace must list only one member, so that the cluster can tolerate another failure; it lists ${names.join(", ")}. List the next one after \`pulumi up\``,
+      ]
     : [];

@@ -3,19 +3,20 @@ import { Requirements, type Before } from "../provider";
 import { factsOf } from "./cloud";
 import type { ClusterSpec, Document } from "./spec";
 
-/** What a cluster's servers are to be, and what they share. */
+/** The desired servers of a cluster, and the resources that they share. */
 export interface Planned {
   servers: object;
   /** The members of each server group. */
   grouped: Record<string, string[]>;
   keyPairName: string;
   publicKey: pulumi.Output<string>;
-  /** The cluster in the last state of the stack. */
+  /** The cluster as recorded in the stack's previous state. */
   before: Promise<Before>;
 }
 
 /**
- * Registers what has to be right before any other resource of the cluster is made or changed: all others wait for it.
+ * Registers the resource that checks a cluster's requirements. All other resources of the cluster depend on it, so
+ * nothing is created or changed if a check fails.
  */
 export function createRequirements(spec: ClusterSpec, document: Document, planned: Planned): Requirements {
   const { name, component: parent, places, args, late } = spec;

@@ -14,16 +14,16 @@ const cidrs = z.array(
   z.union([z.cidrv4(), z.cidrv6()], must("a CIDR, such as 192.0.2.0/24 or 2001:db8::/32")),
   must("a list of CIDRs"),
 );
-const byMember = (rule: z.ZodType) => z.record(z.string(), rule, must("an object with members' names for keys"));
-/** A word that nothing reads is a slip of the pen. */
+const byMember = (rule: z.ZodType) => z.record(z.string(), rule, must("an object keyed by member name"));
+/** Returns an object schema that rejects unknown keys, because they are usually typos. */
 const group = <Shape extends z.ZodRawShape>(shape: Shape) =>
   z.strictObject(shape, {
     error: (issue) =>
       issue.code === "unrecognized_keys"
-        ? `has no ${issue.keys.join(", ")}: it takes ${Object.keys(shape).join(", ")}`
+        ? `cannot have the property ${issue.keys.join(", ")}. Valid properties: ${Object.keys(shape).join(", ")}`
         : `must be an object with ${Object.keys(shape).join(", ")}`,
   });
-/** What may be known only later; then it is looked at later. */
+/** Wraps a schema so that it also accepts an Output or a Promise, whose value is validated once it is known. */
 const input = (rule: z.ZodType) =>
   z.unknown().superRefine((value, context) => {
     if (isLater(value)) return;
@@ -32,11 +32,11 @@ const input = (rule: z.ZodType) =>
   });
 
 const access = group({
-  user: input(text("the user who logs in to the servers")),
+  user: input(text("the name of the SSH user on the servers")),
   privateKey: input(text("a private key")),
   bastion: group({
-    host: input(text("a name or an address")),
-    user: input(text("the user who logs in to it")),
+    host: input(text("a host name or an IP address")),
+    user: input(text("the name of the SSH user on the bastion")),
     port: input(whole("a port, 1 to 65535", 1, 65535)).optional(),
     hostKey: input(text("a host key")).optional(),
   }).optional(),
@@ -51,8 +51,8 @@ const volume = {
 };
 
 /**
- * What each argument that all clusters take must be, whatever the others are. A rule that comes later belongs into the
- * provider's `check`, which spares a cluster that is there already.
+ * Schemas of the arguments common to all cluster types, each validated on its own. Add new restrictions to the
+ * provider's `check` instead, which exempts existing clusters.
  */
 const common = {
   flavor: input(text("the name of a flavor")),
@@ -60,7 +60,7 @@ const common = {
   network: input(text("the name or id of a network")),
   volume: group(volume),
   availabilityZones: texts("the name of an availability zone")
-    .min(1, { error: "must name an availability zone, or be left out" })
+    .min(1, { error: "must list at least one availability zone, or be omitted" })
     .optional(),
   locality: word(Locality).optional(),
   allowedCidrs: cidrs.optional(),
@@ -81,14 +81,14 @@ const common = {
     maxUnavailable: whole("a whole number, at least 1", 1).optional(),
   }).optional(),
   state: word(State).optional(),
-  restartTrigger: input(text("a text, such as today's date")).optional(),
-  upgradeTrigger: input(text("a text, such as today's date")).optional(),
-  authorities: texts("the name of an authority")
-    .min(1, { error: 'must name an authority, or be left out, which is ["1"]' })
-    .max(3, { error: "has three names at most: drop one first" })
-    .refine((names) => new Set(names).size === names.length, { error: "has a name twice: name each once" })
+  restartTrigger: input(text("a string, such as today's date")).optional(),
+  upgradeTrigger: input(text("a string, such as today's date")).optional(),
+  authorities: texts("the name of a certificate authority")
+    .min(1, { error: 'must list at least one name, or be omitted to use the default ["1"]' })
+    .max(3, { error: "must list at most 3 names. Remove one before adding another" })
+    .refine((names) => new Set(names).size === names.length, { error: "cannot list the same name twice" })
     .refine((names) => names.every((name) => /^[a-z0-9][a-z0-9-]{0,31}$/i.test(name)), {
-      error: 'has a name that is none: give letters, digits and dashes, 32 at most, as in ["1", "2"]',
+      error: 'must list names of at most 32 letters, digits and dashes, such as ["1", "2"]',
     })
     .optional(),
   allowUnsafe: z.array(word(Unsafe), must("a list of risks")).optional(),
@@ -97,25 +97,28 @@ const common = {
   deletionProtection: input(flag).optional(),
 };
 
-/** Of one type of cluster alone, and not of the provider's rules. */
+/** Schemas of the type-specific arguments that are validated here rather than by the provider. */
 const special: Partial<Record<string, z.ZodType>> = {
   flavors: group({ config: common.flavor.optional(), router: common.flavor.optional() }),
   volumes: group({ config: group({ size: volume.size.optional(), type: volume.type }).optional() }),
   recovery: group({
     from: text("a member's name"),
     evidence: z
-      .string(must("what a refusal has printed"))
-      .regex(/^[0-9a-f]{12}$/, must("the 12 hex digits that a refusal has printed")),
+      .string(must("the value printed in the refusal"))
+      .regex(/^[0-9a-f]{12}$/, must("the 12 hex digits printed in the refusal")),
   }),
 };
 
-/** MongoDB lets seven members of a replica set vote. */
+/** The size of a MongoDB replica set, which can have at most seven voting members. */
 const voters = whole("a whole number, 1 to 7", 1, 7).optional();
 
-/** How large a cluster is to be, in the words of its type. Where two types have one word, a dot tells them apart. */
+/**
+ * Schemas of the size arguments. A key has a prefix, as in `mongodb.shards`, if two cluster types use the same argument
+ * name with different limits.
+ */
 const sizes = {
   members: whole("a whole number, at least 1", 1),
-  // Fewer than three primaries are no majority without one of them (Redis: Cluster specification).
+  // With fewer than three primaries, losing one leaves no majority (see the Redis cluster specification).
   shards: whole("a whole number, at least 3", 3, 1000),
   replicasPerShard: whole("a whole number, at least 0", 0).optional(),
   "mongodb.shards": whole("a whole number, 1 to 1000", 1, 1000),
@@ -126,10 +129,9 @@ const sizes = {
 export type Size = keyof typeof sizes;
 
 /**
- * Throws, with every argument that is wrong by itself, before anything is made. What becomes known only later is
- * checked then, and fails the outputs that are returned: nothing is to be made before these are there. `size` names the
- * arguments that say how large a cluster is, `own` the others that only its kind takes: for most of these the provider
- * has the rules.
+ * Validates each argument on its own, and throws an error that lists all invalid ones. Returns outputs that validate
+ * the arguments that are not yet known; no resource may be created until these resolve. `size` lists the cluster type's
+ * size arguments, and `ownArguments` its other specific arguments, most of which the provider validates.
  */
 export function refuse(cluster: string, args: object, size: Size[], own: string[]): pulumi.Output<void>[] {
   const schema = group({
@@ -149,7 +151,7 @@ export function refuse(cluster: string, args: object, size: Size[], own: string[
     ...Object.entries(common)
       .filter(([argument]) => argument !== "access")
       .map(([argument, rule]) => [[argument], rule] as [string[], z.ZodType]),
-    // The key is left to who derives its public half.
+    // The private key is validated when its public key is derived.
     ...Object.entries(access.shape)
       .filter(([argument]) => argument !== "privateKey")
       .map(([argument, rule]) => [["access", argument], rule] as [string[], z.ZodType]),
@@ -157,7 +159,7 @@ export function refuse(cluster: string, args: object, size: Size[], own: string[
   return rules.map(([argument, rule]) => lookLater(cluster, argument, rule, at(args, argument)));
 }
 
-/** Of what was a secret, or may be one, no value is shown. */
+/** Validates an argument once its value is known. Errors omit the value, because it may be a secret. */
 const lookLater = (cluster: string, argument: string[], rule: z.ZodType, value: unknown): pulumi.Output<void> =>
   (pulumi.output(value as object) as pulumi.Output<unknown>).apply((known) =>
     refuseAll(
@@ -169,24 +171,25 @@ const lookLater = (cluster: string, argument: string[], rule: z.ZodType, value: 
   );
 
 /**
- * Throws all that is wrong, if anything is. People read it without a stack: nothing of the library is of use to them.
+ * Throws one error that lists all given problems, if there are any. A `RunError` is printed without a stack trace,
+ * which would not help users.
  */
 export function refuseAll(cluster: string, wrong: string[]): void {
   if (wrong.length > 0) throw new pulumi.RunError(wrong.map((line) => `${cluster}: ${line}`).join("\n"));
 }
 
-/** What the argument is, where that is short and no secret. */
+/** Returns the end of an error message that shows an argument's value, if that value is short and not secret. */
 function shown(args: object, path: PropertyKey[]): string {
   const value = at(args, path);
   if (value === undefined) return "; it is missing";
-  if (isLater(value)) return "; it is an Output, and decides how many resources there are: give it as it is";
+  if (isLater(value)) return "; it is an Output. Pass a plain value, because it determines which resources exist";
   const printable =
     path[0] !== "access" &&
     (typeof value === "number" || typeof value === "boolean" || (typeof value === "string" && value.length <= 80));
   return printable ? `; it is ${typeof value === "string" ? JSON.stringify(value) : value}` : "";
 }
 
-/** Whether a value is known only later. */
+/** Checks whether a value is an Output or a Promise, and so is not yet known. */
 export const isLater = (value: unknown): boolean => pulumi.Output.isInstance(value) || value instanceof Promise;
 const at = (args: unknown, path: PropertyKey[]): unknown =>
   path.reduce((found, key) => (found as Record<PropertyKey, unknown> | undefined)?.[key], args);

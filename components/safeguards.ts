@@ -31,12 +31,13 @@ export function createSafeguards(
 }
 
 /**
- * The first guard waits for all members, and the others wait for the first. A creation that fails on one server thus
- * leaves no guard behind: without a journal, nothing would release that guard in a destroy.
+ * Registers a guard for each member. The first guard depends on all members, and the others depend on the first. A
+ * creation that fails on one server therefore leaves no guard behind; without a journal, nothing would release that
+ * guard in a destroy.
  */
 function createGuards({ component, args }: ClusterSpec, cluster: string, members: MemberResources[]): MemberGuard[] {
-  // A destroy that is killed after it deleted the journal can then be repeated. The guards of a protected cluster must
-  // run even in a destroy, because `--continue-on-error` goes on after the cluster has refused.
+  // `deletedWith` lets a destroy be repeated if it was killed after deleting the journal. The guards of a protected
+  // cluster must run even in a destroy, because `--continue-on-error` continues after the cluster has refused.
   const deletedWith = args.deletionProtection === false ? component : undefined;
   // With `deleteBeforeReplace`, a refused `--replace` leaves no old copy that every later run would try to delete.
   const options = { parent: component, deletedWith, deleteBeforeReplace: true };

@@ -2,47 +2,44 @@ import type * as pulumi from "@pulumi/pulumi";
 import type { RequirementsArgs } from "../provider";
 import type { ClusterArgs, VolumeArgs } from "./arguments";
 
-/** Where a member is to be. */
+/** The placement of a member: its zone, server group and volume. */
 export interface Place {
   name: string;
   /**
-   * Availability zones are dealt in turn by this number. It follows from the member's name, not from its place among
-   * the others: so a member that leaves moves no other to another zone.
+   * The index that assigns the member to an availability zone, round-robin. It is derived from the member's name rather
+   * than its position in the list, so removing a member never moves another one to a different zone.
    */
   turn: number;
-  /**
-   * The server group that the member is in: the member's name without its number. Members of one group are spread over
-   * hosts.
-   */
+  /** The member's server group, named like the member without its number. `locality` applies within each group. */
   group: string;
-  /** It keeps no data, as a router. */
+  /** Set if the member stores no data, like a MongoDB router. */
   hasNoVolume?: true;
-  /** What its volume has in place of what `volume` says. */
+  /** Overrides of the cluster's `volume` argument for this member. */
   volume?: Partial<Pick<VolumeArgs, "size" | "type">>;
-  /** Clients reach it only through other members. */
+  /** Set if clients do not connect to this member directly, like a MongoDB shard member. */
   hasNoClients?: true;
 }
 
-/** The arguments that all kinds of clusters take. */
+/** The arguments common to all cluster types. */
 export type CommonArgs = ClusterArgs & { formerPasswords?: pulumi.Input<pulumi.Input<string>[]> };
 
-/** The document that the provider is handed of a cluster, but for its members. */
+/** A cluster's input document for the dynamic provider, without the members. */
 export type Document = RequirementsArgs["document"];
 
-/** A cluster of any kind, as its component asks for it. */
+/** The description of a cluster of any type, which its component passes to `createCluster`. */
 export interface ClusterSpec {
-  /** The name of the cluster itself. It stays when the cluster's resource is renamed. */
+  /** The cluster's permanent name, which does not change when its Pulumi resource is renamed. */
   name: string;
-  /** The name of the cluster's resource. */
+  /** The name of the cluster's Pulumi resource. */
   resource: string;
-  /** All resources of the cluster are within this one. */
+  /** The parent of all resources of the cluster. */
   component: pulumi.ComponentResource;
   places: Place[];
   args: CommonArgs;
   /** TCP port that clients use. */
   port: number;
-  /** The part of the document that differs between kinds of clusters. */
+  /** The part of the input document that is specific to the cluster type. */
   own: Pick<Document, "datastore" | "options" | "rootPassword" | "recovery">;
-  /** Checks of arguments that wait until these are known. */
+  /** Deferred checks of arguments whose values are not yet known. */
   late: pulumi.Input<unknown>;
 }

@@ -3,15 +3,15 @@ import * as pulumi from "@pulumi/pulumi";
 import type { Before } from "../provider";
 import { aliasesOf } from "./aliases";
 
-/** What Pulumi stores of a resource, as far as it is needed here. */
+/** The fields of a resource in Pulumi's state that this module reads. */
 interface Stored {
   type: string;
-  /** Of a server or volume its id; of a cluster, its document. */
+  /** The id of a server or volume, or the document of a cluster. */
   outputs: {
     id?: string;
     owner?: { cluster: string };
     resource?: string;
-    /** Its members, and those that have still to leave. */
+    /** The cluster's members, including the ones that have yet to leave. */
     known?: { server: string; volume: string }[];
     deletionProtection?: boolean;
   };
@@ -25,8 +25,8 @@ const serverType = "openstack:compute/instance:Instance";
 const volumeType = "openstack:blockstorage/volume:Volume";
 
 /**
- * What the stack's last state has of the cluster of a component, also where that had another name: so a change that is
- * refused can be refused before the first resource changes.
+ * Returns the component's cluster as recorded in the stack's previous state, even if it had a different name. This lets
+ * an unsafe change be refused before any resource is modified.
  */
 export async function lastOf(component: pulumi.ComponentResource, resource: string, name: string): Promise<Before> {
   const run = pulumi.runtime.getStackResource() ?? component;
@@ -62,7 +62,7 @@ function journalOf(state: State, components: string[], name: string): Pick<Befor
   return attached.length > 0 ? { attached } : {};
 }
 
-/** Which of a cluster's servers and volumes the stack has. */
+/** Returns the cluster's servers and volumes that exist in the state. */
 function machinesOf(state: State, cluster: Stored["outputs"] = {}): Pick<Before, "servers" | "volumes"> {
   const ids = new Set(cluster.known?.flatMap(({ server, volume }) => [server, volume]));
   const own = Object.entries(state).filter(([, { outputs }]) => outputs.id !== undefined && ids.has(outputs.id));
@@ -74,9 +74,9 @@ function machinesOf(state: State, cluster: Stored["outputs"] = {}): Pick<Before,
 }
 
 /**
- * The cluster that a component of one of these names has, by its URN: its own name comes first, then its former ones.
- * One that is within the component counts before one that is elsewhere in the stack: the names of its servers and of
- * its key pair are taken by that.
+ * Finds the URN and outputs of a component's cluster. `urns` holds the component's current URN, then its aliases. A
+ * cluster inside the component is preferred. Otherwise a cluster of the same name elsewhere in the stack is returned,
+ * because it already uses the names of the servers and the key pair.
  */
 function clusterOf(state: State, urns: string[]): [string, Stored["outputs"]] | undefined {
   const named = urns.flatMap((each) =>
@@ -85,22 +85,24 @@ function clusterOf(state: State, urns: string[]): [string, Stored["outputs"]] | 
   return named.find(([urn]) => urns.some((each) => isWithin(urn, each))) ?? named[0];
 }
 
-/** The clusters of the same kind as a component of these types, by URN. */
+/** Returns the URN and outputs of each cluster in the state whose component has the given type. */
 const clustersLike = (types: string, state: State): [string, Stored["outputs"]][] =>
   Object.entries(state).flatMap(([urn, { outputs }]) =>
     urn.includes(`${types.split("$").at(-1)!}$${clusterType}::`) ? [[urn, outputs]] : [],
   );
 
-/** By run: the names that its clusters have, and those of their resources. */
+/** The cluster names and resource names that the program has declared so far, for each run. */
 const namesIn = new WeakMap<pulumi.Resource, Set<string>>();
 
 /**
- * Milliseconds that a program gets to come to a cluster that the stack has: it may wait for other things in between.
+ * Milliseconds to wait for the program to declare a cluster that exists in the state. The program may await other work
+ * between clusters.
  */
 const patience = 10_000;
 
 /**
- * A protected cluster that the program has no more. It would be refused to delete it, but only once a new one is made.
+ * Returns the name of a protected cluster that is in the state but no longer in the program, if any. Its deletion would
+ * be refused anyway, but only after a new cluster had been created.
  */
 async function droppedFrom(state: State, types: string, names: Set<string>): Promise<string | undefined> {
   const there = clustersLike(types, state).flatMap(([, { owner, deletionProtection }]) =>
@@ -114,12 +116,12 @@ async function droppedFrom(state: State, types: string, names: Set<string>): Pro
   }
 }
 
-/** The name of the component that has a cluster. */
+/** Returns the name of the component that owns a cluster. */
 const resourceOf = ({ resource, owner }: Stored["outputs"]): string | undefined => resource ?? owner?.cluster;
 
 /**
- * A URN has the types of a resource and of those around it, and no other name than its own. For a program that is
- * tested with mocks the stack is one of them.
+ * Returns the type chain of a URN: the types of the resource and its parents. A URN does not include the parents'
+ * names. The stack's type is removed, because it appears only when a program is tested with mocks.
  */
 const typesIn = (urn: string): string => urn.split("::").at(-2)!.replace("pulumi:pulumi:Stack$", "");
 const isWithin = (cluster: string, component: string): boolean =>
@@ -127,14 +129,14 @@ const isWithin = (cluster: string, component: string): boolean =>
 const nameIn = (urn: string): string => urn.split("::").at(-1)!;
 
 /**
- * By run: the clusters of a program share what is read once, and the next run of the same process may have another
- * state.
+ * The previous state, cached for each run. The clusters of a program share one read, but the next run in the same
+ * process may have a different state.
  */
 const lastStates = new WeakMap<pulumi.Resource, Promise<State | undefined>>();
 
 /**
- * The last state of this stack; undefined where Pulumi does not tell it: then a change is judged later, by the cluster
- * itself.
+ * Reads the stack's previous state. Returns undefined if Pulumi does not provide it; the cluster resource then checks
+ * the change later in the run.
  */
 async function readState(component: pulumi.ComponentResource): Promise<State | undefined> {
   try {
@@ -145,15 +147,15 @@ async function readState(component: pulumi.ComponentResource): Promise<State | u
     })) as { outputs?: State };
     return outputs;
   } catch (error) {
-    await pulumi.log.debug(`the last state of the stack cannot be read: ${String(error)}`);
+    await pulumi.log.debug(`cannot read the stack's previous state: ${String(error)}`);
     return undefined;
   }
 }
 
 /**
- * Whether the stack surely has a state: the engine crashes when it is asked for the resources of one that never had
- * any. An update stores each resource once that is registered, unless the engine was told to store all at the end. A
- * preview stores nothing: there a stack that has outputs had resources.
+ * Checks whether the stack certainly has a stored state, because the engine crashes when asked for the resources of a
+ * stack that never had any. An update saves each resource once it is registered, unless `PULUMI_SKIP_CHECKPOINTS` is
+ * set. A preview saves nothing, so it relies on the fact that a stack with outputs has had resources.
  */
 async function isStored(name: string, component: pulumi.ComponentResource): Promise<boolean> {
   if (!pulumi.runtime.isDryRun() && !process.env.PULUMI_SKIP_CHECKPOINTS) return (await valueOf(component.urn)) !== "";

@@ -1,4 +1,4 @@
-/** A cluster drawn in Mermaid: clients reach each member, members reach each other. */
+/** Returns a Mermaid diagram of a cluster, in which clients reach the members and all members reach each other. */
 export function mermaid(cluster: string, members: string[], addresses: string[]): string {
   const node = (index: number) => `m${index + 1}`;
   return [

@@ -1,10 +1,10 @@
-/** How much an error that is made meanwhile tells of where it was made. */
+/** The stack trace limit while resources are being registered. */
 const frames = 3;
 
 /**
- * Registers resources with short stack traces. Pulumi makes a trace of each property of each resource, in case that
- * this one never gets its value, and ts-node leads each line of it back to the sources: with fifty clusters that is a
- * fifth of a preview. Whoever looks for such properties has `PULUMI_DEBUG_PROMISE_LEAKS` set, and gets them in full.
+ * Calls `register` with a short stack trace limit. Pulumi captures a trace for every property of every resource, in
+ * case the property never resolves, and ts-node source-maps each frame. With fifty clusters, that takes a fifth of a
+ * preview's time. Set `PULUMI_DEBUG_PROMISE_LEAKS` to keep the full traces.
  */
 export function withShortTraces<Registered>(register: () => Registered): Registered {
   const limit = Error.stackTraceLimit;

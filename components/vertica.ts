@@ -9,50 +9,76 @@ import { refuseArguments, type Kind } from "./refusals";
 
 const port = 5433;
 
-/** Your own copy of Vertica's package: its licence lets nobody else hand it out. */
+/** Your own copy of the Vertica package. Its licence does not allow redistribution. */
 export interface VerticaPackagesArgs {
-  /** The path of the `.deb` on the image, or an http(s) address from which each member fetches it. */
+  /** Path of the `.deb` file on the image, or an http(s) URL from which each member downloads it. */
   deb: pulumi.Input<string>;
-  /** What `sha256sum` prints of it: no other file is installed. Default: it is not checked. */
+  /**
+   * SHA-256 checksum of the file, as `sha256sum` prints it. A file with a different checksum is not installed.
+   *
+   * @default The checksum is not verified.
+   */
   sha256?: pulumi.Input<string>;
 }
 
 /** Arguments of a Vertica cluster in Enterprise mode. */
 export interface VerticaClusterArgs extends BasicClusterArgs {
-  /** How many members, each with one node: at least 3. More than 3 need a `license`. */
+  /** Number of members, at least 3. Each runs one Vertica node. More than 3 require a `license`. */
   members: number;
-  /** Where the members get Vertica. */
+  /** Location of the Vertica package that the members install. */
   packages: VerticaPackagesArgs;
-  /** The release of that package, such as `24.4.0-0`. Another one is an outage: all nodes stop for it together. */
+  /**
+   * Release of that package, such as `"24.4.0-0"`. Changing it causes an outage, because all nodes stop for the
+   * upgrade.
+   */
   version: pulumi.Input<string>;
   /**
-   * How many nodes may fail: each row is on one more than that. 1 needs three members, and 2 needs five. Default: the
-   * most that `members` allows.
+   * Number of nodes that may fail: 0, 1 or 2. Each row is stored on `kSafety + 1` nodes. 1 requires three members, and
+   * 2 requires five. For 0, accept the risk in `allowUnsafe`.
+   *
+   * @default The highest value that `members` allows.
    */
   kSafety?: number;
-  /** The text of your licence file. Default: the Community Edition's, for three nodes. */
+  /**
+   * Contents of your licence file. Required for more than 3 members.
+   *
+   * @default The Community Edition licence, which allows three nodes.
+   */
   license?: pulumi.Input<string>;
-  /** Configuration parameters of the database: `{ MaxClientSessions: 100 }`. One that you take out is cleared. */
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types; what is no parameter's value is refused by name
+  /**
+   * Configuration parameters of the database: `{ MaxClientSessions: 100 }`. Removing a parameter resets it.
+   *
+   * @default `{}`
+   */
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer does not support union types; invalid values are refused at run time
   configuration?: Record<string, any>;
-  /** By member name, parameters of its node alone. They count before those of the database. Default: none. */
-  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer reads no union of types
+  /**
+   * Configuration parameters of individual nodes, by member name. They take precedence over `configuration`.
+   *
+   * @default `{}`
+   */
+  // eslint-disable-next-line @typescript-eslint/no-explicit-any -- Pulumi's analyzer does not support union types
   memberConfiguration?: Record<string, Record<string, any>>;
   /**
-   * Password of the superuser `dbadmin`, over TLS: 8 to 100 printable ASCII characters. With another one the former ends
-   * for new connections. Default: generated, and kept in the state.
+   * Password of the superuser `dbadmin`, 8 to 100 printable ASCII characters, accepted over TLS only. After a change,
+   * new connections cannot use the previous password.
+   *
+   * @default A generated password, stored in Pulumi's state.
    */
   dbadminPassword?: pulumi.Input<string>;
   /**
-   * Your decision that a database which was not stopped in order starts from its last good epoch. Write it as the refusal
-   * prints it: it counts for that epoch alone. Default: none.
+   * Your approval to start the database from its last good epoch after an unclean shutdown. Copy the value from the
+   * refusal. It applies to that epoch only.
+   *
+   * @default Not set.
    */
   recovery?: RecoveryArgs;
 }
 
 /**
- * A Vertica database in Enterprise mode: rows are dealt to members, and copied to their buddies. Clients use TLS and a
- * password. It was tested with a stand-in only, never with Vertica itself: keep no data in it that must last.
+ * A Vertica database in Enterprise mode. Rows are distributed among the members and replicated to buddy nodes. Clients
+ * use TLS and a password. This class was tested only against a stand-in, never against Vertica itself, so do not use
+ * it for data that you cannot afford to lose.
  *
  * @example
  * ```ts
@@ -66,47 +92,51 @@ export interface VerticaClusterArgs extends BasicClusterArgs {
  * ```
  */
 export class VerticaCluster extends pulumi.ComponentResource {
-  /** Names of the members; they never change. */
+  /** Names of the members. A member's name never changes. */
   declare readonly members: pulumi.Output<string[]>;
-  /** Addresses of the members, in the same order. */
+  /** IPv4 addresses of the members, in the order of `members`. */
   declare readonly addresses: pulumi.Output<string[]>;
   /** `address:port` of each member, for clients. The database is called `db`. */
   declare readonly endpoints: pulumi.Output<string[]>;
-  /** Password of the superuser `dbadmin`: as it was given, or generated. Secret. */
+  /** Current password of the superuser `dbadmin`, whether given or generated. Secret. */
   declare readonly dbadminPassword: pulumi.Output<string>;
   /**
-   * The authorities that are trusted, in PEM, first the one that signs the members' certificates: with them clients
-   * verify whom they talk to.
+   * Certificates of all trusted certificate authorities in PEM form, the signing one first. Clients use them to verify
+   * the members.
    */
   declare readonly caCertificate: pulumi.Output<string>;
-  /** The last change: its title, and its steps in order. */
+  /** The last change, as a map from its title to its steps in order. */
   declare readonly plan: pulumi.Output<Record<string, string[]>>;
   /**
    * The result of the last `pulumi up` or refresh, not the cluster's health now: `ready`, `degraded` (a member needs
    * attention), `unreachable` (no member was reached) or `failed` (the last run did not finish).
    */
   declare readonly status: pulumi.Output<string>;
-  /** What the cloud has not kept of `locality` and `availabilityZones`, as Nova last told where the servers are. */
+  /**
+   * Server placements that violate `locality` or `availabilityZones`, as Nova last reported them. Empty if the package
+   * has no access to Nova.
+   */
   declare readonly warnings: pulumi.Output<string[]>;
-  /** By member name the availability zone that its server is in, as Nova says. */
+  /** Availability zone of each member's server, by member name. */
   declare readonly zones: pulumi.Output<Record<string, string>>;
-  /** By member name the type that its volume has, as Cinder says. */
+  /** Cinder type of each member's volume, by member name. */
   declare readonly volumeTypes: pulumi.Output<Record<string, string>>;
   /** The cluster as a Mermaid diagram. */
   declare readonly topology: pulumi.Output<string>;
-  /** Id of the Nova server group that spreads the members over hosts. */
+  /** Id of the Nova server group that applies `locality` to the members. */
   declare readonly serverGroupId: pulumi.Output<string>;
-  /** Id of the Neutron security group of the members, for rules of your own. */
+  /** Id of the members' Neutron security group, to which you can add your own rules. */
   declare readonly securityGroupId: pulumi.Output<string>;
 
   /**
-   * Registers the servers, ports and volumes of a cluster, and the cluster itself. Arguments that are wrong are refused
-   * before anything is registered.
-   * @param name Of the cluster. Its members are named after it, `warehouse-1` and so on, for ever: lower-case letters,
-   * digits and dashes, a letter first, 51 at most.
-   * @param args What the cluster should be.
-   * @param opts Pulumi's own options of a component, such as `provider`, for a certain cloud.
-   * @throws `pulumi.RunError` that names each wrong argument of one kind, its rule, what was given and the way forward.
+   * Registers the cluster with its servers, ports and volumes. Invalid arguments are refused before anything is
+   * registered. Checks that need the cloud or the servers run later, in the preview or the update.
+   *
+   * @param name Name of the cluster: at most 51 lower-case letters, digits and dashes, starting with a letter. Member
+   * names, such as `warehouse-1`, are derived from it and never change.
+   * @param args Desired configuration of the cluster.
+   * @param opts Pulumi's component options, such as `provider` to select a cloud.
+   * @throws `pulumi.RunError` if arguments are invalid. The message lists them, each with the rule that it breaks.
    */
   constructor(name: string, args: VerticaClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
@@ -138,7 +168,7 @@ export class VerticaCluster extends pulumi.ComponentResource {
   }
 }
 
-/** The arguments as shared checks see them: they read no `packages`. */
+/** Vertica's arguments, typed for the shared validation code. The cast is safe because that code ignores `packages`. */
 type Checked = VerticaClusterArgs & ClusterArgs;
 
 const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({
@@ -147,7 +177,7 @@ const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({
   license: args.license && pulumi.secret(args.license),
 });
 
-/** The highest K-safety that so many members allow. */
+/** Returns the highest K-safety that this number of members allows. */
 const mostSafety = (members: number): number => Math.min(2, Math.floor((members - 1) / 2));
 
 const kind: Kind<Checked> = {
@@ -165,28 +195,31 @@ const kind: Kind<Checked> = {
   wrongTogether: (args, cluster) => [...wrongSafety(args), ...wrongSoftware(args), ...wrongSettings(args, cluster)],
 };
 
-/** Refuses a K-safety that the members cannot give, and none at all unless `allowUnsafe` names that risk. */
+/**
+ * Returns an error if there are too few members for the K-safety, or if it is 0 and `allowUnsafe` does not accept that
+ * risk.
+ */
 function wrongSafety({ members, kSafety = mostSafety(members), allowUnsafe = [] }: Checked): string[] {
   if ([1, 2].includes(kSafety) && kSafety > mostSafety(members))
     return [
-      `kSafety of ${kSafety} needs at least ${2 * kSafety + 1} members; they are ${members}. Give more members, or leave kSafety out`,
+      `kSafety cannot be ${kSafety} with fewer than ${2 * kSafety + 1} members; the cluster has ${members}. Add members, or omit kSafety`,
     ];
   if (kSafety !== 0 || allowUnsafe.includes(Unsafe.UnderThreeMembers)) return [];
   const rule = members < 3 ? `members must be at least 3; it is ${members}` : "kSafety must be at least 1; it is 0";
   return [
-    `${rule}, so the database stops when one member fails, and its rows go with its volume. To take that risk, name it: allowUnsafe: ["${Unsafe.UnderThreeMembers}"]`,
+    `${rule}, so the database stops when one member fails, and that member's rows are lost if its volume is lost. To accept this risk, set allowUnsafe: ["${Unsafe.UnderThreeMembers}"]`,
   ];
 }
 
 const wrongSoftware = ({ packages, members, license, upgradeTrigger }: Checked): string[] =>
   [
     packages?.deb === undefined &&
-      "packages.deb must be the path of Vertica's .deb on the image, or its address; it is missing. No package source may hand it out: get it from its vendor",
+      "packages.deb must be the path of Vertica's .deb on the image, or its URL; it is missing. Get the package from the vendor, because it cannot be redistributed",
     members > 3 &&
       license === undefined &&
-      `license must be given for more than 3 members; they are ${members}, and the Community Edition allows 3`,
+      `license must be given for more than 3 members; the cluster has ${members}, and the Community Edition allows 3`,
     upgradeTrigger !== undefined &&
-      "upgradeTrigger is not for Vertica, which has no package source: give another `version` and `packages`",
+      "upgradeTrigger cannot be used with Vertica, which has no apt repository. To upgrade, change `version` and `packages`",
   ].filter((wrong) => wrong !== false);
 
 function wrongSettings(
@@ -197,7 +230,7 @@ function wrongSettings(
   const strangers = Object.keys(memberConfiguration).filter((name) => !names.includes(name));
   return [
     strangers.length > 0 &&
-      `memberConfiguration names ${strangers.join(", ")}, but the members are ${names.join(", ")}`,
+      `memberConfiguration must refer to current members; it lists ${strangers.join(", ")}, but the members are ${names.join(", ")}`,
     typeof dbadminPassword === "string" &&
       !/^[ -~]{8,100}$/.test(dbadminPassword) &&
       "dbadminPassword must have 8 to 100 printable ASCII characters",

@@ -1,7 +1,7 @@
-# Says in each pull request what it would do to your clusters. Copy it to .github/workflows/ of the repository that has your
-# Pulumi program, and set the variables and secrets that it names.
+# Comments on each pull request with the changes that it would make to your clusters. Copy this file to .github/workflows/ in
+# the repository of your Pulumi program, and set the variables and secrets that it names.
 #
-# The comment has each step in the order in which `pulumi up` does it, and each resource. Of `members: 3` made `5`, shortened:
+# The comment lists the resources, and the steps in execution order. This is the comment for growing from 3 to 5 members, shortened:
 #
 #   [orders] install orders-4 orders-5
 #   [orders] mount orders-4 orders-5
@@ -14,13 +14,14 @@
 #   14 changes. 21 unchanged
 #
 # To read it:
-# - One line is one step, and its members; members of one step work side by side. Joins and leaves are one at a time, and after
-#   each the cluster agrees before the next begins. `configure` writes files and restarts nothing.
-# - `leave` takes a member out, `clean` moves aside what one holds, `recover` and `bootstrap` start a cluster: `pulumi up` does
-#   none of these that its own preview did not announce, unless the preview says that the last run was interrupted.
-# - `+-` before an Instance: its server is made again. One at a time is in order, and the lines say what its member does.
-# - `refused: …` fails the check. It says which rule, what was seen of each member, and the way forward.
-# - It plans from what was last seen, and asks no guest. `pulumi refresh`, from where the guests can be reached, looks again.
+# - Each line is one step, followed by the members on which it runs in parallel. Members join and leave one at a time, and the
+#   cluster must agree on its membership before the next one starts. `configure` writes files and restarts nothing.
+# - `leave` removes a member, `clean` moves a member's data aside, and `recover` and `bootstrap` start a cluster. `pulumi up` runs
+#   these steps only if its own preview listed them, unless that preview says that the last run was interrupted.
+# - `+-` before an Instance means that the server is recreated. One at a time is safe; the steps show what happens to its member.
+# - `refused: …` fails the check. The message gives the rule, the observed state of the members, and the remedy.
+# - The preview plans from the last observed state and does not connect to the servers. To update that state, run `pulumi refresh`
+#   on a machine that can reach them.
 name: preview
 
 on: pull_request
@@ -31,9 +32,9 @@ permissions:
 
 jobs:
   preview:
-    # A pull request from a fork gets no secrets. One from a branch runs with them: who may push may read them.
+    # Pull requests from forks get no secrets. Pull requests from branches do, so anyone with push access can read the secrets.
     if: github.event.pull_request.head.repo.full_name == github.repository
-    runs-on: ubuntu-latest # or your own runner, where OpenStack's API cannot be reached from outside; guests need not be reached
+    runs-on: ubuntu-latest # use your own runner if OpenStack's API is private; the runner does not need to reach the servers
     steps:
       - uses: actions/checkout@v4
       - uses: actions/setup-node@v4
@@ -47,10 +48,10 @@ jobs:
           stack-name: production
           # Do not set `diff: true`: Pulumi then prints the steps on standard error, which the comment leaves out.
           comment-on-pr: true
-          cloud-url: ${{ vars.PULUMI_BACKEND_URL }} # where the state is, such as s3://state; leave it out for Pulumi Cloud, with a PULUMI_ACCESS_TOKEN below
+          cloud-url: ${{ vars.PULUMI_BACKEND_URL }} # the state backend, such as s3://state; for Pulumi Cloud, omit it and set PULUMI_ACCESS_TOKEN below
         env:
           PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
-          # An application credential with the role `reader` is enough: a preview looks up what the cloud has and what the quotas leave, and changes nothing.
+          # An application credential with the role `reader` is enough: a preview only reads the cloud's resources and quotas.
           OS_AUTH_URL: ${{ vars.OS_AUTH_URL }}
           OS_REGION_NAME: ${{ vars.OS_REGION_NAME }}
           OS_APPLICATION_CREDENTIAL_ID: ${{ secrets.OS_APPLICATION_CREDENTIAL_ID }}

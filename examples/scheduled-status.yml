@@ -27,7 +27,7 @@ jobs:
     runs-on: [self-hosted, linux]
     env:
       STACK: production
-      # Where the state is, such as s3://state. For Pulumi Cloud, set PULUMI_ACCESS_TOKEN instead.
+      # The state backend, such as s3://state. For Pulumi Cloud, set PULUMI_ACCESS_TOKEN instead.
       PULUMI_BACKEND_URL: ${{ vars.PULUMI_BACKEND_URL }}
       PULUMI_CONFIG_PASSPHRASE: ${{ secrets.PULUMI_CONFIG_PASSPHRASE }}
       # `status` asks OpenStack only for the host key of a rebuilt member. A repair needs the role `member`.

@@ -25,9 +25,15 @@ describe("CassandraCluster", () => {
 
   const refusals: [Partial<CassandraClusterArgs>, RegExp][] = [
     [{ members: 2 }, /members must be at least 3; it is 2, .*allowUnsafe: \["under-three-members"\]/],
-    [{ members: 4 }, /as many in each rack, .*; they are 2, 1, 1, .*allowUnsafe: \["uneven-racks"\]/],
-    [{ without: ["events-2"] }, /as many in each rack, .*; they are 2, 0, 1, /],
-    [{ memberOverrides: { "events-2": { zone: "az1" } } }, /memberOverrides\.events-2\.zone cannot be: .* is its rack/],
+    [
+      { members: 4 },
+      /spread evenly over the racks .*; the racks have 2, 1, 1 members, .*allowUnsafe: \["uneven-racks"\]/,
+    ],
+    [{ without: ["events-2"] }, /spread evenly over the racks .*; the racks have 2, 0, 1 members, /],
+    [
+      { memberOverrides: { "events-2": { zone: "az1" } } },
+      /memberOverrides\.events-2\.zone cannot be set, .* is its rack/,
+    ],
   ];
   for (const [args, words] of refusals) it(`refuses ${JSON.stringify(args)}`, () => rejects(cassandra(args), words));
 

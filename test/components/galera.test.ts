@@ -437,10 +437,10 @@ describe("GaleraCluster", () => {
 
   it("refuses a list of authorities that cannot be, by what is wrong with it", async () => {
     for (const [authorities, why] of [
-      [[], 'must name an authority, or be left out, which is ["1"]'],
-      [["1", "1"], "has a name twice: name each once"],
-      [["1", "2", "3", "4"], "has three names at most: drop one first"],
-      [["a b"], 'has a name that is none: give letters, digits and dashes, 32 at most, as in ["1", "2"]'],
+      [[], 'must list at least one name, or be omitted to use the default ["1"]'],
+      [["1", "1"], "cannot list the same name twice"],
+      [["1", "2", "3", "4"], "must list at most 3 names. Remove one before adding another"],
+      [["a b"], 'must list names of at most 32 letters, digits and dashes, such as ["1", "2"]'],
     ] as const)
       await rejects(
         program(() => galera({ authorities: [...authorities] })),
@@ -462,16 +462,16 @@ describe("GaleraCluster", () => {
     it("a name that is no host name, and host keys of a member that is none", async () => {
       await rejects(
         program(() => galera({}, "My_Orders")),
-        /name becomes the servers' host names/,
+        /name must start with a letter .* because it is used in host names/,
       );
       await rejects(
         program(() => galera({ access: { user: "debian", privateKey, hostKeys: { "ordres-1": "ssh-ed25519 AAAA" } } })),
-        /access.hostKeys names ordres-1, but the members are/,
+        /access.hostKeys must refer to current members; it lists ordres-1, but the members are/,
       );
     });
 
-    const copy = "take the passphrase off a copy of it, with `ssh-keygen -p -N '' -f COPY`, and give that";
-    const whole = `give what is in the key's file, whole: not the file's name, and not the public half. If it has a passphrase, ${copy}`;
+    const copy = "remove the passphrase from a copy of the key with `ssh-keygen -p -N '' -f COPY`, and pass the copy";
+    const whole = `pass the full contents of the private key file, not its path or the public key. If the key has a passphrase, ${copy}`;
     for (const [what, text, wayForward] of [
       ["what is no private key", "ssh-ed25519 c2VjcmV0", whole],
       ["half a private key", privateKey.slice(0, 90), whole],
@@ -504,7 +504,7 @@ describe("GaleraCluster", () => {
     it("an override of a member that is none, and names those that are", () =>
       rejects(
         program(() => galera({ memberOverrides: { "orders-4": { zone: "az1" }, "order-1": {} } })),
-        /memberOverrides names orders-4, order-1, but the members are orders-1, orders-2, orders-3/,
+        /memberOverrides must refer to current members; it lists orders-4, order-1, but the members are orders-1, orders-2, orders-3/,
       ));
   });
 });

@@ -51,10 +51,13 @@ describe("MongoDbCluster", () => {
     [{ membersPerShard: 9 }, /membersPerShard must be a whole number, 1 to 7; it is 9/],
     [{ membersPerShard: 4 }, /membersPerShard must be 3, 5 or 7; it is 4, .*allowUnsafe: \["even-members"\]/],
     [{ configServers: 1 }, /configServers must be 3, 5 or 7; it is 1, .*allowUnsafe: \["under-three-members"\]/],
-    [{ flavors: { shard: "m1.tiny" } }, /flavors has no shard: it takes config, router/],
-    [{ volumes: { router: { size: 1 } } }, /volumes has no router: it takes config/],
+    [{ flavors: { shard: "m1.tiny" } }, /flavors cannot have the property shard\. Valid properties: config, router/],
+    [{ volumes: { router: { size: 1 } } }, /volumes cannot have the property router\. Valid properties: config/],
     [{ volumes: { config: { size: 0 } } }, /volumes.config.size must be a whole number of GiB, at least 1; it is 0/],
-    [{ without: ["db-2"] }, /without names db-2, but members are named db-config-1, db-router-1, db-1-1/],
+    [
+      { without: ["db-2"] },
+      /without must use valid member names; it lists db-2, but members are named db-config-1, db-router-1, db-1-1/,
+    ],
   ];
   for (const [args, words] of refusals) it(`refuses ${JSON.stringify(args)}`, () => rejects(mongodb(args), words));
 });

@@ -145,16 +145,19 @@ describe("RedisCluster", () => {
       [{ replicasPerShard: -1 }, "replicasPerShard must be a whole number, at least 0; it is -1"],
       [
         { replicasPerShard: 0 },
-        'replicasPerShard must be at least 1; it is 0, so a shard is away while its one server is, and its keys are lost with its volume. To take that risk, name it: allowUnsafe: ["no-replicas"]',
+        'replicasPerShard must be at least 1; it is 0, so a shard is unavailable while its only server is down, and its keys are lost if its volume is lost. To accept this risk, set allowUnsafe: ["no-replicas"]',
       ],
       [
         { members: 6 },
-        "a cluster has no members: it takes shards, replicasPerShard, flavor, image, network, volume, availabilityZones, locality, allowedCidrs, access, memberOverrides, without, replace, forget, rollout, state, restartTrigger, upgradeTrigger, authorities, allowUnsafe, cloud, maintenance, deletionProtection, vendor, version, configuration, maxMemory, persistence, clientCommands, password, formerPasswords, packages",
+        "a cluster cannot have the property members. Valid properties: shards, replicasPerShard, flavor, image, network, volume, availabilityZones, locality, allowedCidrs, access, memberOverrides, without, replace, forget, rollout, state, restartTrigger, upgradeTrigger, authorities, allowUnsafe, cloud, maintenance, deletionProtection, vendor, version, configuration, maxMemory, persistence, clientCommands, password, formerPasswords, packages",
       ],
-      [{ replace: ["sessions-9-1"] }, `replace names sessions-9-1, but the members are ${members}`],
+      [
+        { replace: ["sessions-9-1"] },
+        `replace must refer to current members; it lists sessions-9-1, but the members are ${members}`,
+      ],
       [
         { without: ["sessions-1"] },
-        "without names sessions-1, but members are named sessions-1-1, sessions-1-2, sessions-2-1 and so on",
+        "without must use valid member names; it lists sessions-1, but members are named sessions-1-1, sessions-1-2, sessions-2-1 and so on",
       ],
     ] as [object, ...string[]][])
       it(inspect(wrong, { breakLength: Infinity }), () =>

@@ -12,8 +12,8 @@ type Wrong = { [argument in keyof GaleraClusterArgs]?: unknown };
 /** What no cloud would take: refused before anything is made, each with the argument, its rule, and what it was. */
 describe("arguments that are wrong", () => {
   const lost = (members: number, what: string, risk: string) =>
-    `members must be odd and at least 3; it is ${members}, so ${what}. To take that risk, name it: allowUnsafe: ["${risk}"]`;
-  const half = "when one fails the other stops too, for one of two is no majority";
+    `members must be odd and at least 3; it is ${members}, so ${what}. To accept this risk, set allowUnsafe: ["${risk}"]`;
+  const half = "if one member fails, the other loses quorum and stops too";
   for (const [wrong, ...texts] of [
     [{ members: 0 }, "members must be a whole number, at least 1; it is 0"],
     [{ members: -1 }, "members must be a whole number, at least 1; it is -1"],
@@ -21,25 +21,25 @@ describe("arguments that are wrong", () => {
     [{ members: "three" }, 'members must be a whole number, at least 1; it is "three"'],
     [{ members: undefined }, "members must be a whole number, at least 1; it is missing"],
     [{ members: NaN }, "members must be a whole number, at least 1; it is NaN"],
-    [{ members: 1 }, lost(1, "all is lost with its one server", "under-three-members")],
+    [{ members: 1 }, lost(1, "losing the only server loses the whole cluster", "under-three-members")],
     [{ members: 2 }, lost(2, half, "under-three-members")],
     [
       { gcacheSize: "6G" },
-      "gcacheSize is at most half of the volume, for the data lie beside it; it is 6G of 10 GiB: lower it, or raise volume.size",
+      "gcacheSize must be at most half of the volume, which also holds the data; it is 6G of 10 GiB. Lower it, or raise volume.size",
     ],
     [
       { gcacheSize: "5121M" },
-      "gcacheSize is at most half of the volume, for the data lie beside it; it is 5121M of 10 GiB: lower it, or raise volume.size",
+      "gcacheSize must be at most half of the volume, which also holds the data; it is 5121M of 10 GiB. Lower it, or raise volume.size",
     ],
     [
       { vendor: "percona", formerPasswords: ["another-1", "another-2"] },
-      "formerPasswords has one password at most with Percona, whose server keeps two; it has 2: drop the oldest",
+      "formerPasswords must have at most 1 password, because Percona keeps only two per account; it has 2. Remove the oldest",
     ],
     [
       { members: 4 },
       lost(
         4,
-        "no more failures are survived than with 3, and a network cut in the middle stops both halves",
+        "the cluster tolerates no more failures than with 3, and an even network split stops both halves",
         "even-members",
       ),
     ],
@@ -55,12 +55,12 @@ describe("arguments that are wrong", () => {
     [{ volume: { size: 0 } }, "volume.size must be a whole number of GiB, at least 1; it is 0"],
     [{ volume: { size: 1.5 } }, "volume.size must be a whole number of GiB, at least 1; it is 1.5"],
     [{ volume: { size: "10" } }, 'volume.size must be a whole number of GiB, at least 1; it is "10"'],
-    [{ volume: { size: 1, tpye: "fast" } }, "volume has no tpye: it takes size, type, keep"],
+    [{ volume: { size: 1, tpye: "fast" } }, "volume cannot have the property tpye. Valid properties: size, type, keep"],
     [
       { locality: "anti" },
       'locality must be one of affinity, anti-affinity, soft-affinity, soft-anti-affinity; it is "anti"',
     ],
-    [{ availabilityZones: [] }, "availabilityZones must name an availability zone, or be left out"],
+    [{ availabilityZones: [] }, "availabilityZones must list at least one availability zone, or be omitted"],
     [{ availabilityZones: ["az1", ""] }, 'availabilityZones.1 must be the name of an availability zone; it is ""'],
     [
       { allowedCidrs: ["192.0.2.0"] },
@@ -82,16 +82,16 @@ describe("arguments that are wrong", () => {
     ],
     [
       { members: pulumi.output(3) },
-      "members must be a whole number, at least 1; it is an Output, and decides how many resources there are: give it as it is",
+      "members must be a whole number, at least 1; it is an Output. Pass a plain value, because it determines which resources exist",
     ],
     [
       { without: pulumi.output(["orders-1"]) },
-      "without must be a list, each entry a member's name; it is an Output, and decides how many resources there are: give it as it is",
+      "without must be a list, each entry a member's name; it is an Output. Pass a plain value, because it determines which resources exist",
     ],
     [{ members: 3n }, "members must be a whole number, at least 1"],
     [
       { access: { privateKey: access.privateKey } },
-      "access.user must be the user who logs in to the servers; it is missing",
+      "access.user must be the name of the SSH user on the servers; it is missing",
     ],
     [
       { access: { ...access, bastion: { host: "bastion", user: "debian", port: 70000 } } },
@@ -99,25 +99,25 @@ describe("arguments that are wrong", () => {
     ],
     [
       { memberOverrides: { "orders-1": { flavour: "m1.large" } } },
-      "memberOverrides.orders-1 has no flavour: it takes zone, networks, flavor",
+      "memberOverrides.orders-1 cannot have the property flavour. Valid properties: zone, networks, flavor",
     ],
     [{ replace: "orders-1" }, 'replace must be a list, each entry a member\'s name; it is "orders-1"'],
     [{ recovery: "orders-1" }, 'recovery must be an object with from, evidence; it is "orders-1"'],
-    [{ recovery: { from: "orders-1" } }, "recovery.evidence must be what a refusal has printed; it is missing"],
+    [{ recovery: { from: "orders-1" } }, "recovery.evidence must be the value printed in the refusal; it is missing"],
     [
       { recovery: { from: "orders-1", evidence: "3F9C" } },
-      'recovery.evidence must be the 12 hex digits that a refusal has printed; it is "3F9C"',
+      'recovery.evidence must be the 12 hex digits printed in the refusal; it is "3F9C"',
     ],
     [
       { recovery: { from: "orders-1", evidence: "3f9c00112233", force: true } },
-      "recovery has no force: it takes from, evidence",
+      "recovery cannot have the property force. Valid properties: from, evidence",
     ],
     [{ state: "paused" }, 'state must be one of running, stopped; it is "paused"'],
     [{ rollout: { maxUnavailable: 0 } }, "rollout.maxUnavailable must be a whole number, at least 1; it is 0"],
     [{ deletionProtection: "no" }, 'deletionProtection must be true or false; it is "no"'],
     [
       { member: 3 },
-      "a cluster has no member: it takes members, flavor, image, network, volume, availabilityZones, locality, allowedCidrs, access, memberOverrides, without, replace, forget, rollout, state, restartTrigger, upgradeTrigger, authorities, allowUnsafe, cloud, maintenance, deletionProtection, vendor, version, configuration, gcacheSize, recovery, rootPassword, formerPasswords, packages",
+      "a cluster cannot have the property member. Valid properties: members, flavor, image, network, volume, availabilityZones, locality, allowedCidrs, access, memberOverrides, without, replace, forget, rollout, state, restartTrigger, upgradeTrigger, authorities, allowUnsafe, cloud, maintenance, deletionProtection, vendor, version, configuration, gcacheSize, recovery, rootPassword, formerPasswords, packages",
     ],
     [
       { flavor: "", volume: { size: 0 } },
@@ -134,7 +134,7 @@ describe("arguments that are wrong", () => {
       refused(
         () => galera({}, name),
         [
-          `name becomes the servers' host names: give lower-case letters, digits and dashes, a letter first, 51 at most; it is ${JSON.stringify(name)}`,
+          `name must start with a letter and have at most 51 lower-case letters, digits and dashes, because it is used in host names; it is ${JSON.stringify(name)}`,
         ],
         name,
       ));
@@ -147,7 +147,7 @@ describe("arguments that are wrong", () => {
       [{ volume: { size: Promise.resolve(0) } }, "volume.size must be a whole number of GiB, at least 1"],
       [
         { access: { ...access, bastion: { host: pulumi.output("bastion"), user: pulumi.secret("") } } },
-        "access.bastion.user must be the user who logs in to it",
+        "access.bastion.user must be the name of the SSH user on the bastion",
       ],
       [
         { access: { ...access, hostKeys: pulumi.output({ "orders-1": 5 }) } },
@@ -167,7 +167,7 @@ describe("arguments that are wrong", () => {
     ])
       await rejects(later(change), {
         message:
-          "orders: gcacheSize is at most half of the volume, for the data lie beside it: lower it, or raise volume.size",
+          "orders: gcacheSize must be at most half of the volume, which also holds the data. Lower it, or raise volume.size",
       });
     await later({ volume: { size: pulumi.output(12) }, gcacheSize: pulumi.output("6G") });
   });

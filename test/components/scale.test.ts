@@ -97,15 +97,15 @@ describe("members of a GaleraCluster", () => {
     it("is one at a time, and a member", async () => {
       await refuses(
         { replace: ["orders-1", "orders-2"] },
-        /replace names orders-1, orders-2: one at a time, so that one more may fail\. Name the next after `pulumi up`/,
+        /replace must list only one member, so that the cluster can tolerate another failure; it lists orders-1, orders-2\. List the next one after `pulumi up`/,
       );
       await refuses(
         { replace: ["orders-4"] },
-        /replace names orders-4, but the members are orders-1, orders-2, orders-3/,
+        /replace must refer to current members; it lists orders-4, but the members are orders-1, orders-2, orders-3/,
       );
       await refuses(
         { replace: ["orders-2"], without: ["orders-2"] },
-        /replace names orders-2, but the members are orders-1, orders-3, orders-4/,
+        /replace must refer to current members; it lists orders-2, but the members are orders-1, orders-3, orders-4/,
       );
     });
   });
@@ -132,7 +132,7 @@ describe("members of a GaleraCluster", () => {
     deepEqual("recovery" in of((await program(() => galera({}))).registered, "Cluster")[0]!.inputs, false);
     await refuses(
       recovery("carts-1"),
-      /recovery\.from names carts-1, but members are named orders-1, orders-2 and so on/,
+      /recovery\.from must use valid member names; it lists carts-1, but members are named orders-1, orders-2 and so on/,
     );
   });
 
@@ -140,7 +140,7 @@ describe("members of a GaleraCluster", () => {
     await doesNotReject(program(() => galera({ forget: ["orders-2"], without: ["orders-2"] })));
     await refuses(
       { forget: ["orders-2"] },
-      /forget names orders-2, which is wanted: forget is for members that leave; name it in without, or lower members/,
+      /forget must list only leaving members; it lists orders-2, which the cluster still includes\. Add the name to without, or lower members/,
     );
   });
 
@@ -149,23 +149,25 @@ describe("members of a GaleraCluster", () => {
       it(`${JSON.stringify(wrong)} in ${argument} is refused: no member was ever named so`, () =>
         refuses(
           { [argument]: ["orders-5", wrong] },
-          new RegExp(`${argument} names ${wrong}, but members are named orders-1, orders-2 and so on`),
+          new RegExp(
+            `${argument} must use valid member names; it lists ${wrong}, but members are named orders-1, orders-2 and so on`,
+          ),
         ));
 
   describe("in a number that cannot bear much", () => {
     for (const [members, risk, lost] of [
-      [1, "under-three-members", "all is lost with its one server"],
-      [2, "under-three-members", "when one fails the other stops too"],
+      [1, "under-three-members", "losing the only server loses the whole cluster"],
+      [2, "under-three-members", "if one member fails, the other loses quorum and stops too"],
       [
         4,
         "even-members",
-        "no more failures are survived than with 3, and a network cut in the middle stops both halves",
+        "the cluster tolerates no more failures than with 3, and an even network split stops both halves",
       ],
     ] as const) {
       const other = risk === "even-members" ? "under-three-members" : "even-members";
       it(`${members} are refused, with what would be lost and the word for it`, async () => {
         const words = new RegExp(
-          `members must be odd and at least 3; it is ${members}, so ${lost}.* name it: allowUnsafe: \\["${risk}"\\]`,
+          `members must be odd and at least 3; it is ${members}, so ${lost}.* set allowUnsafe: \\["${risk}"\\]`,
         );
         await refuses({ members }, words);
         await refuses({ members, allowUnsafe: [] }, words);

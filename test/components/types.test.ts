@@ -1,6 +1,8 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { dirname } from "node:path";
+import { readFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { Analyzer, type AnalyzeResult } from "@pulumi/pulumi/provider/experimental/analyzer";
+import * as ts from "typescript";
 import * as components from "../../components";
 import manifest from "../../package.json";
 
@@ -28,13 +30,20 @@ describe("public types", function () {
 
   it("each argument of a component says what it is and its default", () => {
     for (const { name, inputs } of Object.values(read.components))
-      for (const [key, { description, optional, $ref }] of Object.entries(inputs).map(
-        ([key, input]) => [key, { $ref: undefined, ...input }] as const,
-      )) {
-        ok(description || $ref, `${name}.${key} has no words`);
-        if (optional && !["configuration", "version", "memberOverrides"].includes(key))
-          ok(/Default:\s/.test(description ?? ""), `${name}.${key} does not say its default`);
-      }
+      for (const [key, input] of Object.entries(inputs)) ok(input.description, `${name}.${key} has no description`);
+    // Pulumi's analyzer drops JSDoc tags, so read them from the source.
+    const interfaces = ["arguments", "cassandra", "galera", "mongodb", "redis", "vertica"].flatMap((file) => {
+      const source = readFileSync(join(root, "components", `${file}.ts`), "utf8");
+      return ts
+        .createSourceFile(file, source, ts.ScriptTarget.Latest, true)
+        .statements.filter(ts.isInterfaceDeclaration);
+    });
+    for (const { name, members } of interfaces)
+      for (const member of members.filter(({ questionToken }) => questionToken))
+        ok(
+          ts.getJSDocTags(member).some(({ tagName, comment }) => tagName.text === "default" && comment),
+          `${name.text}.${member.name!.getText()} has no @default tag`,
+        );
   });
 
   it("enumerations are objects of words, which users may write as plain strings", () => {

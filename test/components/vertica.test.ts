@@ -32,14 +32,17 @@ describe("VerticaCluster", () => {
   });
 
   const refusals: [object, RegExp][] = [
-    [{ kSafety: 2 }, /kSafety of 2 needs at least 5 members; they are 3/],
-    [{ members: 2, kSafety: 1 }, /kSafety of 1 needs at least 3 members; they are 2/],
+    [{ kSafety: 2 }, /kSafety cannot be 2 with fewer than 5 members; the cluster has 3/],
+    [{ members: 2, kSafety: 1 }, /kSafety cannot be 1 with fewer than 3 members; the cluster has 2/],
     [{ members: 2 }, /members must be at least 3; it is 2, .*allowUnsafe: \["under-three-members"\]/],
     [{ kSafety: 0 }, /kSafety must be at least 1; it is 0, /],
     [{ members: 4 }, /license must be given for more than 3 members/],
     [{ packages: null }, /packages\.deb must be the path of Vertica's \.deb/],
-    [{ upgradeTrigger: "today" }, /upgradeTrigger is not for Vertica/],
-    [{ memberConfiguration: { "warehouse-4": {} } }, /memberConfiguration names warehouse-4, but the members are/],
+    [{ upgradeTrigger: "today" }, /upgradeTrigger cannot be used with Vertica/],
+    [
+      { memberConfiguration: { "warehouse-4": {} } },
+      /memberConfiguration must refer to current members; it lists warehouse-4, but the members are/,
+    ],
     [{ dbadminPassword: "geheimnisvoll-ä" }, /dbadminPassword must have 8 to 100 printable ASCII characters$/],
   ];
   for (const [args, words] of refusals) it(`refuses ${JSON.stringify(args)}`, () => rejects(vertica(args), words));
