@@ -1,12 +1,12 @@
 // One run on new members, in a process of its own and as it is built: so its memory is a provider's. Says of each phase
 // how many seconds it took.
 const { readFileSync } = require("fs");
-const { newAuthority } = require("../dist/provider/certificates");
+const { newAuthority } = require("../dist/provider/security/certificates");
 const { galera } = require("../dist/provider/datastores/galera");
 const { lease } = require("../dist/provider/guest/lease");
-const { names } = require("../dist/provider/topology");
-const { reach } = require("../dist/provider/reach");
-const { reconcile } = require("../dist/provider/reconcile");
+const { names } = require("../dist/provider/planning/topology");
+const { reach } = require("../dist/provider/run/reach");
+const { reconcile } = require("../dist/provider/run/reconcile");
 
 async function run({ members, privateKey, steps }) {
   const began = Date.now();
