@@ -8,9 +8,9 @@ export const aliasesOf = (resource: pulumi.Resource): pulumi.Input<string>[] =>
   (resource as { __aliases?: pulumi.Input<string>[] }).__aliases ?? [];
 
 /** Adds an alias to a child resource for each previous URN of its parent. */
-const withParent: pulumi.ResourceTransformation = ({ type, name, props, opts }) => {
-  const former = opts.parent ? aliasesOf(opts.parent) : [];
-  const aliases = former.map((parent) =>
+const inheritParentAliases: pulumi.ResourceTransformation = ({ type, name, props, opts }) => {
+  const parentAliases = opts.parent ? aliasesOf(opts.parent) : [];
+  const aliases = parentAliases.map((parent) =>
     pulumi.output(parent).apply((urn) => `${urn.slice(0, urn.lastIndexOf("::"))}$${type}::${name}`),
   );
   return aliases.length === 0
@@ -25,5 +25,5 @@ const withParent: pulumi.ResourceTransformation = ({ type, name, props, opts }) 
  */
 export const movable = (opts: pulumi.ComponentResourceOptions = {}): pulumi.ComponentResourceOptions => ({
   ...opts,
-  transformations: [...(opts.transformations ?? []), withParent],
+  transformations: [...(opts.transformations ?? []), inheritParentAliases],
 });

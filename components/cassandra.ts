@@ -125,17 +125,17 @@ export class CassandraCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: CassandraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const late = opts?.urn ? [] : refuseArguments(clusterName, args, kind);
-    const given = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
-    super("pulumi-openstack-datastores:index:CassandraCluster", name, given, movable(opts));
+    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args, validation);
+    const securedArgs = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
+    super("pulumi-openstack-datastores:index:CassandraCluster", name, securedArgs, movable(opts));
     if (opts?.urn) return;
-    const { version, heap, numTokens, configuration = {}, dataCenter = "dc1" } = given;
+    const { version, heap, numTokens, configuration = {}, dataCenter = "dc1" } = securedArgs;
     const common = createCluster({
       name: clusterName,
       resource: name,
       component: this,
       places: placesOf(clusterName, args),
-      args: given,
+      args: securedArgs,
       port,
       own: {
         datastore: "cassandra",
@@ -147,9 +147,9 @@ export class CassandraCluster extends pulumi.ComponentResource {
           heap,
           configuration,
         },
-        rootPassword: given.password,
+        rootPassword: securedArgs.password,
       },
-      late,
+      late: deferredChecks,
     });
     const outputs = {
       ...common.outputs,
@@ -165,14 +165,14 @@ export class CassandraCluster extends pulumi.ComponentResource {
 /** Returns the racks, in the order in which members are assigned to them. Each availability zone is a rack. */
 const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): string[] => availabilityZones;
 
-const kind: Kind<CassandraClusterArgs> = {
+const validation: Kind<CassandraClusterArgs> = {
   ...numbered,
   own: ["version", "dataCenter", "numTokens", "heap", "configuration", "password", "packages"],
-  wrongTogether: (args, cluster) => [...wrongCount(args), ...wrongRacks(args, cluster)],
+  wrongTogether: (args, cluster) => [...memberCountErrors(args), ...rackErrors(args, cluster)],
 };
 
 /** Returns an error for fewer than 3 members, unless `allowUnsafe` accepts that risk. */
-function wrongCount({ members, allowUnsafe = [] }: CassandraClusterArgs): string[] {
+function memberCountErrors({ members, allowUnsafe = [] }: CassandraClusterArgs): string[] {
   if (members >= 3 || allowUnsafe.includes(Unsafe.UnderThreeMembers)) return [];
   return [
     `members must be at least 3; it is ${members}, so a row loses the majority of its replicas when one member fails. To accept this risk, set allowUnsafe: ["${Unsafe.UnderThreeMembers}"]`,
@@ -183,11 +183,11 @@ function wrongCount({ members, allowUnsafe = [] }: CassandraClusterArgs): string
  * Returns errors for zone overrides and for racks that differ in size. Each rack holds a replica of every row, so
  * members of smaller racks would hold more rows.
  */
-function wrongRacks(args: CassandraClusterArgs, cluster: string): string[] {
+function rackErrors(args: CassandraClusterArgs, cluster: string): string[] {
   const { allowUnsafe = [], memberOverrides = {} } = args;
   const racks = racksOf(args);
-  const moved = Object.entries(memberOverrides).filter(([, { zone }]) => zone !== undefined);
-  const wrong = moved.map(
+  const zoneOverrides = Object.entries(memberOverrides).filter(([, { zone }]) => zone !== undefined);
+  const errors = zoneOverrides.map(
     ([member]) =>
       `memberOverrides.${member}.zone cannot be set, because a member's zone is its rack. Racks are assigned from availabilityZones`,
   );
@@ -195,8 +195,8 @@ function wrongRacks(args: CassandraClusterArgs, cluster: string): string[] {
     (rack) => placesOf(cluster, args).filter(({ turn }) => racks[turn % racks.length] === rack).length,
   );
   if (new Set(sizes).size > 1 && !allowUnsafe.includes(Unsafe.UnevenRacks))
-    wrong.push(
+    errors.push(
       `members must be spread evenly over the racks (availability zones); the racks have ${sizes.join(", ")} members, so members of the smaller racks hold more rows. To accept this risk, set allowUnsafe: ["${Unsafe.UnevenRacks}"]`,
     );
-  return wrong;
+  return errors;
 }

@@ -24,11 +24,11 @@ export const sealed = <Args extends CommonArgs>(args: Args): Args => ({
 export function createCluster(spec: ClusterSpec) {
   const { component, name, places, port } = spec;
   const document = documentOf(spec);
-  const before = lastOf(component, spec.resource, name);
+  const previous = lastOf(component, spec.resource, name);
   const { members, resources, placed, servers, rules, serverGroupIds, securityGroupId } = withShortTraces(() =>
-    createMembers(spec, document, before),
+    createMembers(spec, document, previous),
   );
-  const journal = withShortTraces(() => createSafeguards(spec, { ...document, members, servers }, resources, before));
+  const journal = withShortTraces(() => createSafeguards(spec, { ...document, members, servers }, resources, previous));
   const cluster = new Cluster(
     name,
     { ...document, members, places: placed, servers, journal },
@@ -38,27 +38,27 @@ export function createCluster(spec: ClusterSpec) {
   );
 
   // Read the addresses from the ports rather than from the cluster resource, so that they stay known in a preview.
-  const all = pulumi.all(members.map(({ address }) => address));
-  const addresses = all.apply((each) => each.filter(Boolean));
+  const allAddresses = pulumi.all(members.map(({ address }) => address));
+  const addresses = allAddresses.apply((values) => values.filter(Boolean));
   const memberNames = places.map((place) => place.name);
-  const placesOf = (what: "zone" | "volumeType") =>
+  const placementByMember = (field: "zone" | "volumeType") =>
     pulumi.output(
       Object.fromEntries(
-        Object.entries(placed).flatMap(([member, { has }]) => (has[what] ? [[member, has[what]]] : [])),
+        Object.entries(placed).flatMap(([member, { has }]) => (has[field] ? [[member, has[field]]] : [])),
       ),
     );
-  const isForClients = (address: string, index: number) => Boolean(address) && !places[index]!.hasNoClients;
+  const acceptsClients = (address: string, index: number) => Boolean(address) && !places[index]!.hasNoClients;
   const outputs = {
     members: pulumi.output(memberNames),
     addresses,
-    endpoints: all.apply((each) => each.filter(isForClients).map((address) => `${address}:${port}`)),
+    endpoints: allAddresses.apply((values) => values.filter(acceptsClients).map((address) => `${address}:${port}`)),
     caCertificate: trustedBy(cluster),
     plan: cluster.plan,
     status: cluster.status,
     warnings: cluster.warnings.apply((warnings) => warnings ?? []),
-    zones: placesOf("zone"),
-    volumeTypes: placesOf("volumeType"),
-    topology: all.apply((each) => mermaid(name, memberNames, each)),
+    zones: placementByMember("zone"),
+    volumeTypes: placementByMember("volumeType"),
+    topology: allAddresses.apply((values) => mermaid(name, memberNames, values)),
     securityGroupId,
   };
   const urlOf = <Urls>(compose: (endpoints: string[], password: string) => Urls): pulumi.Output<Urls> =>

@@ -184,19 +184,19 @@ export class GaleraCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: GaleraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const late = opts?.urn ? [] : refuseWrong(clusterName, args);
-    const given = opts?.urn
+    const deferredChecks = opts?.urn ? [] : refuseWrong(clusterName, args);
+    const securedArgs = opts?.urn
       ? args
       : { ...sealed(args), rootPassword: args.rootPassword && pulumi.secret(args.rootPassword) };
-    super("pulumi-openstack-datastores:index:GaleraCluster", name, given, movable(opts));
+    super("pulumi-openstack-datastores:index:GaleraCluster", name, securedArgs, movable(opts));
     if (opts?.urn) return;
-    const { vendor, version, configuration = {}, gcacheSize, rootPassword, recovery } = given;
+    const { vendor, version, configuration = {}, gcacheSize, rootPassword, recovery } = securedArgs;
     const common = createCluster({
       name: clusterName,
       resource: name,
       component: this,
       places: placesOf(clusterName, args),
-      args: given,
+      args: securedArgs,
       port,
       own: {
         datastore: "galera",
@@ -204,12 +204,13 @@ export class GaleraCluster extends pulumi.ComponentResource {
         rootPassword,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
-      late,
+      late: deferredChecks,
     });
     const outputs = {
       ...common.outputs,
       connectionString: common.urlOf(
-        (all, password) => `mysql://root:${encodeURIComponent(password)}@${all.join(",")}/?ssl-mode=REQUIRED`,
+        (endpoints, password) =>
+          `mysql://root:${encodeURIComponent(password)}@${endpoints.join(",")}/?ssl-mode=REQUIRED`,
       ),
       connectionStrings: common.urlOf(connectionStrings),
       rootPassword: common.password,
@@ -224,10 +225,10 @@ export class GaleraCluster extends pulumi.ComponentResource {
 export function connectionStrings(endpoints: string[], password: string): ConnectionStrings {
   const [first] = endpoints;
   const url = (scheme: string, encoded: string) => `${scheme}://root:${encoded}@${first}/`;
-  const plain = encodeURIComponent(password);
+  const encodedPassword = encodeURIComponent(password);
   return {
-    mysql2: url("mysql", plain),
-    mariadb: url("mariadb", plain),
+    mysql2: url("mysql", encodedPassword),
+    mariadb: url("mariadb", encodedPassword),
     // PyMySQL encodes a password as Latin-1, but MariaDB stored it as UTF-8. So write each UTF-8 byte as one Latin-1
     // character.
     sqlalchemy: url("mysql+pymysql", encodeURIComponent(Buffer.from(password).toString("latin1"))),
@@ -236,25 +237,25 @@ export function connectionStrings(endpoints: string[], password: string): Connec
   };
 }
 
-const kind: Kind<GaleraClusterArgs> = {
+const validation: Kind<GaleraClusterArgs> = {
   ...numbered,
   own: ["vendor", "version", "configuration", "gcacheSize", "recovery", "rootPassword", "formerPasswords", "packages"],
-  wrongTogether: (args) => [...wrongCount(args), ...wrongCacheSize(args), ...wrongFormerPasswords(args)],
+  wrongTogether: (args) => [...memberCountErrors(args), ...gcacheSizeErrors(args), ...formerPasswordErrors(args)],
 };
 
 /** Throws an error that lists the invalid arguments. Returns deferred checks for arguments that are not yet known. */
 export function refuseWrong(cluster: string, args: GaleraClusterArgs): pulumi.Output<void>[] {
-  const late = refuseArguments(cluster, args, kind);
-  const cacheFits = pulumi
+  const deferredChecks = refuseArguments(cluster, args, validation);
+  const gcacheCheck = pulumi
     .all([args.gcacheSize, args.volume.size])
     .apply(([size, volume]) =>
-      refuseAll(cluster, leavesRoom(size, volume) ? [] : [`${halfOfVolume}. Lower it, or raise volume.size`]),
+      refuseAll(cluster, gcacheFitsVolume(size, volume) ? [] : [`${gcacheSizeRule}. Lower it, or raise volume.size`]),
     );
-  return [...late, cacheFits];
+  return [...deferredChecks, gcacheCheck];
 }
 
 /** Returns an error if `formerPasswords` lists more passwords than Percona can keep for an account. */
-function wrongFormerPasswords({ vendor, formerPasswords }: GaleraClusterArgs): string[] {
+function formerPasswordErrors({ vendor, formerPasswords }: GaleraClusterArgs): string[] {
   const count = Array.isArray(formerPasswords) ? formerPasswords.length : 0;
   return vendor === GaleraVendor.Percona && count > 1
     ? [
@@ -264,11 +265,11 @@ function wrongFormerPasswords({ vendor, formerPasswords }: GaleraClusterArgs): s
 }
 
 /** Returns an error for an unsafe number of members, unless `allowUnsafe` accepts that risk. */
-function wrongCount({ members, allowUnsafe = [] }: GaleraClusterArgs): string[] {
+function memberCountErrors({ members, allowUnsafe = [] }: GaleraClusterArgs): string[] {
   const risk = riskOf(members);
   if (risk === undefined || allowUnsafe.includes(risk)) return [];
   return [
-    `members must be odd and at least 3; it is ${members}, so ${lossOf(members)}. To accept this risk, set allowUnsafe: ["${risk}"]`,
+    `members must be odd and at least 3; it is ${members}, so ${describeRisk(members)}. To accept this risk, set allowUnsafe: ["${risk}"]`,
   ];
 }
 
@@ -279,24 +280,24 @@ function riskOf(members: number): Unsafe | undefined {
 }
 
 /** Describes the risk of running this number of members. */
-function lossOf(members: number): string {
+function describeRisk(members: number): string {
   if (members === 1) return "losing the only server loses the whole cluster";
   if (members === 2) return "if one member fails, the other loses quorum and stops too";
   return `the cluster tolerates no more failures than with ${members - 1}, and an even network split stops both halves`;
 }
 
-const halfOfVolume = "gcacheSize must be at most half of the volume, which also holds the data";
+const gcacheSizeRule = "gcacheSize must be at most half of the volume, which also holds the data";
 
-const wrongCacheSize = ({ gcacheSize, volume }: GaleraClusterArgs): string[] =>
-  leavesRoom(gcacheSize, volume.size)
+const gcacheSizeErrors = ({ gcacheSize, volume }: GaleraClusterArgs): string[] =>
+  gcacheFitsVolume(gcacheSize, volume.size)
     ? []
-    : [`${halfOfVolume}; it is ${String(gcacheSize)} of ${String(volume.size)} GiB. Lower it, or raise volume.size`];
+    : [`${gcacheSizeRule}; it is ${String(gcacheSize)} of ${String(volume.size)} GiB. Lower it, or raise volume.size`];
 
 /**
  * Checks whether a gcache of this size leaves at least half of the volume for data. Also returns true if either value
  * is not yet known, or if the size is malformed, which the provider refuses later.
  */
-const leavesRoom = (size: unknown, volume: unknown): boolean =>
+const gcacheFitsVolume = (size: unknown, volume: unknown): boolean =>
   typeof size !== "string" ||
   !/^\d+[MG]$/.test(size) ||
   typeof volume !== "number" ||

@@ -33,8 +33,8 @@ const settings = [
  * Settings whose values are never copied into a resource's inputs; only their names are passed on. The same applies to
  * any setting that is marked as secret.
  */
-const secrets = ["password", "token", "applicationCredentialSecret"];
-const all = [...settings, ...secrets];
+const secretSettings = ["password", "token", "applicationCredentialSecret"];
+const allSettingNames = [...settings, ...secretSettings];
 
 type Login = Record<string, unknown>;
 
@@ -58,8 +58,8 @@ function loginOfConfiguration(): Login | undefined {
   const configuration = new pulumi.Config("openstack");
   // Pulumi exports this function but omits it from its types. If it is missing, treat every value as a secret.
   const { isConfigSecret } = pulumi.runtime as { isConfigSecret?: (key: string) => boolean };
-  return loginBy(
-    all.map((name) => ({
+  return loginFromSettings(
+    allSettingNames.map((name) => ({
       name,
       value: configuration.get(name),
       isMarked: isConfigSecret?.(`openstack:${name}`) ?? true,
@@ -68,7 +68,7 @@ function loginOfConfiguration(): Login | undefined {
 }
 
 function loginOfProvider(provider: Record<string, unknown>): pulumi.Output<Login | undefined> {
-  const outputs = all.flatMap((name) => {
+  const outputs = allSettingNames.flatMap((name) => {
     const value = provider[name];
     return pulumi.Output.isInstance(value) ? [{ name, value }] : [];
   });
@@ -80,12 +80,12 @@ function loginOfProvider(provider: Record<string, unknown>): pulumi.Output<Login
     value: await known<unknown>(value),
     isMarked: await pulumi.isSecret(value),
   }));
-  return pulumi.output(Promise.all(values).then(loginBy));
+  return pulumi.output(Promise.all(values).then(loginFromSettings));
 }
 
 /** Builds a login from provider settings. Secret settings are listed by name only, in `withheld`. */
-function loginBy(given: Setting[]): Login | undefined {
-  const present = given.filter(({ value }) => value !== undefined && value !== null);
+function loginFromSettings(providerSettings: Setting[]): Login | undefined {
+  const present = providerSettings.filter(({ value }) => value !== undefined && value !== null);
   const withheld = present.filter((setting) => isSecret(setting) && setting.value !== "").map(({ name }) => name);
   const plain = present.filter((setting) => !isSecret(setting)).map(({ name, value }) => [name, value]);
   const login: Login = { ...Object.fromEntries(plain), ...(withheld.length > 0 && { withheld }) };
@@ -93,4 +93,4 @@ function loginBy(given: Setting[]): Login | undefined {
 }
 
 const isSecret = ({ name, value, isMarked }: Setting): boolean =>
-  isMarked || secrets.includes(name) || String(value).includes("PRIVATE KEY");
+  isMarked || secretSettings.includes(name) || String(value).includes("PRIVATE KEY");

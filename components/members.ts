@@ -14,17 +14,23 @@ import type { ClusterSpec, Document, Place } from "./spec";
  * Registers the servers of a cluster and their supporting resources. A member's port and volume outlive its server, so
  * that the member keeps its address and its data.
  */
-export function createMembers(spec: ClusterSpec, document: Document, before: Promise<Before>) {
+export function createMembers(spec: ClusterSpec, document: Document, previous: Promise<Before>) {
   const { name, component: parent, places, args, port } = spec;
   const { flavor, image, network, availabilityZones, memberOverrides, locality = Locality.SoftAntiAffinity } = args;
   const publicKey = publicKeyOf(name, args.access.privateKey);
   const { size: volumeSize, type: volumeType } = args.volume;
   const machines = { flavor, image, network, availabilityZones, locality, memberOverrides };
-  const servers = { ...machines, volumeSize, volumeType, ...ownVolumes(places, args), publicKey };
+  const servers = { ...machines, volumeSize, volumeType, ...volumeOverrides(places, args), publicKey };
   const keyPairName = keyPairNameOf(name);
-  const grouped = groupsOf(places);
+  const grouped = membersByServerGroup(places);
 
-  const requirements = createRequirements(spec, document, { servers, grouped, keyPairName, publicKey, before });
+  const requirements = createRequirements(spec, document, {
+    servers,
+    grouped,
+    keyPairName,
+    publicKey,
+    before: previous,
+  });
   // Create nothing until the requirement checks have passed for the whole cluster.
   const options = { parent, dependsOn: requirements };
   const serverGroups = Object.keys(grouped).map((group) => createServerGroup(group, locality, options));
@@ -59,25 +65,25 @@ const keyPairNameOf = (cluster: string): string =>
   `${pulumi.getProject()}-${pulumi.getStack()}-${cluster}`.replace(/[^\w-]/g, "-");
 
 /** Returns a member's volume arguments, with its overrides applied. */
-const volumeArgsOf = ({ volume: own }: Place, { volume }: ClusterArgs): VolumeArgs => ({
-  size: own?.size ?? volume.size,
-  type: own?.type ?? volume.type,
+const volumeArgsOf = ({ volume: overrides }: Place, { volume }: ClusterArgs): VolumeArgs => ({
+  size: overrides?.size ?? volume.size,
+  type: overrides?.type ?? volume.type,
   keep: volume.keep,
 });
 
 /** Returns the volumes that differ from the `volume` argument, by member name. A size of 0 means no volume. */
-function ownVolumes(places: Place[], args: ClusterArgs): { volumes?: object } {
-  const own = places
+function volumeOverrides(places: Place[], args: ClusterArgs): { volumes?: object } {
+  const overrides = places
     .filter((place) => place.hasNoVolume ?? place.volume)
     .map((place) => {
       const { size, type } = volumeArgsOf(place, args);
       return [place.name, place.hasNoVolume ? { size: 0 } : { size, type }] as const;
     });
-  return own.length === 0 ? {} : { volumes: Object.fromEntries(own) };
+  return overrides.length === 0 ? {} : { volumes: Object.fromEntries(overrides) };
 }
 
 /** Returns the names of the members in each server group. */
-function groupsOf(places: Place[]): Record<string, string[]> {
+function membersByServerGroup(places: Place[]): Record<string, string[]> {
   const membersOf = (group: string) => places.filter((place) => place.group === group).map((place) => place.name);
   return Object.fromEntries(places.map(({ group }) => [group, membersOf(group)]));
 }
@@ -90,7 +96,7 @@ const createServerGroup = (name: string, locality: Locality, options: pulumi.Cus
   );
 
 /** The arguments and shared resources that are needed to create a member. */
-interface Surroundings {
+interface MemberContext {
   args: ClusterArgs;
   parent: pulumi.Resource;
   /** Resource options that make a resource wait for the cluster's requirement checks. */
@@ -101,15 +107,15 @@ interface Surroundings {
 }
 
 /** Registers the ports, the volume and the server of one member. */
-function createMember(place: Place, surroundings: Surroundings) {
-  const { name, turn, hasNoVolume } = place;
-  const { args, parent } = surroundings;
+function createMember(place: Place, context: MemberContext) {
+  const { name, turn: zoneIndex, hasNoVolume } = place;
+  const { args, parent } = context;
   const { availabilityZones } = args;
-  const zone = args.memberOverrides?.[name]?.zone ?? availabilityZones?.[turn % availabilityZones.length];
-  const ports = createPorts(name, surroundings);
-  const volume = hasNoVolume ? undefined : createVolume(place, surroundings);
-  const server = createServer(name, surroundings, { zone, ports, volume });
-  const attachment = volume && attach(name, server, volume, parent);
+  const zone = args.memberOverrides?.[name]?.zone ?? availabilityZones?.[zoneIndex % availabilityZones.length];
+  const ports = createPorts(name, context);
+  const volume = hasNoVolume ? undefined : createVolume(place, context);
+  const server = createServer(name, context, { zone, ports, volume });
+  const attachment = volume && attachVolume(name, server, volume, parent);
   return {
     name,
     resources: [server, volume, attachment].filter((resource) => resource !== undefined),
@@ -131,7 +137,12 @@ function createMember(place: Place, surroundings: Surroundings) {
  * Deleting it would detach the disk from a running database, and `deletedWith` does not prevent that when the engine
  * replaces the server.
  */
-const attach = (name: string, server: pulumi.CustomResource, volume: pulumi.CustomResource, parent: pulumi.Resource) =>
+const attachVolume = (
+  name: string,
+  server: pulumi.CustomResource,
+  volume: pulumi.CustomResource,
+  parent: pulumi.Resource,
+) =>
   new openstack.compute.VolumeAttach(
     name,
     { instanceId: server.id, volumeId: volume.id },
@@ -145,7 +156,7 @@ const attach = (name: string, server: pulumi.CustomResource, volume: pulumi.Cust
 const isReplaced = (name: string, { replace = [] }: ClusterArgs): boolean => replace.includes(name);
 
 /** Registers a member's ports: one on the cluster's network, and one on each additional network. */
-function createPorts(name: string, { args, parent, options, securityGroup }: Surroundings) {
+function createPorts(name: string, { args, parent, options, securityGroup }: MemberContext) {
   const createPort = (network: string, portName: string) =>
     new openstack.networking.Port(
       portName,
@@ -169,7 +180,7 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Sur
  * of the OpenStack plugin would retype the volume under a running database, and earlier versions would delete the
  * previous volume while its server is still running.
  */
-function createVolume(place: Place, { args, options }: Surroundings) {
+function createVolume(place: Place, { args, options }: MemberContext) {
   const { name } = place;
   const { size, type, keep = true } = volumeArgsOf(place, args);
   return new openstack.blockstorage.Volume(
@@ -185,15 +196,15 @@ function createVolume(place: Place, { args, options }: Surroundings) {
 }
 
 /** The zone, ports and volume of a member's server. */
-interface Parts {
+interface ServerParts {
   zone: pulumi.Input<string> | undefined;
   ports: openstack.networking.Port[];
   volume: openstack.blockstorage.Volume | undefined;
 }
 
 /** Registers a member's server. */
-function createServer(name: string, surroundings: Surroundings, { zone, ports, volume }: Parts) {
-  const { args, parent, keyPair, serverGroup } = surroundings;
+function createServer(name: string, context: MemberContext, { zone, ports, volume }: ServerParts) {
+  const { args, parent, keyPair, serverGroup } = context;
   return new openstack.compute.Instance(
     name,
     {
@@ -212,7 +223,7 @@ function createServer(name: string, surroundings: Surroundings, { zone, ports, v
       // Delete the server before its volume, because the OpenStack provider detaches a volume in order to delete it.
       dependsOn: volume ? [volume] : [],
       deleteBeforeReplace: true,
-      ignoreChanges: frozen,
+      ignoreChanges: ignoredServerProperties,
       replaceOnChanges: isReplaced(name, args) ? ["metadata"] : [],
     },
   );
@@ -224,7 +235,7 @@ function createServer(name: string, surroundings: Surroundings, { zone, ports, v
  * refuses an unsupported change by name. `networks` is deliberately not listed: it lets a refresh detect a server whose
  * creation failed, so that the server is recreated.
  */
-const frozen = [
+const ignoredServerProperties = [
   "imageId",
   "imageName",
   "flavorId",

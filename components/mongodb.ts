@@ -223,26 +223,26 @@ export class MongoDbCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: MongoDbClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const late = opts?.urn ? [] : refuseArguments(clusterName, args, kind);
-    const given = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
-    super("pulumi-openstack-datastores:index:MongoDbCluster", name, given, movable(opts));
+    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args, validation);
+    const securedArgs = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
+    super("pulumi-openstack-datastores:index:MongoDbCluster", name, securedArgs, movable(opts));
     if (opts?.urn) return;
-    const { vendor = MongoDbVendor.MongoDb, version, configuration, recovery } = given;
-    const places = placesOf(clusterName, args);
+    const { vendor = MongoDbVendor.MongoDb, version, configuration, recovery } = securedArgs;
+    const places = memberPlacements(clusterName, args);
     const common = createCluster({
       name: clusterName,
       resource: name,
       component: this,
       places,
-      args: { ...given, memberOverrides: overridesOf(places, given) },
+      args: { ...securedArgs, memberOverrides: overridesWithRoleFlavors(places, securedArgs) },
       port,
       own: {
         datastore: "mongodb",
         options: { vendor, version, configuration },
-        rootPassword: given.password,
+        rootPassword: securedArgs.password,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
-      late,
+      late: deferredChecks,
     });
     const outputs = {
       ...common.outputs,
@@ -251,7 +251,7 @@ export class MongoDbCluster extends pulumi.ComponentResource {
       ),
       password: common.password,
       roles: pulumi.output(Object.fromEntries(places.map((place) => [place.name, place.role]))),
-      shards: pulumi.output(shardsIn(places)),
+      shards: pulumi.output(membersByShard(places)),
       serverGroupIds: pulumi.all(common.serverGroupIds),
     };
     Object.assign(this, outputs);
@@ -259,34 +259,39 @@ export class MongoDbCluster extends pulumi.ComponentResource {
   }
 }
 
-type RolePlace = Place & { role: "config" | "shard" | "router" };
+type RolePlacement = Place & { role: "config" | "shard" | "router" };
 
 /**
  * Returns the placement of each member. Consecutive members of a group are in different zones, and so are the first
  * members of consecutive shards.
  */
-function placesOf(cluster: string, args: MongoDbClusterArgs): RolePlace[] {
+function memberPlacements(cluster: string, args: MongoDbClusterArgs): RolePlacement[] {
   const { shards, membersPerShard = 3, configServers = 3, routers = 2, without, volumes } = args;
-  const groupOf = (role: RolePlace["role"], suffix: string, count: number, firstTurn: number): RolePlace[] => {
+  const placeGroup = (
+    role: RolePlacement["role"],
+    suffix: string,
+    count: number,
+    firstZoneIndex: number,
+  ): RolePlacement[] => {
     const group = `${cluster}-${suffix}`;
     return memberNames(group, count, without).map((name) => ({
-      ...{ name, role, group, turn: firstTurn + Number(name.slice(group.length + 1)) - 1 },
+      ...{ name, role, group, turn: firstZoneIndex + Number(name.slice(group.length + 1)) - 1 },
       ...(role === "router" ? { hasNoVolume: true } : { hasNoClients: true }),
       ...(role === "config" && { volume: volumes?.config }),
     }));
   };
   return [
-    ...groupOf("config", "config", configServers, 0),
-    ...groupOf("router", "router", routers, 0),
+    ...placeGroup("config", "config", configServers, 0),
+    ...placeGroup("router", "router", routers, 0),
     ...Array.from({ length: shards }, (_, index) =>
-      groupOf("shard", `${index + 1}`, membersPerShard, index + 1),
+      placeGroup("shard", `${index + 1}`, membersPerShard, index + 1),
     ).flat(),
   ];
 }
 
 /** Returns `memberOverrides` with the flavor of each member's role added, unless the member overrides its flavor. */
-function overridesOf(
-  places: RolePlace[],
+function overridesWithRoleFlavors(
+  places: RolePlacement[],
   { flavors, memberOverrides }: MongoDbClusterArgs,
 ): Record<string, MemberOverrideArgs> | undefined {
   if (!flavors) return memberOverrides;
@@ -297,17 +302,20 @@ function overridesOf(
   return { ...memberOverrides, ...Object.fromEntries(byRole) };
 }
 
-function shardsIn(places: RolePlace[]): Record<string, string[]> {
+function membersByShard(places: RolePlacement[]): Record<string, string[]> {
   const members = places.filter(({ role }) => role === "shard");
   const namesIn = (shard: string) => members.filter(({ group }) => group === shard).map(({ name }) => name);
   return Object.fromEntries(members.map(({ group }) => [group, namesIn(group)]));
 }
 
-const kind: Kind<MongoDbClusterArgs> = {
+const validation: Kind<MongoDbClusterArgs> = {
   size: ["mongodb.shards", "membersPerShard", "configServers", "routers"],
   own: ["flavors", "volumes", "vendor", "version", "configuration", "password", "packages", "recovery"],
-  wrongTogether: (args) => [...wrongVoters("membersPerShard", args), ...wrongVoters("configServers", args)],
-  membersOf: (cluster, args) => placesOf(cluster, args).map(({ name }) => name),
+  wrongTogether: (args) => [
+    ...replicaSetSizeErrors("membersPerShard", args),
+    ...replicaSetSizeErrors("configServers", args),
+  ],
+  membersOf: (cluster, args) => memberPlacements(cluster, args).map(({ name }) => name),
   namingOf: (cluster) => ({
     words: `${cluster}-config-1, ${cluster}-router-1, ${cluster}-1-1 and so on`,
     pattern: new RegExp(`^${cluster}-(config|router|[1-9][0-9]*)-[1-9][0-9]*$`),
@@ -315,15 +323,15 @@ const kind: Kind<MongoDbClusterArgs> = {
 };
 
 /** Returns an error for an unsafe replica set size, unless `allowUnsafe` accepts that risk. */
-function wrongVoters(argument: "membersPerShard" | "configServers", args: MongoDbClusterArgs): string[] {
+function replicaSetSizeErrors(argument: "membersPerShard" | "configServers", args: MongoDbClusterArgs): string[] {
   const { [argument]: count = 3, allowUnsafe = [] } = args;
   if (count >= 3 && count % 2 === 1) return [];
-  const [risk, harm] =
+  const [risk, consequence] =
     count < 3
       ? [Unsafe.UnderThreeMembers, "the replica set stops accepting writes when one member fails"]
       : [Unsafe.EvenMembers, "the replica set tolerates no more failures than with one member fewer"];
   if (allowUnsafe.includes(risk)) return [];
   return [
-    `${argument} must be 3, 5 or 7; it is ${count}, so ${harm}. To accept this risk, set allowUnsafe: ["${risk}"]`,
+    `${argument} must be 3, 5 or 7; it is ${count}, so ${consequence}. To accept this risk, set allowUnsafe: ["${risk}"]`,
   ];
 }

@@ -7,11 +7,11 @@ type Aliases = pulumi.ComponentResourceOptions["aliases"];
  * resource's name. This name never changes, so renaming the resource affects no server or database.
  */
 export function clusterNameOf(resource: string, aliases: Aliases = []): string {
-  return aliases.map(formerName).find((name) => name !== undefined) ?? resource;
+  return aliases.map(nameInAlias).find((name) => name !== undefined) ?? resource;
 }
 
 /** Returns the resource name in an alias or URN, or undefined if the alias is an unresolved input. */
-function formerName(alias: NonNullable<Aliases>[number]): string | undefined {
+function nameInAlias(alias: NonNullable<Aliases>[number]): string | undefined {
   if (typeof alias === "string") return alias.split("::").at(-1);
   return "name" in alias && typeof alias.name === "string" ? alias.name : undefined;
 }

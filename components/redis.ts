@@ -205,25 +205,25 @@ export class RedisCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: RedisClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const late = opts?.urn ? [] : refuseArguments(clusterName, args, kind);
-    const given = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
-    super("pulumi-openstack-datastores:index:RedisCluster", name, given, movable(opts));
+    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args, validation);
+    const securedArgs = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
+    super("pulumi-openstack-datastores:index:RedisCluster", name, securedArgs, movable(opts));
     if (opts?.urn) return;
-    const { vendor, version, configuration = {}, maxMemory, persistence, clientCommands } = given;
-    const places = placesOf(clusterName, args);
+    const { vendor, version, configuration = {}, maxMemory, persistence, clientCommands } = securedArgs;
+    const places = memberPlacements(clusterName, args);
     const common = createCluster({
       name: clusterName,
       resource: name,
       component: this,
       places,
-      args: given,
+      args: securedArgs,
       port,
       own: {
         datastore: "redis",
         options: { vendor, version, configuration, maxMemory, persistence, clientCommands },
-        rootPassword: given.password,
+        rootPassword: securedArgs.password,
       },
-      late,
+      late: deferredChecks,
     });
     const outputs = {
       ...common.outputs,
@@ -231,8 +231,8 @@ export class RedisCluster extends pulumi.ComponentResource {
         ([first], password) => `rediss://default:${encodeURIComponent(password)}@${first}`,
       ),
       password: common.password,
-      shards: pulumi.output(shardsIn(clusterName, args.shards, places)),
-      roles: common.cluster.seen.apply(skipMissing(rolesIn)),
+      shards: pulumi.output(membersByShard(clusterName, args.shards, places)),
+      roles: common.cluster.seen.apply(skipMissing(rolesByMember)),
       serverGroupIds: pulumi.all(common.serverGroupIds),
     };
     Object.assign(this, outputs);
@@ -241,7 +241,7 @@ export class RedisCluster extends pulumi.ComponentResource {
 }
 
 /** Returns the members of each shard, by shard number. */
-const shardsIn = (name: string, shards: number, places: Place[]): Record<string, string[]> =>
+const membersByShard = (name: string, shards: number, places: Place[]): Record<string, string[]> =>
   Object.fromEntries(
     Array.from({ length: shards }, (_, index) => {
       const members = places.filter(({ group }) => group === `${name}-${index + 1}`);
@@ -250,14 +250,14 @@ const shardsIn = (name: string, shards: number, places: Place[]): Record<string,
   );
 
 /** Returns the observed role of each member, omitting members whose role is unknown. */
-const rolesIn = (seen: Record<string, { role?: string }>): Record<string, string> =>
-  Object.fromEntries(Object.entries(seen).flatMap(([member, { role }]) => (role ? [[member, role]] : [])));
+const rolesByMember = (observed: Record<string, { role?: string }>): Record<string, string> =>
+  Object.fromEntries(Object.entries(observed).flatMap(([member, { role }]) => (role ? [[member, role]] : [])));
 
 /**
  * Returns the placement of each member. A member's name permanently identifies its shard, whichever member is the
  * primary. Consecutive members of a shard are in different zones, and so are the first members of consecutive shards.
  */
-function placesOf(cluster: string, args: RedisClusterArgs): Place[] {
+function memberPlacements(cluster: string, args: RedisClusterArgs): Place[] {
   const { shards, replicasPerShard = 1, without = [] } = args;
   return Array.from({ length: shards }, (_, index) => {
     const group = `${cluster}-${index + 1}`;
@@ -270,7 +270,7 @@ function placesOf(cluster: string, args: RedisClusterArgs): Place[] {
   }).flat();
 }
 
-const kind: Kind<RedisClusterArgs> = {
+const validation: Kind<RedisClusterArgs> = {
   size: ["shards", "replicasPerShard"],
   own: [
     "vendor",
@@ -283,8 +283,8 @@ const kind: Kind<RedisClusterArgs> = {
     "formerPasswords",
     "packages",
   ],
-  wrongTogether: wrongReplicas,
-  membersOf: (cluster, args) => placesOf(cluster, args).map(({ name }) => name),
+  wrongTogether: replicaCountErrors,
+  membersOf: (cluster, args) => memberPlacements(cluster, args).map(({ name }) => name),
   namingOf: (cluster) => ({
     words: `${cluster}-1-1, ${cluster}-1-2, ${cluster}-2-1 and so on`,
     pattern: new RegExp(`^${cluster}-[1-9][0-9]*-[1-9][0-9]*$`),
@@ -292,7 +292,7 @@ const kind: Kind<RedisClusterArgs> = {
 };
 
 /** Returns an error for shards without replicas, unless `allowUnsafe` accepts that risk. */
-function wrongReplicas({ replicasPerShard = 1, allowUnsafe = [] }: RedisClusterArgs): string[] {
+function replicaCountErrors({ replicasPerShard = 1, allowUnsafe = [] }: RedisClusterArgs): string[] {
   if (replicasPerShard > 0 || allowUnsafe.includes(Unsafe.NoReplicas)) return [];
   return [
     `replicasPerShard must be at least 1; it is 0, so a shard is unavailable while its only server is down, and its keys are lost if its volume is lost. To accept this risk, set allowUnsafe: ["${Unsafe.NoReplicas}"]`,

@@ -7,7 +7,7 @@ import type { CommonArgs } from "./spec";
 type Args = CommonArgs & { recovery?: { from: string } };
 
 /** A cluster's naming scheme for members: examples for error messages, and a pattern that every name matches. */
-interface Naming {
+interface MemberNaming {
   words: string;
   pattern: RegExp;
 }
@@ -22,7 +22,7 @@ export interface Kind<KindArgs extends Args> {
   wrongTogether: (args: KindArgs, cluster: string) => string[];
   /** Returns the names of all members. */
   membersOf: (cluster: string, args: KindArgs) => string[];
-  namingOf: (cluster: string) => Naming;
+  namingOf: (cluster: string) => MemberNaming;
 }
 
 /**
@@ -35,17 +35,18 @@ export function refuseArguments<KindArgs extends Args>(
   args: KindArgs,
   kind: Kind<KindArgs>,
 ): pulumi.Output<void>[] {
-  const late = refuse(cluster, args, kind.size, kind.own);
-  const wrong = wrongName(cluster);
+  const deferredChecks = refuse(cluster, args, kind.size, kind.own);
+  const invalid = clusterNameErrors(cluster);
   // Member names are derived from the cluster's name, so check them only if that name is valid.
-  if (wrong.length === 0) wrong.push(...wrongMembers(kind.membersOf(cluster, args), kind.namingOf(cluster), args));
-  refuseAll(cluster, [...kind.wrongTogether(args, cluster), ...wrong]);
+  if (invalid.length === 0)
+    invalid.push(...memberReferenceErrors(kind.membersOf(cluster, args), kind.namingOf(cluster), args));
+  refuseAll(cluster, [...kind.wrongTogether(args, cluster), ...invalid]);
   if (typeof args.access.privateKey === "string") publicHalf(cluster, args.access.privateKey);
-  return late;
+  return deferredChecks;
 }
 
 /** Returns an error if the cluster's name cannot be used in the host names of its servers. */
-const wrongName = (name: string): string[] =>
+const clusterNameErrors = (name: string): string[] =>
   /^[a-z][a-z0-9-]{0,50}$/.test(name)
     ? []
     : [
@@ -53,47 +54,47 @@ const wrongName = (name: string): string[] =>
       ];
 
 /** Returns errors for the arguments that refer to members by name. */
-function wrongMembers(members: string[], naming: Naming, args: Args): string[] {
+function memberReferenceErrors(members: string[], naming: MemberNaming, args: Args): string[] {
   const { forget = [], replace = [], access, recovery } = args;
   const hostKeys = isLater(access.hostKeys) ? {} : ((access.hostKeys as object | undefined) ?? {});
   return [
-    ...misnamed("without", args.without ?? [], naming),
-    ...misnamed("forget", forget, naming),
-    ...misnamed("recovery.from", recovery ? [recovery.from] : [], naming),
-    ...forgottenButWanted(forget.filter((member) => members.includes(member))),
-    ...severalReplaced(replace),
-    ...absent("memberOverrides", Object.keys(args.memberOverrides ?? {}), members),
-    ...absent("replace", replace, members),
-    ...absent("access.hostKeys", Object.keys(hostKeys), members),
+    ...malformedNameErrors("without", args.without ?? [], naming),
+    ...malformedNameErrors("forget", forget, naming),
+    ...malformedNameErrors("recovery.from", recovery ? [recovery.from] : [], naming),
+    ...forgetErrors(forget.filter((member) => members.includes(member))),
+    ...replaceErrors(replace),
+    ...unknownMemberErrors("memberOverrides", Object.keys(args.memberOverrides ?? {}), members),
+    ...unknownMemberErrors("replace", replace, members),
+    ...unknownMemberErrors("access.hostKeys", Object.keys(hostKeys), members),
   ];
 }
 
 /** Returns an error for names that do not match the cluster's naming scheme. */
-function misnamed(argument: string, names: string[], { words, pattern }: Naming): string[] {
-  const wrong = names.filter((name) => !pattern.test(name));
-  return wrong.length > 0
-    ? [`${argument} must use valid member names; it lists ${wrong.join(", ")}, but members are named ${words}`]
+function malformedNameErrors(argument: string, names: string[], { words: examples, pattern }: MemberNaming): string[] {
+  const invalid = names.filter((name) => !pattern.test(name));
+  return invalid.length > 0
+    ? [`${argument} must use valid member names; it lists ${invalid.join(", ")}, but members are named ${examples}`]
     : [];
 }
 
 /** Returns an error for names that are not current members of the cluster. */
-function absent(argument: string, names: string[], members: string[]): string[] {
-  const wrong = names.filter((name) => !members.includes(name));
-  return wrong.length > 0
+function unknownMemberErrors(argument: string, names: string[], members: string[]): string[] {
+  const invalid = names.filter((name) => !members.includes(name));
+  return invalid.length > 0
     ? [
-        `${argument} must refer to current members; it lists ${wrong.join(", ")}, but the members are ${members.join(", ")}`,
+        `${argument} must refer to current members; it lists ${invalid.join(", ")}, but the members are ${members.join(", ")}`,
       ]
     : [];
 }
 
-const forgottenButWanted = (names: string[]): string[] =>
+const forgetErrors = (names: string[]): string[] =>
   names.length > 0
     ? [
         `forget must list only leaving members; it lists ${names.join(", ")}, which the cluster still includes. Add the name to without, or lower members`,
       ]
     : [];
 
-const severalReplaced = (names: string[]): string[] =>
+const replaceErrors = (names: string[]): string[] =>
   names.length > 1
     ? [
         `replace must list only one member, so that the cluster can tolerate another failure; it lists ${names.join(", ")}. List the next one after \`pulumi up\``,

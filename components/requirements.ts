@@ -19,8 +19,8 @@ export interface Planned {
  * nothing is created or changed if a check fails.
  */
 export function createRequirements(spec: ClusterSpec, document: Document, planned: Planned): Requirements {
-  const { name, component: parent, places, args, late } = spec;
-  const { servers, grouped, keyPairName, publicKey, before } = planned;
+  const { name, component: parent, places, args, late: deferredChecks } = spec;
+  const { servers, grouped, keyPairName, publicKey, before: previous } = planned;
   const members = places.map((place) => place.name);
   const replace = args.replace?.length ? args.replace : undefined;
   return new Requirements(
@@ -32,9 +32,9 @@ export function createRequirements(spec: ClusterSpec, document: Document, planne
       ...(places.some(({ group }) => group !== name) ? { groups: grouped } : {}),
       servers,
       document,
-      facts: factsOf(args, { members, replace, servers, keyPairName, before }, parent),
-      late: pulumi.all([late, publicKey]),
-      before: pulumi.secret(before),
+      facts: factsOf(args, { members, replace, servers, keyPairName, before: previous }, parent),
+      late: pulumi.all([deferredChecks, publicKey]),
+      before: pulumi.secret(previous),
     },
     { parent },
   );

@@ -16,17 +16,17 @@ export function createSafeguards(
   spec: ClusterSpec,
   document: ClusterArgs,
   members: MemberResources[],
-  before: Promise<Before>,
+  previous: Promise<Before>,
 ): ClusterArgs["journal"] {
   const cluster = `${document.datastore}/${spec.name}`;
   const guards = createGuards(spec, cluster, members);
   const { revision, current, earlier, authorities } = new Journal(
     spec.name,
-    { cluster, document, before: pulumi.secret(before) },
+    { cluster, document, before: pulumi.secret(previous) },
     { parent: spec.component, dependsOn: guards },
   );
-  const returned = before.then((last) => last.cluster?.revision as number | undefined);
-  const clusterExists = before.then((last) => last.cluster !== undefined);
+  const returned = previous.then((last) => last.cluster?.revision as number | undefined);
+  const clusterExists = previous.then((last) => last.cluster !== undefined);
   return { revision, current, earlier, authorities, returned, clusterExists };
 }
 

@@ -1,5 +1,5 @@
 /** The stack trace limit while resources are being registered. */
-const frames = 3;
+const shortTraceLimit = 3;
 
 /**
  * Calls `register` with a short stack trace limit. Pulumi captures a trace for every property of every resource, in
@@ -8,7 +8,7 @@ const frames = 3;
  */
 export function withShortTraces<Registered>(register: () => Registered): Registered {
   const limit = Error.stackTraceLimit;
-  if (!process.env.PULUMI_DEBUG_PROMISE_LEAKS) Error.stackTraceLimit = Math.min(limit, frames);
+  if (!process.env.PULUMI_DEBUG_PROMISE_LEAKS) Error.stackTraceLimit = Math.min(limit, shortTraceLimit);
   try {
     return register();
   } finally {

@@ -140,13 +140,13 @@ export class VerticaCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: VerticaClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const late = opts?.urn ? [] : refuseArguments(clusterName, args as Checked, kind);
-    const given = opts?.urn ? args : withSecrets(args);
-    super("pulumi-openstack-datastores:index:VerticaCluster", name, given, movable(opts));
+    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args as ValidatedArgs, validation);
+    const securedArgs = opts?.urn ? args : withSecrets(args);
+    super("pulumi-openstack-datastores:index:VerticaCluster", name, securedArgs, movable(opts));
     if (opts?.urn) return;
-    const { packages, ...shared } = given;
-    const { version, license, configuration = {}, memberConfiguration = {}, recovery } = given;
-    const kSafety = given.kSafety ?? mostSafety(given.members);
+    const { packages, ...shared } = securedArgs;
+    const { version, license, configuration = {}, memberConfiguration = {}, recovery } = securedArgs;
+    const kSafety = securedArgs.kSafety ?? maxKSafety(securedArgs.members);
     const common = createCluster({
       name: clusterName,
       resource: name,
@@ -157,10 +157,10 @@ export class VerticaCluster extends pulumi.ComponentResource {
       own: {
         datastore: "vertica",
         options: { version, ...packages, license, kSafety, configuration, memberConfiguration },
-        rootPassword: given.dbadminPassword,
+        rootPassword: securedArgs.dbadminPassword,
         recovery,
       },
-      late,
+      late: deferredChecks,
     });
     const outputs = { ...common.outputs, dbadminPassword: common.password, serverGroupId: common.serverGroupIds[0]! };
     Object.assign(this, outputs);
@@ -169,18 +169,18 @@ export class VerticaCluster extends pulumi.ComponentResource {
 }
 
 /** Vertica's arguments, typed for the shared validation code. The cast is safe because that code ignores `packages`. */
-type Checked = VerticaClusterArgs & ClusterArgs;
+type ValidatedArgs = VerticaClusterArgs & ClusterArgs;
 
 const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({
-  ...sealed(args as Checked),
+  ...sealed(args as ValidatedArgs),
   dbadminPassword: args.dbadminPassword && pulumi.secret(args.dbadminPassword),
   license: args.license && pulumi.secret(args.license),
 });
 
 /** Returns the highest K-safety that this number of members allows. */
-const mostSafety = (members: number): number => Math.min(2, Math.floor((members - 1) / 2));
+const maxKSafety = (members: number): number => Math.min(2, Math.floor((members - 1) / 2));
 
-const kind: Kind<Checked> = {
+const validation: Kind<ValidatedArgs> = {
   ...numbered,
   own: [
     "packages",
@@ -192,15 +192,19 @@ const kind: Kind<Checked> = {
     "dbadminPassword",
     "recovery",
   ],
-  wrongTogether: (args, cluster) => [...wrongSafety(args), ...wrongSoftware(args), ...wrongSettings(args, cluster)],
+  wrongTogether: (args, cluster) => [
+    ...kSafetyErrors(args),
+    ...packageAndLicenseErrors(args),
+    ...configurationErrors(args, cluster),
+  ],
 };
 
 /**
  * Returns an error if there are too few members for the K-safety, or if it is 0 and `allowUnsafe` does not accept that
  * risk.
  */
-function wrongSafety({ members, kSafety = mostSafety(members), allowUnsafe = [] }: Checked): string[] {
-  if ([1, 2].includes(kSafety) && kSafety > mostSafety(members))
+function kSafetyErrors({ members, kSafety = maxKSafety(members), allowUnsafe = [] }: ValidatedArgs): string[] {
+  if ([1, 2].includes(kSafety) && kSafety > maxKSafety(members))
     return [
       `kSafety cannot be ${kSafety} with fewer than ${2 * kSafety + 1} members; the cluster has ${members}. Add members, or omit kSafety`,
     ];
@@ -211,7 +215,7 @@ function wrongSafety({ members, kSafety = mostSafety(members), allowUnsafe = [] 
   ];
 }
 
-const wrongSoftware = ({ packages, members, license, upgradeTrigger }: Checked): string[] =>
+const packageAndLicenseErrors = ({ packages, members, license, upgradeTrigger }: ValidatedArgs): string[] =>
   [
     packages?.deb === undefined &&
       "packages.deb must be the path of Vertica's .deb on the image, or its URL; it is missing. Get the package from the vendor, because it cannot be redistributed",
@@ -220,19 +224,19 @@ const wrongSoftware = ({ packages, members, license, upgradeTrigger }: Checked):
       `license must be given for more than 3 members; the cluster has ${members}, and the Community Edition allows 3`,
     upgradeTrigger !== undefined &&
       "upgradeTrigger cannot be used with Vertica, which has no apt repository. To upgrade, change `version` and `packages`",
-  ].filter((wrong) => wrong !== false);
+  ].filter((error) => error !== false);
 
-function wrongSettings(
-  { members, without, memberConfiguration = {}, dbadminPassword }: Checked,
+function configurationErrors(
+  { members, without, memberConfiguration = {}, dbadminPassword }: ValidatedArgs,
   cluster: string,
 ): string[] {
   const names = memberNames(cluster, members, without);
-  const strangers = Object.keys(memberConfiguration).filter((name) => !names.includes(name));
+  const unknownMembers = Object.keys(memberConfiguration).filter((name) => !names.includes(name));
   return [
-    strangers.length > 0 &&
-      `memberConfiguration must refer to current members; it lists ${strangers.join(", ")}, but the members are ${names.join(", ")}`,
+    unknownMembers.length > 0 &&
+      `memberConfiguration must refer to current members; it lists ${unknownMembers.join(", ")}, but the members are ${names.join(", ")}`,
     typeof dbadminPassword === "string" &&
       !/^[ -~]{8,100}$/.test(dbadminPassword) &&
       "dbadminPassword must have 8 to 100 printable ASCII characters",
-  ].filter((wrong) => wrong !== false);
+  ].filter((error) => error !== false);
 }
