@@ -28,12 +28,26 @@ export function allowReplacements(cluster: Document, replace: string[] = [], bef
 /** Counts one replacement, and refuses it if the run has checked no more. */
 export function countReplacement(state: Outputs): void {
   const allowance = allowances.get(journalIdOf(state));
-  if (allowance && ++allowance.used <= replaceableMembers(state, allowance).length) return;
+  if (!allowance) return refuseIfProtected(state);
+  if (++allowance.used <= replaceableMembers(state, allowance).length) return;
   refuse(
     `cannot replace a server, port or volume of ${state.owner.cluster} unless its member is in \`replace\`, because only ` +
-      "that checks whether the cluster can spare the member. Run `pulumi up` without --replace and --target, after " +
+      "that checks whether the cluster can spare the member. Run `pulumi up` without --replace, after " +
       "`pulumi state untaint` if a resource is tainted. To get a new server, add its member to `replace`. If the " +
       "member is already there, remove it, run `pulumi up`, and add it again",
+  );
+}
+
+/**
+ * Handles a command that skips the Requirements resource. `up --target-replace` and `destroy --target` make the same call,
+ * so only `deletionProtection` can decide.
+ */
+function refuseIfProtected({ owner, deletionProtection }: Outputs): void {
+  if (!deletionProtection) return;
+  refuse(
+    `cannot delete or replace a targeted server, port or volume, because ${owner.cluster} is protected from deletion. ` +
+      "To get a new server, add its member to `replace` and run `pulumi up` without targets. To delete the cluster, " +
+      "set deletionProtection to false, run `pulumi up`, then destroy",
   );
 }
 

@@ -85,13 +85,23 @@ describe("refusals and their remedies, with the real engine", function () {
   });
 
   for (const [type, flag, refusal] of [
-    ["Instance", "--target-replace", unchecked],
+    ["Instance", "--target-replace", /cannot delete or replace a targeted server.*db is protected from deletion/],
     ["VolumeAttach", "--replace", unchecked],
     ["MemberGuard", "--replace", /cannot delete the server and volume of db-2/],
   ] as const)
     slow(`refuses ${flag} on ${type}, and the next run has nothing to do`, () =>
       assertRefusesReplacing(type, flag, refusal),
     );
+
+  it("destroys a cluster with --target once it is not protected", async () => {
+    const stack = await deployed("galera", { ...base, more: { deletionProtection: false } });
+    const flags = [`--target=${urnsOf(stack, "GaleraCluster")[0]}`, "--target-dependents"];
+    assertOutcome(
+      await stack.run(["destroy", "--yes", "--skip-preview", ...flags], undefined, { ownProcesses: true }),
+      "succeeded",
+    );
+    assertCloudIsEmpty(stack);
+  });
 
   slow("refuses a new port under a running server, until the member is in `replace`", async () => {
     const stack = await deployed("galera", base);

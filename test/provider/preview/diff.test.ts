@@ -2,6 +2,7 @@ import { deepEqual, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
 import fc from "fast-check";
 import { diff } from "../../../provider/lifecycle";
+import { diff as diffDocument } from "../../../provider/preview/diff";
 import { running } from "../datastores/cassandra/model";
 import { all, sight, type Seen } from "../datastores/galera/model";
 import { known, of } from "../../support/document";
@@ -511,7 +512,7 @@ describe("diff", () => {
 
   it("takes unknown members for no change, as `destroy --target` asks", async () => {
     for (const status of ["ready", "failed"] as const)
-      deepEqual(await diff("orders", stored({}, status), { ...known, members: runtime.unknownValue }), {});
+      deepEqual(await diffDocument("orders", stored({}, status), { ...known, members: runtime.unknownValue }), {});
   });
 
   it("says of settings and servers that are not known yet that it does not know what follows from them", async () => {
@@ -529,7 +530,7 @@ describe("diff", () => {
   it("takes unknown values at any depth", () =>
     fc.assert(
       fc.asyncProperty(withUnknown(known, ["datastore", "owner"]), async (news) => {
-        deepEqual(await diff("orders", healthy, news as never), {});
+        deepEqual(await diffDocument("orders", healthy, news as never), {});
       }),
       { numRuns: 100 },
     ));
