@@ -1,28 +1,30 @@
-import { Server } from "node:net";
+import { createServer, type Http2Server, type IncomingHttpHeaders } from "node:http2";
 
-/** How the engine calls a provider on the first Ctrl-C, and before it ends. */
-const path = "/pulumirpc.ResourceProvider/Cancel";
+/** The gRPC method that the engine calls on the first Ctrl-C, and before it exits. */
+const cancelMethod = "/pulumirpc.ResourceProvider/Cancel";
 
-let listening = false;
-let asked = false;
+let isWatching = false;
+let isCancelled = false;
 
 /**
- * Whether the engine has asked for an end, as it does on the first Ctrl-C: it then waits until what is under way has
- * ended, and would wait for hours. Pulumi's SDK takes that call and tells nobody, so it is heard on the process's own
- * server. Where there is none, such as in the command line, nobody asks.
+ * Whether the engine has cancelled the run. After the first Ctrl-C it waits for running operations, which can take hours.
+ * Always false in a process without a gRPC server, such as the command line.
  */
 export function isAskedToEnd(): boolean {
-  if (!listening) listen();
-  return asked;
+  if (!isWatching) watchForCancel();
+  return isCancelled;
 }
 
-function listen(): void {
-  listening = true;
-  // Node's own list of what is open: its documentation knows no other way to a server that somebody else has made.
-  const { _getActiveHandles: handles } = process as unknown as { _getActiveHandles?: () => unknown[] };
-  for (const server of handles?.call(process) ?? [])
-    if (server instanceof Server)
-      server.on("stream", (_, headers: Record<string, unknown>) => {
-        asked ||= headers[":path"] === path;
-      });
+/**
+ * Watches the `stream` event of every HTTP/2 server in this process. Pulumi's SDK answers the Cancel call without telling
+ * dynamic providers, and it does not expose its server, so the event is taken from the servers' common prototype.
+ */
+function watchForCancel(): void {
+  isWatching = true;
+  const prototype = Object.getPrototypeOf(createServer()) as Http2Server;
+  const emit = prototype.emit as (this: Http2Server, event: string | symbol, ...args: unknown[]) => boolean;
+  prototype.emit = function (this: Http2Server, event: string | symbol, ...args: unknown[]): boolean {
+    if (event === "stream") isCancelled ||= (args[1] as IncomingHttpHeaders)[":path"] === cancelMethod;
+    return emit.call(this, event, ...args);
+  };
 }
