@@ -11,7 +11,7 @@ type Say = (line: string) => void;
 /** Asks the database of a member as its administrator. */
 export const client = (clusters: Outputs[], member: string, words: string[], say: Say): Promise<string> =>
   alone(clusters, member, say, ({ cluster }, guest) =>
-    byName(clusterOf(clusters, member).datastore).command(cluster, guest, words),
+    byName(clusterOf(clusters, member).datastore).cli.command(cluster, guest, words),
   );
 
 /** Has the database of a member do what comes from a stream of any length, and writes what it answers to another. */
@@ -22,7 +22,7 @@ export async function load(
   say: Say,
 ): Promise<void> {
   const { datastore } = clusterOf(clusters, member);
-  const { reads } = byName(datastore);
+  const { stdinCommand: reads } = byName(datastore).cli;
   if (reads === undefined)
     throw new Refused(
       `${datastore} is told commands by words, not by standard input`,

@@ -26,7 +26,7 @@ export async function logs(
   try {
     await guests.reach(member);
     process.once("SIGINT", end);
-    const { unit } = byName(state.datastore).needs(cluster.want.options, member);
+    const { unit } = byName(state.datastore).requirements(cluster.want.options, member);
     const options = [`--unit=${unit}`, `--lines=${lines}`];
     if (follow) options.push("--follow");
     await guests.follow(member, sh`journalctl --quiet --no-pager ${options}`, to, until.signal);

@@ -1,3 +1,5 @@
+import { desiredState } from "../provider/core/desired";
+import { planCluster } from "../provider/core/plan";
 import { byName } from "../provider/datastores";
 import type { AnyDatastore, Report } from "../provider/datastores/datastore";
 import type { Cluster } from "../provider/member/cluster";
@@ -8,7 +10,7 @@ import { mountPoint, usage } from "../provider/guest/volume";
 import type { Access, Outputs } from "../provider/document/inputs";
 import { dueOf, givenBefore } from "../provider/cloud/machines";
 import { describe } from "../provider/planning/step";
-import { observe, wantedOf } from "../provider/run/reconcile";
+import { observe } from "../provider/run/reconcile";
 import { names, type Member } from "../provider/planning/topology";
 import { everyone, flags, reached, type Where } from "./stack";
 
@@ -131,7 +133,7 @@ async function forecast(it: AnyDatastore, cluster: Cluster<unknown>, state: Outp
   const seen = await observe(it, cluster);
   const due = dueOf(names(state), givenBefore(state.members, state), state.servers);
   try {
-    return { lines: describe(it.plan({ ...wantedOf(cluster.want), due }, seen)) };
+    return { lines: describe(planCluster(it, desiredState(cluster.want, { due }), seen).steps) };
   } catch (error) {
     if (error instanceof Refused) return { lines: [], refused: error.message };
     throw error;
@@ -152,7 +154,7 @@ async function look(at: Looked, member: Member): Promise<{ status: MemberStatus;
   const known = { name, address, leaving: !names(state).includes(name) };
   try {
     const guest = await cluster.guest(name);
-    const [report, disk = null] = await Promise.all([it.report(cluster, member), usage(guest)]);
+    const [report, disk = null] = await Promise.all([it.cli.report(cluster, member), usage(guest)]);
     const { role, state: says, lag, version = null } = report;
     const measures = lag ? { words: lag.words, ...lag.measures } : null;
     return {

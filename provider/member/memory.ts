@@ -1,25 +1,50 @@
-import { kept as withoutDefaults } from "../security/authorities";
 import type { Hidden, MemberSight, Prepared, Sights } from "./sight";
 
-/** Stands for a member that could not be reached. */
+/** Pure facts about a datastore's members, from which the core predicts their statuses without SSH. */
+export interface Model<Status> {
+  /** The status of a new server with an empty volume. */
+  newServer: Status;
+  /** Returns the status of a healthy member. It keeps the fields of `last` that a restart would not change. */
+  healthy(name: string, members: string[], last?: Status): Status;
+  /** Returns the status of a member after its cluster was shut down cleanly. */
+  stopped(name: string, members: string[]): Status;
+  /** Returns a member's status after its server is replaced and its volume is kept. */
+  afterServerReplaced(status: Status): Status;
+  /** Whether the member answers clients. */
+  isServing(status: Status): boolean;
+  /** Whether the member belongs to a running cluster. The default is `isServing`. */
+  isClustered?(status: Status): boolean;
+  /** Whether the member becomes healthy without any step, given time. */
+  recoversByItself(status: Status): boolean;
+  /** Whether the member has data, or may have. */
+  holdsData(status: Status): boolean;
+  /** Returns the fields that change by themselves. They are not stored, because every refresh would show them. */
+  volatileFields(status: Status, all: Sights<Status>): string[];
+  /** Makes the assumed statuses consistent with each other, for example by electing primaries. */
+  settle(assumed: Sights<Status>, stored: Record<string, Status | undefined>): Record<string, Status>;
+  /** Returns the statuses of the remaining members after `lost` have lost their volumes. By default they are unchanged. */
+  afterLoss?(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status>;
+}
+
+/** Returns the status of a member that could not be reached. */
 export const unreachable = (why: string): Hidden => ({ is: "unreachable", why });
 
-/** Says why a member could not be seen; undefined when it was. */
+/** Returns the reason why a member was unreachable, or undefined if it was reached. */
 export const unseen = (sight: MemberSight): string | undefined => (sight.is === "unreachable" ? sight.why : undefined);
 
-/** What a state has of its members. A datastore saw it, and gets it back. */
+/** Returns the members' statuses that are stored in a cluster's outputs. */
 export const sightsIn = ({ seen }: { seen: Record<string, unknown> }): Record<string, MemberSight> =>
   seen as Record<string, MemberSight>;
 
-/** What is known of a new server with a new volume. */
+/** The host status of a new server with an empty volume. */
 export const unprepared = { installed: false, mounted: false, configured: false, hasHadData: false, left: false };
 
-/** What is known of a member that lacks nothing. */
+/** The host status of a member that is fully set up. */
 export const prepared = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
 
 /**
- * What is known of a member once its server was made again over its volume: the marks on the volume, and the version
- * that its data were opened by. All else was on the server's own disk.
+ * Returns the host status after a server is replaced. Only the volume's markers and the version that last opened the
+ * data survive, because everything else was on the root disk.
  */
 export function marksOnVolume<Held>({
   hasHadData,
@@ -37,7 +62,7 @@ export function marksOnVolume<Held>({
   };
 }
 
-/** Those of the named fields that a sight has, in this order. */
+/** Picks the given fields from a status, in this order, and skips those that are undefined. */
 export const fieldsOf = <Sight extends object, Key extends keyof Sight>(
   sight: Sight,
   keys: readonly Key[],
@@ -47,8 +72,8 @@ export const fieldsOf = <Sight extends object, Key extends keyof Sight>(
     Key
   >;
 
-/** What a member that comes back still shows of what was last seen of it, whatever its database. */
-const lasting = [
+/** The fields that survive a restart in every datastore. */
+const persistentFields = [
   "installed",
   "mounted",
   "configured",
@@ -60,55 +85,27 @@ const lasting = [
   "writtenBy",
 ] as const;
 
-/** What a member that comes back still shows of what was last seen of it. `own` are the fields of its datastore alone. */
+/** Picks the fields of a status that survive a restart: the common ones, and the datastore's `extra` ones. */
 export const lastingOf = <Sight extends Prepared, Key extends keyof Sight>(
   sight: Sight,
-  own: readonly Key[],
-): Pick<Sight, Key | (typeof lasting)[number]> => fieldsOf(sight, [...lasting, ...own]);
+  extra: readonly Key[],
+): Pick<Sight, Key | (typeof persistentFields)[number]> => fieldsOf(sight, [...persistentFields, ...extra]);
 
-/**
- * What is remembered of members until the next run, without `news`: fields that change by themselves, which a refresh
- * would show each time.
- */
-export const remembered = <Sight extends MemberSight>(
-  seen: Record<string, Sight>,
-  news: readonly string[],
-): Record<string, Sight> =>
-  Object.fromEntries(
-    Object.entries(seen).map(([name, sight]) => {
-      const lasting = Object.fromEntries(Object.entries(sight).filter(([key]) => !news.includes(key))) as Sight;
-      return [name, withoutDefaults(sight.is === "up" ? lasting : sight)];
-    }),
-  );
+/** A status in which `data` is a boolean, as it is in every datastore but Galera. */
+type SimpleStatus<Held> =
+  Hidden | (Prepared & { held?: Held } & ({ is: "down"; data: boolean } | { is: "starting" | "silent" | "up" }));
 
-/** What a datastore says of its members, so that a preview can assume how they are. */
-interface Assumptions<Sight> {
-  /** What is seen of a new server. */
-  blank: Sight;
-  /** Whether a member takes part in a cluster that runs. */
-  isIn(sight: Sight): boolean;
-  /** Whether a member will take part by itself, once it had its time. */
-  comes(sight: Sight): boolean;
-  /** A member that takes part and lacks nothing but what was last seen to be missing. */
-  well(name: string, sight?: Sight): Sight;
-}
+const newServer = { is: "down" as const, data: false, ...unprepared };
 
-/**
- * What a preview takes members for: as last seen, and well where nothing is known. While a cluster runs, a member that
- * was on its way into it is taken for well too: `up` looks for itself. A member that never could be seen is new, or has
- * still to leave.
- */
-export function assumed<Sight extends MemberSight>(
-  names: string[],
-  seen: Record<string, Sight | undefined>,
-  leaving: string[],
-  { blank, isIn, comes, well }: Assumptions<Sight>,
-): Sights<Sight> {
-  const ran = names.some((name) => seen[name] === undefined || isIn(seen[name]));
-  return names.map((name) => {
-    const sight = seen[name];
-    if (sight === undefined) return [name, well(name)];
-    if (sight.is === "unreachable") return [name, ran && leaving.includes(name) ? well(name) : blank];
-    return [name, ran && comes(sight) ? well(name, sight) : sight];
-  });
-}
+/** The parts of a model that most datastores share. */
+export const defaultModel = {
+  newServer,
+  stopped: () => ({ is: "down" as const, data: true, ...prepared, held: true as const }),
+  afterServerReplaced<Held>(status: SimpleStatus<Held>) {
+    if (!("installed" in status)) return status.is === "foreign" ? status : newServer;
+    return { is: "down" as const, data: status.is === "down" ? status.data : true, ...marksOnVolume(status) };
+  },
+  isServing: ({ is }: MemberSight): boolean => is === "up",
+  recoversByItself: ({ is }: MemberSight): boolean => is === "starting",
+  holdsData: (status: SimpleStatus<unknown>): boolean => status.is !== "down" || status.data || status.hasHadData,
+};

@@ -53,8 +53,10 @@ export interface Topology<Options> {
 }
 
 /** What a planner is asked for: names only. */
-export interface Wanted {
+export interface Wanted<Options = unknown> {
   members: string[];
+  /** The datastore's options. Undefined while they are unknown in a preview. */
+  options?: Options;
   /** Leaving members that can never be seen again: their absence is taken for their end, when the cluster agrees. */
   forget?: string[];
   /** Names of the authorities that all are to trust, and of which the first is to sign. */
@@ -70,6 +72,8 @@ export interface Wanted {
   recovery?: Recovery;
   /** How many members may be away at a time. Default: 1. */
   maxUnavailable?: number;
+  /** Whether one member gets a change first, and the others only in the next run. */
+  canary?: boolean;
   /** Left out it is to run. */
   state?: State;
 }

@@ -106,12 +106,12 @@ export const forbiddenChange = (olds: Outputs, news: Raw, keys: string[]): strin
 function changedForEver(olds: Outputs, news: Raw): string | undefined {
   if (olds.status === "failed") return undefined;
   const { cluster } = olds.owner;
-  const { frozen, lasting, options: schema } = byName(olds.datastore);
+  const { immutable, checkChange, schema } = byName(olds.datastore).options;
   const why = hasUnknown(news.options)
     ? undefined
-    : lasting?.(optionsOf(schema, olds.options), optionsOf(schema, (news as Document).options));
+    : checkChange?.(optionsOf(schema, olds.options), optionsOf(schema, (news as Document).options));
   if (why !== undefined) return `${cluster}: ${why}`;
-  const changed = differing(olds.options, news.options).filter((key) => frozen.includes(key));
+  const changed = differing(olds.options, news.options).filter((key) => immutable.includes(key));
   if (changed.length === 0) return undefined;
   const given = changed.map((key) => argument(olds, `options.${key}`)).join(", ");
   return `${cluster}: changing ${given} of a cluster that runs cannot be done by this version; set it back`;

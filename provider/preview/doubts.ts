@@ -19,7 +19,7 @@ function doubtsAbout({ datastore, options }: Asked, before: Asked | undefined): 
   const settings = settingsIn(options).filter((setting) => !had.includes(setting));
   if (settings.length === 0) return [];
   const { vendor, version = versionIn(before?.seen) } = softwareOf(options);
-  return byName(datastore as string).doubts(settings, { vendor, version });
+  return byName(datastore as string).options.unknownSettings?.(settings, { vendor, version }) ?? [];
 }
 
 /** Names are known where values are not yet. */

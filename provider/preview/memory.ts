@@ -7,7 +7,10 @@ import type { Memory } from "../guest/machine";
  * Options that are not known yet need nothing.
  */
 export function memoryOf({ datastore, options: given }: Raw, members: string[], isNew: boolean): Memory | undefined {
-  const { options, needs } = byName(datastore as string);
+  const {
+    options: { schema: options },
+    requirements: needs,
+  } = byName(datastore as string);
   const { data } = options.safeParse(given);
   if (data === undefined) return undefined;
   const all = members.map((name) => {

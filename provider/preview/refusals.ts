@@ -44,7 +44,7 @@ const hasAlready = (before: Raw | undefined, news: Raw, { property }: dynamic.Ch
 /** What the schemas refuse of a document. What is not known yet is judged later. */
 function wrongParts(news: Raw): Wrong {
   const schemas = {
-    options: byName(news.datastore as string).options,
+    options: byName(news.datastore as string).options.schema,
     access: inputs.shape.access,
     rootPassword: inputs.shape.rootPassword,
     formerPasswords: inputs.shape.formerPasswords,
@@ -78,7 +78,7 @@ function repeatedPasswords(document: Raw): Wrong {
 function tooManyAway(news: Document): Wrong {
   const { maxUnavailable = 1 } = news.rollout ?? {};
   if (maxUnavailable === 1 || unknownMembers(news as unknown as Raw)) return [];
-  const { most, because } = byName(news.datastore).mayBeAway(names(news));
+  const { most, because } = byName(news.datastore).disruption.maxUnavailable(names(news));
   if (maxUnavailable <= most) return [];
   return [
     {

@@ -1,15 +1,17 @@
-import { only, recalled, rotates } from "../security/authorities";
+import { only, recalled } from "../security/authorities";
 import type { Document } from "../document/changes";
+import { desiredState } from "../core/desired";
+import { planCluster } from "../core/plan";
+import { assumeStatuses, stoppedStatuses } from "../core/predict";
 import { byName } from "../datastores";
-import { outdatedBy } from "../datastores/outdated";
+import { outdatedBy } from "../core/pending";
 import { Refused } from "../errors";
-import { softwareOf } from "../planning/versions";
-import type { Inputs, Outputs } from "../document/inputs";
+import { optionsOf, type Inputs, type Outputs } from "../document/inputs";
 import { admission, changesKey, dismissal } from "../security/keys";
 import { dueOf, givenBefore } from "../cloud/machines";
 import type { Passwords } from "../security/passwords";
 import { describe, type Step } from "../planning/step";
-import { dueWithout, isWell, keptBack, takesAway, without } from "../planning/rollout";
+import { isWell, takesAway } from "../planning/rollout";
 import { names } from "../planning/topology";
 import { sightsIn, unreachable } from "../member/memory";
 import type { MemberSight, Sights } from "../member/sight";
@@ -67,11 +69,17 @@ export function planFromState(olds: Last, news: Document): Forecast {
 }
 
 /** Returns the steps that create a cluster on new servers. */
-export function stepsOfCreation(wanted: Document): Step[] {
-  const members = names(wanted);
-  const { plan, blank } = byName(wanted.datastore);
-  return plan({ members, authorities: wanted.authorities }, Object.fromEntries(members.map((name) => [name, blank])));
+export function stepsOfCreation(document: Document): Step[] {
+  const { members, authorities } = document;
+  const datastore = byName(document.datastore);
+  const desired = desiredState({ members, authorities, options: knownOptions(document) });
+  const observed = Object.fromEntries(desired.members.map((name) => [name, datastore.model.newServer]));
+  return planCluster(datastore, desired, observed).steps;
 }
+
+/** Returns a document's options with their defaults, or undefined while any of them is unknown. */
+const knownOptions = ({ datastore, options }: Document): unknown =>
+  hasUnknown(options) ? undefined : optionsOf(byName(datastore).options.schema, options);
 
 /**
  * The steps, where members may be forgotten. They are first taken as last seen; if that is refused, as gone. One that the
@@ -108,12 +116,12 @@ function planned(change: Change, gone: string[]): Forecast {
 
 /** How the members are taken to be by what is remembered of them, but those of `gone`. */
 function lastSeen({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberSight> {
-  const { recall, stopped } = byName(news.datastore);
+  const { model } = byName(news.datastore);
   const there = was.filter((name) => !gone.includes(name));
   const leaving = there.filter((name) => !wanted.includes(name));
   const seen = sightsIn(olds);
-  const remembered = { ...(olds.state === "stopped" && stopped(there)), ...seen };
-  const sights = Object.entries(recall(there, remembered, leaving)).map(([name, sight]) => [
+  const remembered = { ...(olds.state === "stopped" && stoppedStatuses(model, there)), ...seen };
+  const sights = Object.entries(assumeStatuses(model, there, remembered, leaving)).map(([name, sight]) => [
     name,
     recalled(sight, seen[name], olds.authorities ?? only),
   ]);
@@ -127,11 +135,11 @@ const keepsVolume = ({ olds, news }: Change, name: string) =>
 /** What the run will see of all members, wanted or leaving, once Pulumi has made their servers and volumes. */
 function expected(change: Change, gone: string[], last: Record<string, MemberSight>): Sights<MemberSight> {
   const { olds, news, was, wanted, again, replace } = change;
-  const { blank, underNew } = byName(news.datastore);
+  const { newServer, afterServerReplaced } = byName(news.datastore).model;
   const sightOf = (name: string) => {
     if (gone.includes(name)) return unreachable("it is to be forgotten");
-    if (!was.includes(name)) return blank;
-    if (again.includes(name)) return keepsVolume(change, name) ? underNew(last[name]!) : blank;
+    if (!was.includes(name)) return newServer;
+    if (again.includes(name)) return keepsVolume(change, name) ? afterServerReplaced(last[name]!) : newServer;
     // A server is taken away only while all others are seen to run: memory is not enough.
     if (replace.length > 0 && olds.unreached.includes(name)) return unreachable("the last look did not reach it");
     return last[name]!;
@@ -158,7 +166,7 @@ function refuseLostVolumes(change: Change): void {
       "add members first, or keep its volume type",
     );
   const reached = replace.filter((name) => !olds.unreached.includes(name));
-  const needed = byName(news.datastore).stillNeeded?.(reached, sightsIn(olds));
+  const needed = byName(news.datastore).disruption.checkReplaceable?.(reached, sightsIn(olds));
   if (needed) throw needed;
 }
 
@@ -169,35 +177,23 @@ function afterLoss(
   expectedSights: Sights<MemberSight>,
 ): Record<string, MemberSight> {
   const isLost = (name: string) => change.again.includes(name) && !keepsVolume(change, name);
-  const { bereft } = byName(change.news.datastore);
+  const { model } = byName(change.news.datastore);
   const lost = Object.fromEntries(Object.entries(last).filter(([name]) => isLost(name)));
   const others = Object.fromEntries(expectedSights.filter(([name]) => !(name in lost)));
-  return { ...Object.fromEntries(expectedSights), ...bereft?.(others, lost) };
+  return { ...Object.fromEntries(expectedSights), ...model.afterLoss?.(others, lost) };
 }
 
 /** Plans the change. If a canary goes first, returns only its steps and names the members that follow. */
 function stepsOf({ olds, news, wanted, replace }: Change, seen: Record<string, MemberSight>): Forecast {
-  const { plan } = byName(news.datastore);
+  const datastore = byName(news.datastore);
   const due = dueOf(wanted, givenBefore(news.members, olds), news.servers);
-  const want = {
-    members: wanted,
-    forget: news.forget,
-    replace,
-    due,
-    authorities: news.authorities,
-    recovery: news.recovery,
-    state: news.state,
-    maxUnavailable: news.rollout?.maxUnavailable,
-    ...(hasUnknown(news.options) ? {} : softwareOf(news.options)),
-  };
-  const steps = plan(want, seen);
-  if (!news.rollout?.canary) return { steps, lines: describe(steps) };
-  const back = rotates(news.authorities ?? only, seen) ? [] : keptBack(wanted, seen, due);
-  if (back.length > 0) {
-    const first = plan({ ...want, due: dueWithout(back, due) }, without(back, seen));
-    return { steps: first, lines: [...describe(first), `canary: the next run changes ${back.join(" ")}`] };
-  }
-  const isImpossible = steps.some(takesAway) && !isWell(wanted, seen);
+  const desired = desiredState({ ...news, options: knownOptions(news) }, { due, replace });
+  // A change that would be refused after its canary is refused before it.
+  if (desired.canary) planCluster(datastore, { ...desired, canary: false }, seen);
+  const { steps, deferred } = planCluster(datastore, desired, seen);
+  if (deferred.length > 0)
+    return { steps, lines: [...describe(steps), `canary: the next run changes ${deferred.join(" ")}`] };
+  const isImpossible = desired.canary === true && steps.some(takesAway) && !isWell(wanted, seen);
   const remark = isImpossible && "canary: none, for members come, go or are not well";
   return { steps, lines: [...describe(steps), remark].filter((line) => line !== false) };
 }

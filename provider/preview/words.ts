@@ -8,7 +8,7 @@ import { byName } from "../datastores";
  * argument, and each datastore has its own word for its password.
  */
 export function argument({ datastore }: Raw, property: string): string {
-  if (property === "rootPassword") return byName(datastore as string).password;
+  if (property === "rootPassword") return byName(datastore as string).options.passwordArgument;
   if (property === "options.racks") return "availabilityZones";
   return property === "resource" ? "name" : property.replace(/^options\./, "");
 }

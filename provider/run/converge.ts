@@ -1,4 +1,5 @@
 import { refuseSecondCluster } from "../cloud/formers";
+import { toStored } from "../core/predict";
 import type { Raw } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { imageOf } from "../document/servers";
@@ -88,5 +89,5 @@ async function change(run: Run, { approved, held, reconnection }: Hold): Promise
   const seen = await reconnection.reconcile(datastore, { ...cluster, ...acts }, approved, held);
   await reconnection.retry(() => keys.dismiss(news.members), held);
   tellOfKeptVolumes(news.owner.cluster, leaving);
-  return outputsOf(run, "ready", news.members, { seen: datastore.kept(seen), unreached: [] });
+  return outputsOf(run, "ready", news.members, { seen: toStored(datastore.model, seen), unreached: [] });
 }

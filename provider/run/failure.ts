@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AnyDatastore } from "../datastores/datastore";
-import { outdatedBy } from "../datastores/outdated";
+import { outdatedBy } from "../core/pending";
 import { optionsOf, type Inputs, type Outputs } from "../document/inputs";
 import { reason } from "../errors";
 import { isAskedToEnd } from "../interruption";
@@ -58,7 +58,7 @@ async function withFormerOptions(
   cluster: Cluster<unknown>,
   former: Inputs["options"],
 ): Promise<{ options: Inputs["options"]; seen: Record<string, MemberSight> } | undefined> {
-  const options = optionsOf(datastore.options, former);
+  const options = optionsOf(datastore.options.schema, former);
   if (isDeepStrictEqual(options, cluster.want.options)) return undefined;
   const seen = await observe(datastore, { ...cluster, want: { ...cluster.want, options }, glance: true });
   const runsByThem = (sight: MemberSight) => sight.is === "up" && sight.configured && sight.current;

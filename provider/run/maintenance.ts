@@ -10,7 +10,7 @@ import { loginSeconds, reach } from "./reach";
  * recovery needs every member. Maintenance must be possible while the cluster is down, so reaching none only warns.
  */
 export async function pauseRecovery(state: Outputs): Promise<void> {
-  const { pauseRecovery: pause } = byName(state.datastore);
+  const { pauseRecovery: pause } = byName(state.datastore).actions;
   if (!pause) return;
   const { pins, formerKeys: former, owner } = state;
   const leaving = leavers(state, state.known);

@@ -1,3 +1,4 @@
+import { toStored } from "../core/predict";
 import type { AnyDatastore } from "../datastores/datastore";
 import type { Raw } from "../document/changes";
 import type { Outputs } from "../document/inputs";
@@ -19,7 +20,7 @@ export function remembering(
   const unreached = Object.keys(now).filter((name) => unseen(now[name]!) !== undefined);
   return {
     seen: Object.fromEntries(
-      Object.entries(datastore.kept(now)).map(([name, sight]) => [
+      Object.entries(toStored(datastore.model, now)).map(([name, sight]) => [
         name,
         unreached.includes(name) ? (before[name] ?? sight) : sight,
       ]),

@@ -1,3 +1,4 @@
+import { newHosts } from "../core/predict";
 import type { Datastore } from "../datastores/datastore";
 import type { Cluster } from "../member/cluster";
 import type { Machine, Severity } from "../member/demands";
@@ -19,12 +20,13 @@ export async function preflight<O, S extends MemberSight, Do extends string>(
   say: (line: string) => void,
 ): Promise<boolean> {
   const { members, options, volumeSizes } = cluster.want;
-  const newcomers = datastore.newcomers(
+  const newcomers = newHosts(
+    datastore.model,
     members.map(({ name }) => name),
     seen,
   );
   if (Object.keys(newcomers).length === 0) return false;
-  const needsOf = (name: string) => datastore.needs(options, name);
+  const needsOf = (name: string) => datastore.requirements(options, name);
   // Where a server listens nobody calls: one has ended over a caller that said nothing (Galera: MDEV-25068), and one
   // that waits for its data takes whoever calls for its donor.
   const called = members.map(({ name, address }) => ({

@@ -53,7 +53,7 @@ export function reach(of: Inputs | Outputs, { leaving, pins, former = [], second
     say: (name, line) => say(`[${of.owner.cluster}/${name}] ${line}`),
   });
   if ("known" in of) acceptRebuilt(guests, of, cloudWhenAsked(of));
-  const options = optionsOf(byName(of.datastore).options, of.options);
+  const options = optionsOf(byName(of.datastore).options.schema, of.options);
   const cluster: Cluster<unknown> & { run: string } = {
     run,
     leaving,

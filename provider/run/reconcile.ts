@@ -1,17 +1,17 @@
 import { setTimeout as sleep } from "node:timers/promises";
-import { only, rotates } from "../security/authorities";
+import { desiredState } from "../core/desired";
+import { planCluster } from "../core/plan";
 import type { Datastore } from "../datastores/datastore";
 import type { Cluster, RolloutProgress } from "../member/cluster";
 import { unreachable } from "../member/memory";
 import { namesWhere, type MemberSight } from "../member/sight";
 import { reason, Refused, StepFailed } from "../errors";
-import { softwareOf } from "../planning/versions";
 import { isAskedToEnd } from "../interruption";
 import { unapprovedSteps, type ApprovalRules, type Approved } from "../planning/approval";
 import { describe, together, type Step } from "../planning/step";
 import { preflight } from "./preflight";
-import { dueWithout, keptBack, stillKeptBack, takesAway, without } from "../planning/rollout";
-import { names, nothingDue, type Due, type Member, type Topology, type Wanted } from "../planning/topology";
+import { takesAway } from "../planning/rollout";
+import type { Member, Topology } from "../planning/topology";
 
 type Say = (line: string) => void;
 
@@ -31,25 +31,6 @@ export async function observe<O, S extends MemberSight, Do extends string>(
 
 const everyone = ({ want, leaving }: Cluster<unknown>): Member[] => [...want.members, ...leaving];
 
-/** What a planner is asked for by a cluster's own arguments. */
-export const wantedOf = ({
-  members,
-  forget,
-  authorities,
-  recovery,
-  rollout,
-  state,
-  options,
-}: Topology<unknown>): Wanted => ({
-  members: names({ members }),
-  forget,
-  authorities,
-  recovery,
-  state,
-  maxUnavailable: rollout?.maxUnavailable,
-  ...softwareOf(options),
-});
-
 /**
  * Looks, plans, acts, until there is nothing left to do: the only loop. Some plans end where more can be seen than
  * before. New machines are looked at before the first act. `approved` holds the steps that the preview listed.
@@ -60,15 +41,15 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
   approved: Approved,
   say: Say,
 ): Promise<Record<string, S>> {
-  const wanted = wantedOf(cluster.want);
   const { rollout = {} } = cluster;
   const pause = pauseBetween(cluster.want, rollout);
   let isLookedAt = false;
   for (let round = 1; ; round++) {
-    const [seen, due = nothingDue] = await Promise.all([observe(datastore, cluster), cluster.due?.()]);
-    const back = (rollout.keptBack ??= keptBackBy(cluster.want, seen, due, approved));
-    const plan = datastore.plan({ ...wanted, due: dueWithout(back, due) }, without(back, seen));
-    refuseUnapproved(plan, withReturningMembers(approved, seen), datastore.approval);
+    const [seen, due] = await Promise.all([observe(datastore, cluster), cluster.due?.()]);
+    const progress = { deferred: rollout.keptBack, resuming: approved.resuming };
+    const { steps: plan, deferred: back } = planCluster(datastore, desiredState(cluster.want, { due }), seen, progress);
+    rollout.keptBack = back;
+    refuseUnapproved(plan, withReturningMembers(approved, seen), datastore.actions.approval);
     if (plan.length === 0) {
       if (back.length > 0) say(`the canary is well; the next \`pulumi up\` changes ${back.join(", ")}`);
       return seen;
@@ -88,17 +69,6 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
       await perform(datastore, cluster, step, sayOfStep);
     }
   }
-}
-
-/** The members that a rollout by canary changes only with the next run. */
-function keptBackBy(
-  { members, authorities = only, rollout }: Topology<unknown>,
-  seen: Record<string, MemberSight>,
-  due: Due,
-  { resuming }: Approved,
-): string[] {
-  if (!rollout?.canary || rotates(authorities, seen)) return [];
-  return (resuming ? stillKeptBack : keptBack)(names({ members }), seen, due);
 }
 
 /**
@@ -155,7 +125,7 @@ async function perform<O, S extends MemberSight, Do extends string>(
   const done = await Promise.allSettled(
     step.on.map(async (name) => {
       const member = everyone(cluster).find((each) => each.name === name)!;
-      await datastore.steps[step.do](cluster, member, step).catch((error) => {
+      await datastore.actions.handlers[step.do](cluster, member, step).catch((error) => {
         throw new StepFailed(step.do, name, error);
       });
     }),

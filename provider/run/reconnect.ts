@@ -103,7 +103,7 @@ export class Reconnection {
       const dropped = this.guests.dropped();
       if (dropped.length > 0) throw new Error(`the SSH connection to ${dropped.join(", ")} dropped`);
     };
-    const steps = Object.entries(datastore.steps).map(([name, step]): [string, typeof step] => [
+    const steps = Object.entries(datastore.actions.handlers).map(([name, step]): [string, typeof step] => [
       name,
       async (...args) => {
         requireConnections();
@@ -117,7 +117,7 @@ export class Reconnection {
         requireConnections();
         return datastore.plan(wanted, seen);
       },
-      steps: Object.fromEntries(steps),
+      actions: { ...datastore.actions, handlers: Object.fromEntries(steps) },
     };
   }
 

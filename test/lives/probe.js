@@ -49,7 +49,7 @@ function compared(it, look) {
     // The provider outlives a killed engine by a second. It must leave the next step for the test to interrupt.
     if (interrupted && interrupted !== step) throw new Error("the test ends this run, which it has interrupted");
     if (new RegExp(named()).test(`${what} ${member.name}`)) interrupted = step;
-    await it.steps[what](cluster, member, step);
+    await it.actions.handlers[what](cluster, member, step);
     await cut(`${what} ${member.name}`);
     const ended = done.get(step) ?? { members: 0, all: undefined };
     done.set(step, ended);
@@ -82,7 +82,10 @@ function compared(it, look) {
       [wanted, authorities, expected] = [want.members, want.authorities, { ...seen, ...Object.fromEntries(shown) }];
       return it.plan(want, seen);
     },
-    steps: Object.fromEntries(Object.keys(it.steps).map((what) => [what, act(what)])),
+    actions: {
+      ...it.actions,
+      handlers: Object.fromEntries(Object.keys(it.actions.handlers).map((what) => [what, act(what)])),
+    },
   };
 }
 

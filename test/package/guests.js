@@ -15,7 +15,7 @@ Module._resolveFilename = function (request, ...rest) {
   require("../../tools/transpile");
   const { galera } = require("../../provider/datastores/galera");
   const { Fleet } = require("../support/fleet");
-  const blank = Object.fromEntries(process.env.GUESTS.split(" ").map((name) => [name, galera.blank]));
+  const blank = Object.fromEntries(process.env.GUESTS.split(" ").map((name) => [name, galera.model.newServer]));
   const { log } = console;
   new Fleet({ ...blank, ...observed });
   console.log = log;
@@ -27,9 +27,9 @@ function pretendRedis() {
   const { redis } = require("../../provider/datastores/redis");
   const { after } = require("../provider/datastores/redis/model");
   let seen = { ...observed };
-  redis.observe = async (_, { name }) => (seen[name] ??= redis.blank);
-  for (const what of Object.keys(redis.steps))
-    redis.steps[what] = async ({ want }, { name }, step) => {
+  redis.observe = async (_, { name }) => (seen[name] ??= redis.model.newServer);
+  for (const what of Object.keys(redis.actions.handlers))
+    redis.actions.handlers[what] = async ({ want }, { name }, step) => {
       seen = after(
         seen,
         step,

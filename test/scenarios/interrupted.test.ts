@@ -146,7 +146,7 @@ describe("a killed run", () => {
     const canary = { ...three, rollout: { canary: true }, options: { vendor: "mariadb", configuration } };
     const restarts = (done: string[]) => done.filter((step) => step.startsWith("restart"));
     await stack.up(three);
-    for (const name of names(three)) stack.fleet.options[name] = optionsOf(galera.options, three.options);
+    for (const name of names(three)) stack.fleet.options[name] = optionsOf(galera.options.schema, three.options);
     await stack.killBefore("restart orders-3", canary);
     Object.assign(stack.fleet.seen["orders-3"]!, { current: false });
     deepEqual(restarts(await stack.up(canary)), ["restart orders-3"]);
@@ -167,7 +167,12 @@ describe("a killed run", () => {
     await stack.up(three);
     stack.servers.push("orders-4");
     const data = { is: "whole", uuid: "another-cluster", seqno: 7, safeToBootstrap: false } as const;
-    stack.fleet.seen["orders-4"] = { ...(galera.blank as Sight & { is: "down" }), data, hasHadData: true, left: true };
+    stack.fleet.seen["orders-4"] = {
+      ...(galera.model.newServer as Sight & { is: "down" }),
+      data,
+      hasHadData: true,
+      left: true,
+    };
     ok((await stack.up(four)).includes("clean orders-4"));
     await hasConverged(four);
   });

@@ -10,6 +10,7 @@ import { running as vertica } from "../provider/datastores/vertica/model";
 import { member } from "../support/cluster";
 import { known, of } from "../support/document";
 import { JournaledStack } from "../support/journaled";
+import { predictionsOf } from "../support/predictions";
 
 const silent = { is: "silent", why: "timed out", ...prepared } as const;
 
@@ -68,7 +69,12 @@ describe("the preview of a cluster with unresponsive members", () => {
       const document = { ...known, datastore, options: {}, members };
       for (const affected of [...names.map((name) => [name]), names]) {
         const seen = { ...healthy, ...Object.fromEntries(affected.map((name) => [name, silent])) };
-        const stored = { ...document, known: members, seen: byName(datastore).kept(seen as never), unreached: [] };
+        const stored = {
+          ...document,
+          known: members,
+          seen: predictionsOf(byName(datastore).model).toStored(seen as never),
+          unreached: [],
+        };
         const { refused, lines } = forecast(stored, document);
         equal(refused?.message, undefined, affected.join());
         match(lines[0]!, /^warning: .* did not answer/);

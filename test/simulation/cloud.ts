@@ -40,7 +40,7 @@ const creators: Record<string, (world: World, inputs: Properties, id: string) =>
     const { name, flavorName: flavor, imageName: image, keyPair } = inputs as Record<string, string>;
     const authorizedKeys = `${world.keyPairs[keyPair!]}\n`;
     world.servers[id] = { name, address, flavor, image, keyPair, rebuilds: {}, authorizedKeys } as Server;
-    world.model[name!] ??= structuredClone(byName(world.datastore).blank);
+    world.model[name!] ??= structuredClone(byName(world.datastore).model.newServer);
     return { availabilityZone: "nova" };
   },
   VolumeAttach: (world, { instanceId, volumeId }) => {
@@ -71,7 +71,7 @@ function deleteServer(world: World, id: string, name: string): void {
   delete world.servers[id];
   delete world.files[name];
   delete world.processes[name];
-  world.model[name] = byName(world.datastore).underNew(world.model[name]!);
+  world.model[name] = byName(world.datastore).model.afterServerReplaced(world.model[name]!);
   for (const [other, { properties }] of Object.entries(world.resources))
     if (properties.instanceId === id) delete world.resources[other];
 }

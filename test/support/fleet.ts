@@ -61,7 +61,7 @@ export class Fleet {
     connect: ssh.connect,
     connectBastion: ssh.connectBastion,
     observe: galera.observe,
-    steps: { ...galera.steps },
+    steps: { ...galera.actions.handlers },
     log: console.log,
   };
 
@@ -81,14 +81,14 @@ export class Fleet {
       const was = this.options[name];
       const seen = structuredClone(this.seen[name]!);
       const sight = was
-        ? galera.outdated(seen, { members: false, options: { was, wanted: cluster.want.options } })
+        ? galera.options.withPendingChange(seen, { members: false, options: { was, wanted: cluster.want.options } })
         : seen;
       return (this.written[name] ?? membersOf(cluster)) === membersOf(cluster)
         ? sight
-        : galera.outdated(sight, { members: true });
+        : galera.options.withPendingChange(sight, { members: true });
     };
-    for (const what of Object.keys(galera.steps) as (keyof typeof galera.steps)[])
-      galera.steps[what] = async (cluster, member, step) => {
+    for (const what of Object.keys(galera.actions.handlers) as (keyof typeof galera.actions.handlers)[])
+      galera.actions.handlers[what] = async (cluster, member, step) => {
         const { name } = member;
         await cluster.guest(name);
         this.beforeStep(what, name);
@@ -113,7 +113,7 @@ export class Fleet {
     const { connect, connectBastion } = this.real;
     Object.assign(ssh, { connect, connectBastion });
     galera.observe = this.real.observe;
-    Object.assign(galera.steps, this.real.steps);
+    Object.assign(galera.actions.handlers, this.real.steps);
     console.log = this.real.log;
   }
 

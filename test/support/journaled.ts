@@ -64,7 +64,7 @@ export class JournaledStack {
   async register(program: Raw): Promise<Raw | undefined> {
     for (const { name } of (program as Document).members.filter(({ name }) => !this.servers.includes(name))) {
       this.servers.push(name);
-      this.fleet.seen[name] = structuredClone(galera.blank);
+      this.fleet.seen[name] = structuredClone(galera.model.newServer);
     }
     this.journal = await this.nextJournal(program);
     const { inputs, changes } = await this.compare(program, this.journal);

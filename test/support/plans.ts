@@ -13,7 +13,7 @@ type Question = Record<string, string[]>;
 /** What the goldens ask of a datastore. */
 interface Planner<Sight> {
   plan(want: Wanted, seen: Seen<Sight>): Step[];
-  steps: object;
+  actions: { handlers: object };
 }
 
 /** The lines of a plan, or why there is none. */
@@ -56,7 +56,7 @@ export function goldens<Sight extends object>(
     const answers = files.flatMap((file) => partsOf(file)[1]!.split("\n"));
     const shown = new Set(answers.map((line) => line.split(" ")[0]));
     deepEqual(
-      Object.keys(datastore.steps).filter((step) => !shown.has(step)),
+      Object.keys(datastore.actions.handlers).filter((step) => !shown.has(step)),
       [],
     );
   });

@@ -35,7 +35,7 @@ export class Stack {
 
   /** What was done on the guests. What a failure leaves is kept. */
   async up(program: Document): Promise<string[]> {
-    for (const { name } of program.members) this.fleet.seen[name] ??= structuredClone(galera.blank);
+    for (const { name } of program.members) this.fleet.seen[name] ??= structuredClone(galera.model.newServer);
     const { inputs, changes } = await this.compare(program as unknown as Raw);
     const done = this.fleet.done.length;
     try {

@@ -1,9 +1,9 @@
-import { datastore } from "../datastore";
+import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { outdated } from "./change";
 import { doubts } from "./doubts";
-import { needs, newcomers } from "./machine";
-import { bereft, blank, kept, recall, stopped, underNew } from "./memory";
+import { needs } from "./machine";
+import { model } from "./memory";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
 import { mayBeAway, plan, type Do } from "./plan";
@@ -11,26 +11,19 @@ import { command, reads, report } from "./report";
 import type { Sight } from "./sight";
 import { steps } from "./steps";
 
-export const cassandra = datastore<Options, Sight, Do>({
-  options,
-  doubts,
-  password: "password",
+export const cassandra: Datastore<Options, Sight, Do> = {
+  options: {
+    schema: options,
+    passwordArgument: "password",
+    immutable: ["dataCenter", "racks", "numTokens"],
+    unknownSettings: doubts,
+    withPendingChange: outdated,
+  },
+  requirements: needs,
   observe,
-  report,
-  command,
-  reads,
-  blank,
-  recall,
-  stopped,
-  kept,
-  underNew,
-  bereft,
-  frozen: ["dataCenter", "racks", "numTokens"],
-  outdated,
-  mayBeAway,
-  newcomers,
-  needs,
+  model,
   plan,
-  approval,
-  steps,
-});
+  disruption: { maxUnavailable: mayBeAway },
+  actions: { handlers: steps, approval },
+  cli: { report, command, stdinCommand: reads },
+};

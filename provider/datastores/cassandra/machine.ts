@@ -1,16 +1,7 @@
 import type { Needs } from "../../guest/machine";
-import type { Severity } from "../../member/demands";
-import { newcomersAmong } from "../../member/newcomers";
 import { memberPort, port, server } from "./configuration";
 import { mibOf, type Options } from "./options";
-import { serves, type Sight } from "./sight";
 import { unit } from "./unit";
-
-/** The members whose servers are new. */
-export const newcomers = (members: string[], seen: Record<string, Sight>): Record<string, Severity> =>
-  newcomersAmong(members, seen, { holdsData, serves });
-
-const holdsData = (sight: Sight): boolean => sight.is !== "down" || sight.data || sight.hasHadData;
 
 /** MiB beside the heap: what files are read through, and the JVM itself. */
 const beside = 512;

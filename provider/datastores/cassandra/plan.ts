@@ -6,7 +6,7 @@ import { rest } from "../../planning/stopping";
 import type { Wanted } from "../../planning/topology";
 import { only } from "../../security/authorities";
 import { hops } from "./hops";
-import { underNew } from "./memory";
+import { model } from "./memory";
 import { noStreamBetweenMajors, unsafe } from "./rules";
 import { ownCopies, seedsAmong, spreadAccounts } from "./seeds";
 import {
@@ -71,7 +71,7 @@ interface Outlook extends OutlookOf<Sight> {
  * no longer wanted leave last. Members that only have to be started come before all of that.
  */
 export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = situationOf(wanted, seen, underNew);
+  const situation = situationOf(wanted, seen, model.afterServerReplaced);
   const { counted } = situation;
   if (wanted.state === "stopped") return stopTogether(wanted.members, counted);
   const refusal = unsafe({ ...situation, replaced: wanted.replace ?? [] });

@@ -1,4 +1,4 @@
-import { datastore } from "../datastore";
+import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { outdated } from "./change";
 import { doubts } from "./doubts";
@@ -6,8 +6,8 @@ import { observe } from "./observe";
 import { options, type Options } from "./options";
 import type { Galera } from "./gates";
 import { lasting } from "./lasting";
-import { needs, newcomers } from "./machine";
-import { blank, kept, recall, stopped, underNew } from "./memory";
+import { needs } from "./machine";
+import { model } from "./memory";
 import { pauseRecovery } from "./pause";
 import { mayBeAway, plan, type Do } from "./plan";
 import type { Step } from "./prepare";
@@ -23,32 +23,33 @@ const served = (cluster: Galera): Galera => ({
   guest: async (name) => withVendor(await cluster.guest(name), cluster.want.options.vendor),
 });
 
-export const galera = datastore<Options, Sight, Do>({
-  options,
-  doubts,
-  password: "rootPassword",
+export const galera: Datastore<Options, Sight, Do> = {
+  options: {
+    schema: options,
+    passwordArgument: "rootPassword",
+    immutable: ["vendor"],
+    checkChange: lasting,
+    unknownSettings: doubts,
+    withPendingChange: outdated,
+  },
+  requirements: needs,
   observe: (cluster, member) => observe(served(cluster), member),
-  command: (cluster, guest, words) => command(cluster, withVendor(guest, cluster.want.options.vendor), words),
-  reads: (cluster, guest) => reads(cluster, withVendor(guest, cluster.want.options.vendor)),
-  mayBeAway,
-  newcomers,
-  needs,
-  report: (cluster, member) => report(served(cluster), member),
+  model,
   plan,
-  approval,
-  recall,
-  stopped,
-  blank,
-  steps: Object.fromEntries(
-    Object.entries(steps).map(([act, step]): [string, Step] => [
-      act,
-      (cluster, ...rest) => step(served(cluster), ...rest),
-    ]),
-  ) as typeof steps,
-  pauseRecovery,
-  underNew,
-  kept,
-  frozen: ["vendor"],
-  lasting,
-  outdated,
-});
+  disruption: { maxUnavailable: mayBeAway },
+  actions: {
+    handlers: Object.fromEntries(
+      Object.entries(steps).map(([act, step]): [string, Step] => [
+        act,
+        (cluster, ...rest) => step(served(cluster), ...rest),
+      ]),
+    ) as typeof steps,
+    approval,
+    pauseRecovery,
+  },
+  cli: {
+    report: (cluster, member) => report(served(cluster), member),
+    command: (cluster, guest, words) => command(cluster, withVendor(guest, cluster.want.options.vendor), words),
+    stdinCommand: (cluster, guest) => reads(cluster, withVendor(guest, cluster.want.options.vendor)),
+  },
+};

@@ -1,17 +1,8 @@
-import type { Severity } from "../../member/demands";
-import { newcomersAmong } from "../../member/newcomers";
 import type { Needs } from "../../guest/machine";
 import type { Options } from "./options";
-import { runs, type Sight } from "./sight";
 import { optionOf, unquoted } from "./spelling";
 import { mostFiles } from "./transfer";
 import { vendors } from "./vendor";
-
-/** The members whose servers are new. */
-export const newcomers = (members: string[], seen: Record<string, Sight>): Record<string, Severity> =>
-  newcomersAmong(members, seen, { holdsData, serves: runs });
-
-const holdsData = (sight: Sight): boolean => sight.is !== "down" || sight.data.is !== "none" || sight.hasHadData;
 
 /**
  * MiB of Debian's packages, the archives and indexes that they come by, and the data directory that Debian makes and

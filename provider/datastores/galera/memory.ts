@@ -1,17 +1,26 @@
-import { assumed, fieldsOf, lastingOf, marksOnVolume, prepared, remembered, unprepared } from "../../member/memory";
+import { fieldsOf, lastingOf, marksOnVolume, prepared, unprepared, type Model } from "../../member/memory";
 import { sightsWhere } from "../../member/sight";
-import { differingAccounts, historyOf, newerThanCluster, runs, type Data, type Sight } from "./sight";
+import { differingAccounts, historyOf, newerThanCluster, runs, type Data, type Sight, type Sights } from "./sight";
 
-/** What is seen of a new server. */
-export const blank: Sight = { is: "down", data: { is: "none" }, ...unprepared };
+const blank: Sight = { is: "down", data: { is: "none" }, ...unprepared };
 
-/** What a preview takes the members for: `assumed` says how, and those that run agree on their size and history. */
-export function recall(
-  names: string[],
-  seen: Record<string, Sight | undefined>,
-  leaving: string[] = [],
-): Record<string, Sight> {
-  const now = assumed(names, seen, leaving, { blank, isIn: runs, comes, well: (_, sight) => well(sight) });
+/** The preview model of Galera's members. */
+export const model: Model<Sight> = {
+  newServer: blank,
+  healthy: (_name, _members, last) => well(last),
+  stopped,
+  afterServerReplaced: underNew,
+  isServing: runs,
+  // A member that is up outside the primary component has already had its time to rejoin.
+  recoversByItself: (sight) => sight.is === "starting" || (sight.is === "up" && sight.primary),
+  holdsData: (sight) => sight.is !== "down" || sight.data.is !== "none" || sight.hasHadData,
+  volatileFields,
+  settle,
+};
+
+/** Makes the running members agree on the cluster's size and state UUID. */
+function settle(now: Sights, seen: Record<string, Sight | undefined>): Record<string, Sight> {
+  const names = now.map(([name]) => name);
   const ran = names.flatMap((name) => (seen[name]?.is === "up" && runs(seen[name]) ? [seen[name]] : []));
   // More than are known are no stale count: a run that was killed let them in.
   const most = Math.max(0, ...ran.map(({ size }) => size));
@@ -19,9 +28,6 @@ export function recall(
   const uuid = ran.map(historyOf).find((history) => history !== undefined) ?? "known";
   return Object.fromEntries(now.map(([name, sight]) => [name, runs(sight) ? { ...sight, size, uuid } : sight]));
 }
-
-/** Will be in the cluster by itself. One that is up outside of it had its time to. */
-const comes = (sight: Sight): boolean => sight.is === "starting" || (sight.is === "up" && sight.primary);
 
 function well(sight: Sight | undefined): Sight {
   const up = sight?.is === "up" ? sight : undefined;
@@ -42,22 +48,18 @@ function well(sight: Sight | undefined): Sight {
   };
 }
 
-/**
- * What is remembered: who may log in only where not all agree on it. How far a cluster that runs has come is news at
- * each look, and kept only where it forbids something.
- */
-export function kept(seen: Record<string, Sight>): Record<string, Sight> {
-  const sights = Object.entries(seen);
-  if (newerThanCluster(sightsWhere(sights, runs), sights).length > 0) return remembered(seen, []);
-  const news = ["committed", "written"];
-  return remembered(seen, differingAccounts(sights) ? news : [...news, "accounts"]);
+/** Positions are stored only while they block a plan, and accounts only while the members disagree on them. */
+function volatileFields(_: Sight, all: Sights): string[] {
+  if (newerThanCluster(sightsWhere(all, runs), all).length > 0) return [];
+  const positions = ["committed", "written"];
+  return differingAccounts(all) ? positions : [...positions, "accounts"];
 }
 
 /**
  * What is seen of a member whose server was made again over its volume, if it is known what it held. What ran there was
  * not closed.
  */
-export function underNew(sight: Sight): Sight {
+function underNew(sight: Sight): Sight {
   if (!("installed" in sight)) return sight.is === "foreign" ? sight : blank;
   const data = dataUnderNew(sight);
   if (data === undefined) return blank;
@@ -70,11 +72,8 @@ function dataUnderNew(sight: Sight): Data | undefined {
   return uuid === undefined ? undefined : { is: "whole", uuid, seqno: -1, safeToBootstrap: false };
 }
 
-/** What is seen of a cluster that was stopped in order: who was last to leave says so. */
-export const stopped = (names: string[]): Record<string, Sight> =>
-  Object.fromEntries(
-    names.map((name, index) => {
-      const data: Data = { is: "whole", uuid: "known", seqno: 0, safeToBootstrap: index === names.length - 1 };
-      return [name, { is: "down", data, ...prepared, held: true }];
-    }),
-  );
+/** After a clean shutdown, only the member that stopped last is safe to bootstrap from. */
+function stopped(name: string, members: string[]): Sight {
+  const data: Data = { is: "whole", uuid: "known", seqno: 0, safeToBootstrap: name === members.at(-1) };
+  return { is: "down", data, ...prepared, held: true };
+}

@@ -8,7 +8,7 @@ import { drops, only } from "../../security/authorities";
 import { isGivenUp } from "./decision";
 import { adopts, hops } from "./hops";
 import { letIn } from "./lockout";
-import { underNew } from "./memory";
+import { model } from "./memory";
 import { startAsDecided, startOf, startOver, type Start } from "./origin";
 import { noFullTransfer, unsafe } from "./rules";
 import {
@@ -68,7 +68,7 @@ interface Outlook extends OutlookOf<Sight> {
  * cluster starts from it.
  */
 export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = situationOf(wanted, seen, underNew);
+  const situation = situationOf(wanted, seen, model.afterServerReplaced);
   const { counted } = situation;
   if (wanted.state === "stopped") return stopInOrder(wanted.members, counted, seen);
   const refusal = unsafe({ ...situation, replaced: wanted.replace ?? [], recovery: wanted.recovery });

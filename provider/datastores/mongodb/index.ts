@@ -1,8 +1,8 @@
-import { datastore } from "../datastore";
+import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { outdated } from "./change";
-import { needs, newcomers } from "./machine";
-import { bereft, blank, kept, recall, stopped, underNew } from "./memory";
+import { needs } from "./machine";
+import { model } from "./memory";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
 import { mayBeAway, plan, type Do } from "./plan";
@@ -10,26 +10,19 @@ import { command, report } from "./report";
 import type { Sight } from "./sight";
 import { steps } from "./steps";
 
-export const mongodb = datastore<Options, Sight, Do>({
-  options,
-  // The step `configure` has the server itself read the names of settings.
-  doubts: () => [],
-  password: "password",
+export const mongodb: Datastore<Options, Sight, Do> = {
+  // There is no `unknownSettings`, because the `configure` step has the server itself validate them.
+  options: {
+    schema: options,
+    passwordArgument: "password",
+    immutable: ["vendor"],
+    withPendingChange: outdated,
+  },
+  requirements: needs,
   observe,
-  report,
-  command,
-  blank,
-  recall,
-  stopped,
-  kept,
-  underNew,
-  bereft,
-  frozen: ["vendor"],
-  outdated,
-  mayBeAway,
-  newcomers,
-  needs,
+  model,
   plan,
-  approval,
-  steps,
-});
+  disruption: { maxUnavailable: mayBeAway },
+  actions: { handlers: steps, approval },
+  cli: { report, command },
+};

@@ -1,15 +1,6 @@
 import type { Needs } from "../../guest/machine";
-import type { Severity } from "../../member/demands";
-import { newcomersAmong } from "../../member/newcomers";
 import type { Options } from "./options";
 import { roleOf, type Role } from "./roles";
-import { serves, type Sight } from "./sight";
-
-/** The members whose servers are new. */
-export const newcomers = (members: string[], seen: Record<string, Sight>): Record<string, Severity> =>
-  newcomersAmong(members, seen, { holdsData, serves });
-
-const holdsData = (sight: Sight): boolean => sight.is !== "down" || sight.data || sight.hasHadData;
 
 /** Where clients and members reach a server: MongoDB's own numbers. */
 export const ports: Record<Role, number> = { config: 27019, shard: 27018, router: 27017 };

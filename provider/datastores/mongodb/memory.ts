@@ -1,11 +1,23 @@
-import { assumed, lastingOf, marksOnVolume, prepared, remembered, unprepared } from "../../member/memory";
+import { defaultModel, lastingOf, prepared, type Model } from "../../member/memory";
 import { namesOf } from "../../member/sight";
 import { groupOf, hasVolume, roleOf } from "./roles";
 import { setsOf, type ReplicaSet } from "./sets";
 import { serves, ups, type Sight, type Sights, type Up, type View } from "./sight";
 
-/** What is seen of a new server. */
-export const blank: Sight = { is: "down", data: false, ...unprepared };
+/** The preview model of MongoDB's members. */
+export const model: Model<Sight> = {
+  ...defaultModel,
+  healthy: (name, members, last) => ({
+    ...well(members, name),
+    ...(last && "installed" in last && lastingOf(last, ["left"])),
+  }),
+  isServing: serves,
+  // Without a primary the optime stands still, and the user may need it to choose a member to recover from.
+  volatileFields: (status) =>
+    status.is === "up" && status.hasNoPrimary ? ["away", "space"] : ["away", "optime", "space"],
+  settle: agreed,
+  afterLoss: (others) => agreed(Object.entries(others)),
+};
 
 /** A member of a cluster of these that lacks nothing. */
 function well(names: string[], name: string): Up {
@@ -23,24 +35,6 @@ function well(names: string[], name: string): Up {
     }),
   };
 }
-
-/** What a preview takes the members for: `assumed` says how, and replica sets have come to agree. */
-export const recall = (
-  names: string[],
-  seen: Record<string, Sight | undefined>,
-  leaving: string[] = [],
-): Record<string, Sight> =>
-  agreed(
-    assumed<Sight>(names, seen, leaving, {
-      blank,
-      isIn: serves,
-      comes: ({ is }) => is === "starting",
-      well: (name, sight) => ({
-        ...well(names, name),
-        ...(sight && "installed" in sight && lastingOf(sight, ["left"])),
-      }),
-    }),
-  );
 
 /** What is seen once the members of each replica set agree on a primary, and on who does not answer. */
 function agreed(sights: Sights): Record<string, Sight> {
@@ -68,28 +62,3 @@ function placeIn({ primary, sights }: ReplicaSet, name: string): Partial<View> {
     ...(sharding && { sharding }),
   };
 }
-
-/**
- * What is remembered: how far data have come, and how many there are, is news at each look. Without a primary they get no
- * further, and a person may have to decide by how far they are.
- */
-export function kept(seen: Record<string, Sight>): Record<string, Sight> {
-  const stuck = ups(Object.entries(seen)).filter(([, { hasNoPrimary }]) => hasNoPrimary);
-  return {
-    ...remembered(seen, ["away", "optime", "space"]),
-    ...remembered(Object.fromEntries(stuck), ["away", "space"]),
-  };
-}
-
-/** What others see of members that are gone with their volumes: they do not answer, and another is primary. */
-export const bereft = (others: Record<string, Sight>): Record<string, Sight> => agreed(Object.entries(others));
-
-/** What is seen of a member whose server was made again over its volume. */
-export function underNew(sight: Sight): Sight {
-  if (!("installed" in sight)) return sight.is === "foreign" ? sight : blank;
-  return { is: "down", data: sight.is === "down" ? sight.data : true, ...marksOnVolume(sight) };
-}
-
-/** What is seen of a cluster that was stopped in order. */
-export const stopped = (names: string[]): Record<string, Sight> =>
-  Object.fromEntries(names.map((name) => [name, { is: "down", data: true, ...prepared, held: true }]));

@@ -7,7 +7,7 @@ import type { Wanted } from "../../planning/topology";
 import { chosenBy, hasLostMajority, ledBy } from "./decision";
 import { hops } from "./hops";
 import { addShards, cleanReturned, fillSets, letLeave } from "./membership";
-import { underNew } from "./memory";
+import { model } from "./memory";
 import { balance, changeInTurn } from "./restarts";
 import { groupOf, hasVolume, roleOf, type Role } from "./roles";
 import { unsafe, unsound } from "./rules";
@@ -82,7 +82,7 @@ interface Outlook extends OutlookOf<Sight> {
  * config servers come, then shards, then routers; who is no longer wanted leaves last.
  */
 export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = withoutVolumes(situationOf(wanted, seen, underNew));
+  const situation = withoutVolumes(situationOf(wanted, seen, model.afterServerReplaced));
   const { counted, staying } = situation;
   if (wanted.state === "stopped") return stopInOrder(wanted.members, counted);
   const refusal = unsafe({ ...situation, replaced: wanted.replace ?? [] });

@@ -1,10 +1,10 @@
-import { datastore } from "../datastore";
+import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { outdated } from "./change";
 import { command } from "./client";
 import { doubts } from "./doubts";
-import { needs, newcomers } from "./machine";
-import { bereft, blank, kept, recall, stopped, underNew } from "./memory";
+import { needs } from "./machine";
+import { model } from "./memory";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
 import { mayBeAway, plan, type Do } from "./plan";
@@ -13,26 +13,19 @@ import { stillNeeded } from "./rules";
 import type { Sight } from "./sight";
 import { steps } from "./steps";
 
-export const redis = datastore<Options, Sight, Do>({
-  options,
-  doubts,
-  password: "password",
+export const redis: Datastore<Options, Sight, Do> = {
+  options: {
+    schema: options,
+    passwordArgument: "password",
+    immutable: ["vendor", "persistence"],
+    unknownSettings: doubts,
+    withPendingChange: outdated,
+  },
+  requirements: needs,
   observe,
-  command,
-  mayBeAway,
-  newcomers,
-  needs,
-  report,
+  model,
   plan,
-  approval,
-  recall,
-  stopped,
-  blank,
-  steps,
-  underNew,
-  bereft,
-  stillNeeded,
-  kept,
-  frozen: ["vendor", "persistence"],
-  outdated,
-});
+  disruption: { maxUnavailable: mayBeAway, checkReplaceable: stillNeeded },
+  actions: { handlers: steps, approval },
+  cli: { report, command },
+};

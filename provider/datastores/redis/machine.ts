@@ -1,15 +1,6 @@
-import type { Severity } from "../../member/demands";
-import { newcomersAmong } from "../../member/newcomers";
 import type { Needs } from "../../guest/machine";
 import { busPort, families, port, vendorOf } from "./configuration";
 import type { Options } from "./options";
-import type { Sight } from "./sight";
-
-/** The members whose servers are new. */
-export const newcomers = (members: string[], seen: Record<string, Sight>): Record<string, Severity> =>
-  newcomersAmong(members, seen, { holdsData, serves: ({ is }) => is === "up" });
-
-const holdsData = (sight: Sight): boolean => sight.is !== "down" || sight.data || sight.hasHadData;
 
 /** MiB beside the keys, for connections and replication. */
 const beside = 128;

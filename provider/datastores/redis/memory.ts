@@ -1,26 +1,27 @@
-import { assumed, lastingOf, marksOnVolume, prepared, remembered, unprepared } from "../../member/memory";
+import { defaultModel, lastingOf, prepared, type Model } from "../../member/memory";
 import { isIn, midway, ownedBy, shardOf, ups, type Sight, type Sights, type Up } from "./sight";
 import { count, evenly, joined, missing, parted, written, type Slots } from "./slots";
 
-/** What is seen of a new server. */
-export const blank: Sight = { is: "down", data: false, ...unprepared };
+/** The preview model of Redis's members. */
+export const model: Model<Sight> = {
+  ...defaultModel,
+  healthy: (name, members, last) => ({
+    ...healthy(name, members),
+    ...(last && "installed" in last && lastingOf(last, ["secured", "left"])),
+  }),
+  stopped: (name, members) => {
+    const { id, role } = healthy(name, members);
+    return { is: "down", data: true, id, ...prepared, secured: true, held: role };
+  },
+  isClustered: isIn,
+  volatileFields: () => ["offset", "memory"],
+  settle,
+  afterLoss: bereft,
+};
 
-/** What a preview takes the members for: `assumed` says how, and those that are in a cluster know each other. */
-export function recall(
-  names: string[],
-  seen: Record<string, Sight | undefined>,
-  leaving: string[] = [],
-): Record<string, Sight> {
-  const healthyOnes = healthy(names);
-  const now = assumed<Sight>(names, seen, leaving, {
-    blank,
-    isIn,
-    comes: ({ is }) => is === "starting",
-    well: (name, sight) => ({
-      ...healthyOnes[name]!,
-      ...(sight && "installed" in sight && lastingOf(sight, ["secured", "left"])),
-    }),
-  });
+/** Completes a failover that was in progress, and makes the clustered members know each other. */
+function settle(now: Sights, seen: Record<string, Sight | undefined>): Record<string, Sight> {
+  const names = now.map(([name]) => name);
   const knows = [...new Set([...idsIn(now), ...knownBefore(names, seen)])];
   return Object.fromEntries(
     afterFailover(now).map(([name, sight]) => [name, sight.is === "up" && isIn(sight) ? { ...sight, knows } : sight]),
@@ -73,43 +74,32 @@ function dealt(slots: Slots, names: string[]): Map<string, Slots> {
   return shares;
 }
 
-/** A cluster of these in which each shard's first member is its primary. */
-function healthy(names: string[]): Record<string, Up> {
-  const shards = [...new Set(names.map(shardOf))];
-  const shares = evenly(shards.length);
-  const idOf = (name: string) => `known-${name}`;
-  return Object.fromEntries(
-    names.map((name): [string, Up] => {
-      const head = names.find((other) => shardOf(other) === shardOf(name))!;
-      const role =
-        name === head
-          ? { role: "primary" as const, slots: written(shares[shards.indexOf(shardOf(name))]!) }
-          : { role: "replica" as const, of: idOf(head), slots: "" };
-      return [
-        name,
-        {
-          is: "up",
-          id: idOf(name),
-          linked: name !== head,
-          open: [],
-          ok: true,
-          knows: names.map(idOf),
-          failed: [],
-          current: true,
-          ...role,
-          ...prepared,
-          secured: true,
-        },
-      ];
-    }),
-  );
+/** Returns the status of a healthy member in a cluster in which each shard's first member is its primary. */
+function healthy(name: string, members: string[]): Up {
+  const shards = [...new Set(members.map(shardOf))];
+  const idOf = (member: string) => `known-${member}`;
+  const primary = members.find((other) => shardOf(other) === shardOf(name))!;
+  const role =
+    name === primary
+      ? { role: "primary" as const, slots: written(evenly(shards.length)[shards.indexOf(shardOf(name))]!) }
+      : { role: "replica" as const, of: idOf(primary), slots: "" };
+  return {
+    is: "up",
+    id: idOf(name),
+    linked: name !== primary,
+    open: [],
+    ok: true,
+    knows: members.map(idOf),
+    failed: [],
+    current: true,
+    ...role,
+    ...prepared,
+    secured: true,
+  };
 }
 
-/** What is remembered: how far a replication has come and how much a member holds is news at each look. */
-export const kept = (seen: Record<string, Sight>): Record<string, Sight> => remembered(seen, ["offset", "memory"]);
-
 /** They take for failed who is gone with its data, and a replica that had all of a primary's has taken over. */
-export function bereft(others: Record<string, Sight>, gone: Record<string, Sight>): Record<string, Sight> {
+function bereft(others: Record<string, Sight>, gone: Record<string, Sight>): Record<string, Sight> {
   return ups(Object.entries(gone)).reduce((seen, [, lost]) => {
     const heir = ups(Object.entries(seen)).find(([, { of, linked }]) => of === lost.id && linked);
     return Object.fromEntries(
@@ -122,18 +112,3 @@ export function bereft(others: Record<string, Sight>, gone: Record<string, Sight
     );
   }, others);
 }
-
-/** What is seen of a member whose server was made again over its volume: its identity lies there with its data. */
-export function underNew(sight: Sight): Sight {
-  if (!("installed" in sight)) return sight.is === "foreign" ? sight : blank;
-  return { is: "down", data: sight.is === "down" ? sight.data : true, ...marksOnVolume(sight) };
-}
-
-/** What is seen of a cluster that was stopped in order. */
-export const stopped = (names: string[]): Record<string, Sight> =>
-  Object.fromEntries(
-    Object.entries(healthy(names)).map(([name, { role, id }]) => [
-      name,
-      { is: "down", data: true, id, ...prepared, secured: true, held: role },
-    ]),
-  );

@@ -14,7 +14,7 @@ import {
 import { rest } from "../../planning/stopping";
 import type { Wanted } from "../../planning/topology";
 import { hops } from "./hops";
-import { underNew } from "./memory";
+import { model } from "./memory";
 import { restartShard } from "./restarts";
 import { strangers, tooMuch, toOlder, unsafe } from "./rules";
 import { canRead, movedBy, opened, shardsOf, takenOver, type Shard } from "./shards";
@@ -71,7 +71,7 @@ interface Outlook extends OutlookOf<Sight> {
  * its way gets there first.
  */
 export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = situationOf(wanted, seen, underNew);
+  const situation = situationOf(wanted, seen, model.afterServerReplaced);
   if (wanted.state === "stopped") return stopInOrder(wanted.members, situation.counted, seen);
   const refusal = unsafe({ ...situation, replaced: wanted.replace ?? [] });
   if (refusal) throw refusal;

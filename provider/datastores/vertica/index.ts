@@ -1,8 +1,8 @@
-import { datastore } from "../datastore";
+import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { outdated } from "./change";
-import { needs, newcomers } from "./machine";
-import { blank, kept, recall, stopped, underNew } from "./memory";
+import { needs } from "./machine";
+import { model } from "./memory";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
 import { mayBeAway, plan, type Do } from "./plan";
@@ -10,26 +10,19 @@ import { command, reads, report } from "./report";
 import type { Sight } from "./sight";
 import { steps } from "./steps";
 
-export const vertica = datastore<Options, Sight, Do>({
-  options,
-  // No list of Vertica's parameters is at hand: the database refuses an unknown one when it is set.
-  doubts: () => [],
-  password: "dbadminPassword",
+export const vertica: Datastore<Options, Sight, Do> = {
+  // There is no `unknownSettings`, because the database refuses an unknown parameter when it is set.
+  options: {
+    schema: options,
+    passwordArgument: "dbadminPassword",
+    immutable: [],
+    withPendingChange: outdated,
+  },
+  requirements: needs,
   observe,
-  report,
-  command,
-  reads,
-  blank,
-  recall,
-  stopped,
-  kept,
-  underNew,
-  frozen: [],
-  outdated,
-  mayBeAway,
-  newcomers,
-  needs,
+  model,
   plan,
-  approval,
-  steps,
-});
+  disruption: { maxUnavailable: mayBeAway },
+  actions: { handlers: steps, approval },
+  cli: { report, command, stdinCommand: reads },
+};

@@ -1,12 +1,5 @@
 import type { Needs } from "../../guest/machine";
-import type { Severity } from "../../member/demands";
-import { newcomersAmong } from "../../member/newcomers";
 import { port, unit } from "./places";
-import { holdsData, type Sight } from "./sight";
-
-/** The members whose servers are new. */
-export const newcomers = (members: string[], seen: Record<string, Sight>): Record<string, Severity> =>
-  newcomersAmong(members, seen, { holdsData, serves: ({ is }) => is === "up" });
 
 /** What a member needs of its machine. */
 export const needs = (): Needs => ({

@@ -4,7 +4,7 @@ import { announced, idle, oneByOne, together, told, type Step } from "../../plan
 import { rest } from "../../planning/stopping";
 import { nothingDue, type Wanted } from "../../planning/topology";
 import { only } from "../../security/authorities";
-import { underNew } from "./memory";
+import { model } from "./memory";
 import { changeInTurn, outage } from "./restarts";
 import { hostsOf, isHeld, nodesOf, outdatedOf, unsafe, type Case } from "./rules";
 import { answering, evidence, holdsData, isBegun, ups, type Sight, type Up } from "./sight";
@@ -47,7 +47,7 @@ export type Do =
 
 /** Pure: the steps from what is seen to a database on the wanted members. */
 export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = { ...situationOf(wanted, seen, underNew), wanted };
+  const situation = { ...situationOf(wanted, seen, model.afterServerReplaced), wanted };
   const { counted } = situation;
   // What a tool has done so far, or a node that starts, is no state to plan from.
   const unsettled = namesWhere(answering(counted), ({ is, busy }) => busy === true || is === "starting");

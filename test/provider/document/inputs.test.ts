@@ -37,7 +37,7 @@ describe("inputs", () => {
   });
 
   it("options that a newer rule would refuse count as they were given, beside the defaults of what was left out", () => {
-    const { options } = byName("redis");
+    const options = byName("redis").options.schema;
     deepEqual(optionsOf(options, { vendor: "redis" }), {
       vendor: "redis",
       persistence: "every-second",

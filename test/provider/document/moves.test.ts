@@ -7,6 +7,7 @@ import { movedArguments, moves, type Placed } from "../../../provider/document/m
 import { known, of } from "../../support/document";
 import { Fleet } from "../../support/fleet";
 import { Stack } from "../../support/stack";
+import { predictionsOf } from "../../support/predictions";
 
 const at = (asked: Placed["asked"], has: Placed["has"]): Placed => ({ asked, has });
 
@@ -192,7 +193,7 @@ describe("a Redis member whose volume is made again, too", () => {
     server: `server-of-${name}`,
     volume: `volume-of-${name}`,
   }));
-  const ran = redis.recall(names, {});
+  const ran = predictionsOf(redis.model).assume(names, {});
   const planned = (name: string, seen = ran, { replace = [name], unreached = [] as string[] } = {}) => {
     const document = {
       ...known,
@@ -257,7 +258,7 @@ describe("a Redis member whose volume is made again, too", () => {
       options: { vendor: "redis" },
       members: only,
       known: only,
-      seen: redis.recall(alone, {}),
+      seen: predictionsOf(redis.model).assume(alone, {}),
       unreached: [],
     };
     ok(

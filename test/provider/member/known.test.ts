@@ -4,7 +4,10 @@ import { byName } from "../../../provider/datastores";
 import { isMisspelt, knownIn } from "../../../provider/member/known";
 
 const doubts = (datastore: string, settings: string[], wanted: object = {}) =>
-  byName(datastore).doubts(settings, { vendor: datastore === "galera" ? "mariadb" : "redis", ...wanted });
+  byName(datastore).options.unknownSettings!(settings, {
+    vendor: datastore === "galera" ? "mariadb" : "redis",
+    ...wanted,
+  });
 const refused = (datastore: string, settings: string[], wanted?: object) =>
   doubts(datastore, settings, wanted)
     .filter((each) => each.isMisspelt)

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Datastore } from "../../../provider/datastores/datastore";
 import type { Cluster } from "../../../provider/member/cluster";
-import { prepared, unreachable } from "../../../provider/member/memory";
+import { defaultModel, prepared, unreachable } from "../../../provider/member/memory";
 import type { Hidden, Prepared } from "../../../provider/member/sight";
 import { needs } from "../../../provider/datastores/galera/machine";
 import { options, type Options } from "../../../provider/datastores/galera/options";
@@ -15,13 +15,17 @@ import { parseSteps } from "../../support/steps";
 
 type Do = "prepare" | "clean" | "join" | "leave";
 type Word = "new" | "prepared" | "in" | "gone" | `unreachable: ${string}`;
-type Sight = Hidden | ({ is: "up"; current: boolean; word: Word } & Prepared);
+type Sight =
+  Hidden | ({ is: "down"; data: boolean } & Prepared) | ({ is: "up"; current: boolean; word: Word } & Prepared);
 
 const sightOf = (word: Word): Sight => {
   const why = /^unreachable: (.*)/.exec(word)?.[1];
   return why === undefined ? { is: "up", current: true, ...prepared, word } : unreachable(why);
 };
-const wordOf = (sight: Sight) => (sight.is === "up" ? sight.word : `${sight.is}: ${sight.why}`);
+function wordOf(sight: Sight) {
+  if (sight.is === "down") return "prepared";
+  return sight.is === "up" ? sight.word : `${sight.is}: ${sight.why}`;
+}
 const wordsOf = (seen: Record<string, Sight>) =>
   Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, wordOf(sight)]));
 
@@ -42,18 +46,18 @@ function memory(start: Record<string, Word>) {
       log.push(`${what} ${name} done`);
     };
   const it = {
-    options,
-    blank: sightOf("new"),
-    outdated: (sight) => sight,
-    frozen: [],
-    recall: (members, sights) => Object.fromEntries(members.map((name) => [name, sights[name] ?? sightOf("in")])),
+    options: { schema: options, passwordArgument: "rootPassword", immutable: [], withPendingChange: (sight) => sight },
+    requirements: needs,
+    model: {
+      ...defaultModel,
+      newServer: sightOf("new"),
+      healthy: () => sightOf("in"),
+      settle: (assumed) => Object.fromEntries(assumed),
+      volatileFields: () => [],
+    },
+    disruption: { maxUnavailable: () => ({ most: 1, because: "" }) },
+    cli: { report: async () => ({ role: "in", state: "in" }), command: async () => "" },
     beforeEnd: (async () => undefined) as (step: Do, name: string) => Promise<void>,
-    kept: (sights) => sights,
-    underNew: () => sightOf("new"),
-    newcomers: () => ({}),
-    needs,
-    report: async () => ({ role: "in", state: "in" }),
-    command: async () => "",
     observe: async (_, { name }) => {
       log.push(`look at ${name}`);
       if (seen[name] === undefined) throw new Error("no route");
@@ -83,17 +87,15 @@ function memory(start: Record<string, Word>) {
         ),
       ];
     },
-    steps: {
-      prepare: act("prepare", "prepared"),
-      clean: act("clean", "new"),
-      join: act("join", "in"),
-      leave: act("leave", "gone"),
+    actions: {
+      handlers: {
+        prepare: act("prepare", "prepared"),
+        clean: act("clean", "new"),
+        join: act("join", "in"),
+        leave: act("leave", "gone"),
+      },
+      approval: { prepare: unrestricted, join: unrestricted, clean: disruptive, leave: disruptive },
     },
-    approval: { prepare: unrestricted, join: unrestricted, clean: disruptive, leave: disruptive },
-    password: "rootPassword",
-    doubts: () => [],
-    stopped: () => ({}),
-    mayBeAway: () => ({ most: 1, because: "" }),
   } satisfies Datastore<Options, Sight, Do> & { beforeEnd: object };
   return { it, log, seen };
 }
@@ -182,7 +184,11 @@ describe("reconcile", () => {
 
   it("a member that cannot be looked at is seen as such, and the others all the same", async () => {
     const { it } = memory({ "db-1": "in", "db-3": "in" });
-    deepEqual(wordsOf(await observe(it, three)), { "db-1": "in", "db-2": "unreachable: no route", "db-3": "in" });
+    deepEqual(wordsOf(await observe<Options, Sight, Do>(it, three)), {
+      "db-1": "in",
+      "db-2": "unreachable: no route",
+      "db-3": "in",
+    });
   });
 
   it("refuses an unannounced grave step before the first change, with both plans", async () => {
@@ -201,7 +207,7 @@ describe("reconcile", () => {
 
   it("does an announced grave step, and unannounced steps that are not grave", async () => {
     const { it } = memory({ "db-1": "in", "db-3": "new" });
-    it.steps.clean = async () => undefined;
+    it.actions.handlers.clean = async () => undefined;
     await run(it, ["clean db-2"]).catch(() => undefined);
     ok(said.includes("step 2/4 prepare db-3"), said.join());
   });
@@ -242,10 +248,13 @@ describe("reconcile", () => {
     });
 
     it("looks at new machines in the first round that knows of some, and once", async () => {
-      const { it } = memory(prepared);
-      const rounds = [{}, { "db-2": "error" }, { "db-3": "error" }] as const;
-      let round = 0;
-      await run({ ...it, newcomers: () => rounds[round++]!, plan: (want, seen) => it.plan(want, seen).slice(0, 1) });
+      const { it, seen } = memory(prepared);
+      // From the second round on, the member that joins next shows a new host.
+      const observe: typeof it.observe = async (cluster, member) =>
+        seen["db-1"] === "in" && member.name === members.find((name) => seen[name] !== "in")
+          ? defaultModel.newServer
+          : it.observe(cluster, member);
+      await run({ ...it, observe, plan: (want, seen) => it.plan(want, seen).slice(0, 1) });
       deepEqual(
         said.filter((line) => /^(plan|warning)/.test(line)),
         [
@@ -274,7 +283,7 @@ describe("reconcile", () => {
       it.beforeEnd = async () => {
         seen["db-1"] = "prepared";
       };
-      it.steps.join = async () => {
+      it.actions.handlers.join = async () => {
         log.push("join");
       };
       await rejects(

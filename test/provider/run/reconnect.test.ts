@@ -82,8 +82,8 @@ describe("a run whose SSH connection drops", () => {
       await callHook("observe", cluster, member.name);
       return observe(cluster, member);
     };
-    for (const [what, step] of Object.entries(galera.steps))
-      galera.steps[what as keyof typeof galera.steps] = async (cluster, member, planned) => {
+    for (const [what, step] of Object.entries(galera.actions.handlers))
+      galera.actions.handlers[what as keyof typeof galera.actions.handlers] = async (cluster, member, planned) => {
         await callHook(what, cluster, member.name);
         if (what === "restart") await (await cluster.guest(member.name)).run("echo restart >>/run/log");
         await step(cluster, member, planned);

@@ -57,8 +57,8 @@ function redirectDatastore(datastore, guests) {
     await cluster.guest(name);
     return guests.observe(desiredOf(cluster), name);
   };
-  for (const action of Object.keys(datastore.steps))
-    datastore.steps[action] = async (cluster, { name }, step) => {
+  for (const action of Object.keys(datastore.actions.handlers))
+    datastore.actions.handlers[action] = async (cluster, { name }, step) => {
       // The provider calls a step once for each member, and the models apply it to all members at once.
       if (name !== step.on[0]) return;
       await Promise.all(step.on.map((member) => cluster.guest(member)));

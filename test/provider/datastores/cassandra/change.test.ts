@@ -4,14 +4,18 @@ import type { Options } from "../../../../provider/datastores/cassandra/options"
 import { describe as lines } from "../../../../provider/planning/step";
 import { named, running, type Seen } from "./model";
 
-const options = (some: object = {}): Options => cassandra.options.parse({ racks: ["az1", "az2", "az3"], ...some });
+const options = (some: object = {}): Options =>
+  cassandra.options.schema.parse({ racks: ["az1", "az2", "az3"], ...some });
 
 describe("cassandra: what a preview sees of members once other arguments are wanted", () => {
   const members = named(3);
   /** The plan once the options are others, or the members, or the password. */
   const planned = (was: Options, wanted: Options, more: object = {}): string[] => {
     const change = { members: false, options: { was, wanted }, ...more };
-    const seen = Object.entries(running(members)).map(([name, sight]) => [name, cassandra.outdated(sight, change)]);
+    const seen = Object.entries(running(members)).map(([name, sight]) => [
+      name,
+      cassandra.options.withPendingChange(sight, change),
+    ]);
     return lines(cassandra.plan({ members }, Object.fromEntries(seen) as Seen));
   };
   const restarts = [...members.map((name) => `restart ${name}`), "verify db-1 db-2 db-3"];
@@ -57,6 +61,6 @@ describe("cassandra: what a preview sees of members once other arguments are wan
 
   it("is as before of a member that cannot be seen", () => {
     const unseen = { is: "unreachable", why: "timed out" } as const;
-    equal(cassandra.outdated(unseen, { members: true }), unseen);
+    equal(cassandra.options.withPendingChange(unseen, { members: true }), unseen);
   });
 });

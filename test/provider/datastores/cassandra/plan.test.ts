@@ -1,12 +1,21 @@
 import { deepEqual, match } from "node:assert/strict";
 import { cassandra } from "../../../../provider/datastores/cassandra";
-import { bereft, kept, recall, stopped, underNew } from "../../../../provider/datastores/cassandra/memory";
+import { model as previewModel } from "../../../../provider/datastores/cassandra/memory";
 import type { Sight } from "../../../../provider/datastores/cassandra/sight";
 import { unreachable } from "../../../../provider/member/memory";
 import type { Wanted } from "../../../../provider/planning/topology";
 import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
 import { blank, named, running, type Seen } from "./model";
+import { predictionsOf } from "../../../support/predictions";
+
+const {
+  afterLoss: bereft,
+  toStored: kept,
+  assume: recall,
+  allStopped: stopped,
+  afterServerReplaced: underNew,
+} = predictionsOf(previewModel);
 
 /** `3`: db-1 to db-3; else their names. */
 const members = (words: string[]): string[] => (/^\d+$/.test(words[0]!) ? named(Number(words[0])) : words);
@@ -70,7 +79,7 @@ describe("cassandra: what a preview remembers", () => {
 
   it("of one that never could be seen is that it is new, or has still to leave", () => {
     const seen = seenAs(3, "db-3=unreachable");
-    deepEqual(recall(named(3), seen)["db-3"], cassandra.blank);
+    deepEqual(recall(named(3), seen)["db-3"], cassandra.model.newServer);
     deepEqual(answer({ members: named(2) }, recall(named(3), seen, ["db-3"])).slice(-2), [
       "leave db-3",
       "verify db-1 db-2",
@@ -110,25 +119,27 @@ describe("cassandra: a server that is made again", () => {
       ...{ surplus: true, files: "4.1" },
     });
     deepEqual(underNew(seenAs(4, "db-4=left")["db-4"]!), { is: "down", data: true, ...marks, left: true });
-    deepEqual(underNew(cassandra.blank), cassandra.blank);
+    deepEqual(underNew(cassandra.model.newServer), cassandra.model.newServer);
   });
 
   it("is as new where nobody knows what it held, and somebody else's where that was seen", () => {
     const { "db-1": unseen, "db-2": foreign } = seenAs(2, "db-1=unreachable", "db-2=foreign");
-    deepEqual(underNew(unseen!), cassandra.blank);
+    deepEqual(underNew(unseen!), cassandra.model.newServer);
     deepEqual(underNew(foreign!), foreign);
   });
 
   it("with a new volume gets its rows from the others, which see it down", () => {
     const { "db-3": gone, ...others } = running(named(3));
     deepEqual(
-      answer({ members: named(3) }, { ...bereft(others, { "db-3": gone! }), "db-3": cassandra.blank }).slice(3),
+      answer({ members: named(3) }, { ...bereft(others, { "db-3": gone! }), "db-3": cassandra.model.newServer }).slice(
+        3,
+      ),
       ["repair db-1", "repair db-2", "join db-3 (gets all rows from the others)", "verify db-1 db-2 db-3"],
     );
   });
 
   it("with a new volume joins as a new one, where it was not in the ring yet", () => {
     const others = running(named(2));
-    deepEqual(bereft(others, { "db-3": cassandra.blank }), others);
+    deepEqual(bereft(others, { "db-3": cassandra.model.newServer }), others);
   });
 });

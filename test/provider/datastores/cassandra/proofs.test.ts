@@ -58,7 +58,10 @@ proofs<Sight>("cassandra", {
   },
   asked: (seen) =>
     Object.fromEntries(
-      Object.entries(seen).map(([name, sight]) => [name, cassandra.outdated(sight, { members: true }) as Sight]),
+      Object.entries(seen).map(([name, sight]) => [
+        name,
+        cassandra.options.withPendingChange(sight, { members: true }) as Sight,
+      ]),
     ),
   mayServe: (seen) =>
     Object.values(seen).some(

@@ -144,4 +144,6 @@ const isGone = (each: Seen[string]) => each.is === "down" && (each.data.is === "
 
 /** The same guests once something else is wanted of them. */
 const outdated = (seen: Seen): Seen =>
-  Object.fromEntries(Object.entries(seen).map(([name, each]) => [name, galera.outdated(each, { members: true })]));
+  Object.fromEntries(
+    Object.entries(seen).map(([name, each]) => [name, galera.options.withPendingChange(each, { members: true })]),
+  );

@@ -1,13 +1,16 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import fc from "fast-check";
 import { hashOf } from "../../../../provider/datastores/galera/evidence";
-import { kept, recall } from "../../../../provider/datastores/galera/memory";
+import { model as previewModel } from "../../../../provider/datastores/galera/memory";
 import { plan, type Do } from "../../../../provider/datastores/galera/plan";
 import { isKnown, isPrepared, mayStart, runs } from "../../../../provider/datastores/galera/sight";
 import { describe as lines, type Step } from "../../../../provider/planning/step";
 import type { Wanted } from "../../../../provider/planning/topology";
 import { cuts } from "./cuts";
 import { after, all, named, sight, type Seen } from "./model";
+import { predictionsOf } from "../../../support/predictions";
+
+const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
 const of = (...words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));

@@ -1,5 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { needs, newcomers } from "../../../../provider/datastores/galera/machine";
+import { newHosts } from "../../../../provider/core/predict";
+import { model } from "../../../../provider/datastores/galera/memory";
+import { needs } from "../../../../provider/datastores/galera/machine";
 import { sight } from "./model";
 
 describe("what a Galera member needs of its machine", () => {
@@ -26,7 +28,7 @@ describe("what a Galera member needs of its machine", () => {
 describe("newcomers to a Galera cluster", () => {
   const of = (...words: string[]) => {
     const seen = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-    return newcomers(["db-1", "db-2", "db-3"], seen);
+    return newHosts(model, ["db-1", "db-2", "db-3"], seen);
   };
 
   for (const [what, words, expected] of [

@@ -2,6 +2,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { galera } from "../../../../provider/datastores/galera";
 import { sha256 } from "../../../../provider/datastores/galera/configuration";
 import { grastate, look, lookLong, marker, nil, prepared, self, status, uuid, volume, way, type Answers } from "./look";
+import { predictionsOf } from "../../../support/predictions";
 
 const sum = sha256(JSON.stringify(["shop", "test", "db", self.name, self.volume]));
 /** Of the file system that we make on this member's volume. */
@@ -11,7 +12,7 @@ describe("galera observe", () => {
   it("of a new server sees what a preview takes for one", async () => {
     deepEqual(
       (await look({ disk: "disk=blank\n", version: "", missing: "mariadb-server\n", text: "", authority: "" })).sight,
-      galera.blank,
+      galera.model.newServer,
     );
   });
 
@@ -44,8 +45,8 @@ describe("galera observe", () => {
   it("of a healthy member sees what a preview takes for one, but for its history", async () => {
     const { sight } = await look({ unit: "active", wsrep: status(), disk: volume({ hasHadData: true }) });
     deepEqual(
-      { ...galera.kept({ "db-2": sight })["db-2"], uuid: "known" },
-      { ...galera.recall(["db-1", "db-2", "db-3"], {})["db-2"], version: "10.11" },
+      { ...predictionsOf(galera.model).toStored({ "db-2": sight })["db-2"], uuid: "known" },
+      { ...predictionsOf(galera.model).assume(["db-1", "db-2", "db-3"], {})["db-2"], version: "10.11" },
     );
   });
 

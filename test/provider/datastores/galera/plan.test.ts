@@ -1,11 +1,14 @@
 import { deepEqual, notDeepEqual, ok, throws } from "node:assert/strict";
 import { galera } from "../../../../provider/datastores/galera";
-import { kept, recall, underNew } from "../../../../provider/datastores/galera/memory";
+import { model as previewModel } from "../../../../provider/datastores/galera/memory";
 import { plan } from "../../../../provider/datastores/galera/plan";
 import { describe as lines } from "../../../../provider/planning/step";
 import type { Wanted } from "../../../../provider/planning/topology";
 import { answerOf, goldens } from "../../../support/plans";
 import { all, named, sight, type Seen } from "./model";
+import { predictionsOf } from "../../../support/predictions";
+
+const { toStored: kept, assume: recall, afterServerReplaced: underNew } = predictionsOf(previewModel);
 
 /**
  * The words of `seen:` are of db-1, db-2, … in turn, or of the member that one names: `db-7=synced`. Who is seen and
@@ -36,13 +39,13 @@ describe("galera plan", () => {
   }));
 
   it("what a preview takes for a new server is what the planner knows as such", () => {
-    deepEqual(lines(plan({ members: ["db-1"] }, { "db-1": galera.blank })).slice(0, 4), [
+    deepEqual(lines(plan({ members: ["db-1"] }, { "db-1": galera.model.newServer })).slice(0, 4), [
       "install db-1",
       "mount db-1",
       "configure db-1",
       "bootstrap db-1",
     ]);
-    deepEqual(galera.blank, sight("blank", 1));
+    deepEqual(galera.model.newServer, sight("blank", 1));
   });
 
   it("a cluster that is down is never left at that, though the position of one that is to leave is unknown", () => {
@@ -77,12 +80,12 @@ describe("galera: a server that is made again over its volume", () => {
   it("holds what its member held, unprepared, and where that ran its position is unknown", () => {
     deepEqual(made("whole@B:95,left"), sight("whole@B:95,left,uninstalled,unmounted,unconfigured", 3));
     deepEqual(made("synced@B"), sight("whole@B:-1,uninstalled,unmounted,unconfigured", 3));
-    deepEqual(made("ready"), galera.blank);
+    deepEqual(made("ready"), galera.model.newServer);
     deepEqual(made("foreign"), sight("foreign", 3));
   });
 
   it("is as new where nobody knows what its member held", () => {
-    for (const word of ["starting", "unreachable", "split@0"]) deepEqual(made(word), galera.blank, word);
+    for (const word of ["starting", "unreachable", "split@0"]) deepEqual(made(word), galera.model.newServer, word);
   });
 });
 
@@ -140,7 +143,7 @@ describe("galera recall", () => {
       ["synced", "unreachable", "synced"],
       ["blank", "unreachable", "ready"],
     ])
-      deepEqual(recalled(...words)["db-2"], galera.blank);
+      deepEqual(recalled(...words)["db-2"], galera.model.newServer);
     ok(well(recall(named(2), { "db-1": sight("synced", 2), "db-2": sight("unreachable", 2) }, ["db-2"])));
   });
 

@@ -38,7 +38,9 @@ proofs<Sight>("galera", {
     for (const [name, sight] of Object.entries(seen)) ok(members.includes(name) || isGone(sight), name);
   },
   asked: (seen) =>
-    Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, galera.outdated(sight, { members: true })])),
+    Object.fromEntries(
+      Object.entries(seen).map(([name, sight]) => [name, galera.options.withPendingChange(sight, { members: true })]),
+    ),
   mayServe: (seen) => Object.values(seen).some(({ is }) => is !== "down"),
   begins: ["bootstrap", "recover"],
   alone: ["bootstrap", "recover", "join", "restart", "leave"],

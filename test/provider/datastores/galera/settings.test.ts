@@ -147,7 +147,7 @@ describe("galera settings", () => {
 
   it("a preview knows of each how it comes to count", () => {
     const outdated = (was: Wish, wanted: Wish) =>
-      galera.outdated(sight("synced", 3), {
+      galera.options.withPendingChange(sight("synced", 3), {
         members: false,
         options: {
           was: { vendor: "mariadb", configuration: {}, ...was },

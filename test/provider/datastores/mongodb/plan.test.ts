@@ -1,12 +1,5 @@
 import { deepEqual, match } from "node:assert/strict";
-import {
-  bereft,
-  blank as unknownBlank,
-  kept,
-  recall,
-  stopped,
-  underNew,
-} from "../../../../provider/datastores/mongodb/memory";
+import { model as previewModel } from "../../../../provider/datastores/mongodb/memory";
 import { plan, type Do } from "../../../../provider/datastores/mongodb/plan";
 import { unreachable } from "../../../../provider/member/memory";
 import type { Wanted } from "../../../../provider/planning/topology";
@@ -14,6 +7,16 @@ import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
 import { named, running } from "./model";
 import { blank, type Seen } from "./server";
+import { predictionsOf } from "../../../support/predictions";
+
+const {
+  afterLoss: bereft,
+  newServer: unknownBlank,
+  toStored: kept,
+  assume: recall,
+  allStopped: stopped,
+  afterServerReplaced: underNew,
+} = predictionsOf(previewModel);
 
 /** A golden shows each of them. */
 const steps: Record<Do, true> = {
@@ -49,12 +52,16 @@ function members([size = "", ...others]: string[]): string[] {
 }
 
 describe("mongodb plan", () => {
-  goldens(`${__dirname}/plans`, { plan, steps }, ({ want = [], without = [], seen = [], then = [] }) => {
-    const wanted = members(want).filter((name) => !without.includes(name));
-    const there = seen[0] === "nothing" ? {} : running(members(seen));
-    const before: Seen = { ...Object.fromEntries(wanted.map((name) => [name, structuredClone(blank)])), ...there };
-    return { members: wanted, seen: then.reduce(happened, before) };
-  });
+  goldens(
+    `${__dirname}/plans`,
+    { plan, actions: { handlers: steps } },
+    ({ want = [], without = [], seen = [], then = [] }) => {
+      const wanted = members(want).filter((name) => !without.includes(name));
+      const there = seen[0] === "nothing" ? {} : running(members(seen));
+      const before: Seen = { ...Object.fromEntries(wanted.map((name) => [name, structuredClone(blank)])), ...there };
+      return { members: wanted, seen: then.reduce(happened, before) };
+    },
+  );
 });
 
 const answer = (want: Wanted, seen: Seen): string[] => answerOf({ plan }, want, seen);

@@ -1,11 +1,19 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { redis } from "../../../../provider/datastores/redis";
-import { blank as newServer, kept, recall, underNew } from "../../../../provider/datastores/redis/memory";
+import { model as previewModel } from "../../../../provider/datastores/redis/memory";
 import { stillNeeded } from "../../../../provider/datastores/redis/rules";
 import type { Sight, Up } from "../../../../provider/datastores/redis/sight";
 import type { Wanted } from "../../../../provider/planning/topology";
 import { answerOf, goldens } from "../../../support/plans";
 import { after, blank, named, running, silence, ups, type Seen } from "./model";
+import { predictionsOf } from "../../../support/predictions";
+
+const {
+  newServer: newServer,
+  toStored: kept,
+  assume: recall,
+  afterServerReplaced: underNew,
+} = predictionsOf(previewModel);
 
 /** `3x1`: so many shards, each with so many replicas. */
 const size = (text: string): [shards: number, replicas: number] => {

@@ -1,6 +1,6 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { kept, recall } from "../../../../provider/datastores/redis/memory";
+import { model as previewModel } from "../../../../provider/datastores/redis/memory";
 import { plan, type Do } from "../../../../provider/datastores/redis/plan";
 import { shardOf, type Sight } from "../../../../provider/datastores/redis/sight";
 import { Refused } from "../../../../provider/errors";
@@ -11,6 +11,9 @@ import { under } from "../../../support/cluster";
 import { changes, isWell, sizes } from "./changes";
 import { after, blank, during, isCovered, named, outage, running, silence, ups, type Seen } from "./model";
 import { scaled } from "../../../support/depth";
+import { predictionsOf } from "../../../support/predictions";
+
+const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
 const wanted = (members: string[], seen: Seen) => plan({ members }, seen);
 const done = (members: string[], seen: Seen): Seen =>

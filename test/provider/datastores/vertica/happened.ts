@@ -1,5 +1,8 @@
-import { underNew } from "../../../../provider/datastores/vertica/memory";
+import { model as previewModel } from "../../../../provider/datastores/vertica/memory";
 import { blank, copied, stop, type Seen } from "./model";
+import { predictionsOf } from "../../../support/predictions";
+
+const { afterServerReplaced: underNew } = predictionsOf(previewModel);
 
 type Event = (seen: Seen, name: string, words: string[]) => unknown;
 const has =

@@ -1,4 +1,4 @@
-import { blank, recall, underNew } from "../../../../provider/datastores/vertica/memory";
+import { model as previewModel } from "../../../../provider/datastores/vertica/memory";
 import type { Do } from "../../../../provider/datastores/vertica/plan";
 import {
   answering,
@@ -9,6 +9,9 @@ import {
   type Up,
 } from "../../../../provider/datastores/vertica/sight";
 import type { Step } from "../../../../provider/planning/step";
+import { predictionsOf } from "../../../support/predictions";
+
+const { newServer: blank, assume: recall, afterServerReplaced: underNew } = predictionsOf(previewModel);
 
 /** What the catalog says. It lies on the volumes: no look shows it while all nodes are down. */
 type Catalog = Pick<Up, "nodes" | "ephemeral" | "kSafety" | "secured">;

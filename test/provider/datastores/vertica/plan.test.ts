@@ -6,6 +6,7 @@ import { lackOfRoom } from "../../../../provider/datastores/vertica/rules";
 import { answerOf, goldens } from "../../../support/plans";
 import { asking, happened } from "./happened";
 import { blank, named, running, safetyOf, type Seen } from "./model";
+import { predictionsOf } from "../../../support/predictions";
 
 describe("vertica plan", () => {
   goldens(`${__dirname}/plans`, vertica, ({ want = [], without = [], seen = [], then = [] }) => {
@@ -22,9 +23,12 @@ describe("vertica: what a preview assumes", () => {
   const members = named(3);
   function previewed(change: object, passwords?: string): string[] {
     const [was, wanted] = [options.parse(least), options.parse({ ...least, ...change })];
-    const seen = Object.entries(vertica.recall(members, {})).map(
+    const seen = Object.entries(predictionsOf(vertica.model).assume(members, {})).map(
       ([name, sight]) =>
-        [name, vertica.outdated(sight, { members: false, options: { was, wanted }, passwords })] as const,
+        [
+          name,
+          vertica.options.withPendingChange(sight, { members: false, options: { was, wanted }, passwords }),
+        ] as const,
     );
     return answerOf(vertica, { members, version: wanted.version }, Object.fromEntries(seen));
   }
@@ -45,7 +49,10 @@ describe("vertica: what a preview assumes", () => {
   it("is an outage for another release", () => match(previewed({ version: "25.1.0-0" })[1]!, /^hold .*an outage/));
 
   it("is that a tool which worked at the last look has ended", () =>
-    deepEqual(vertica.kept(happened(running(members), "db-1=busy")), vertica.kept(running(members))));
+    deepEqual(
+      predictionsOf(vertica.model).toStored(happened(running(members), "db-1=busy")),
+      predictionsOf(vertica.model).toStored(running(members)),
+    ));
 });
 
 describe("vertica's options", () => {

@@ -5,7 +5,7 @@ import { newSizeOf } from "../document/volumes";
 import type { MemberSight } from "../member/sight";
 import { names } from "../planning/topology";
 import { rotation, type Passwords } from "../security/passwords";
-import { byName } from "./index";
+import { byName } from "../datastores/index";
 
 /** What is seen of a member whose volume was made larger; of one that is new or cannot be seen it tells nothing. */
 const grown = (sight: MemberSight, size: number | undefined): MemberSight =>
@@ -26,11 +26,12 @@ export function outdatedBy(
       ? {}
       : {
           options: {
-            was: optionsOf(datastore.options, olds.options),
-            wanted: optionsOf(datastore.options, news.options),
+            was: optionsOf(datastore.options.schema, olds.options),
+            wanted: optionsOf(datastore.options.schema, news.options),
           },
         }),
     passwords: rotation(olds, news),
   };
-  return (name, sight) => grown(datastore.outdated(sight, change), newSizeOf(olds.servers, news.servers, name));
+  return (name, sight) =>
+    grown(datastore.options.withPendingChange(sight, change), newSizeOf(olds.servers, news.servers, name));
 }

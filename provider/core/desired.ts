@@ -1,0 +1,24 @@
+import { names, type Topology, type Wanted } from "../planning/topology";
+import { softwareOf } from "../planning/versions";
+
+/** The arguments of a cluster that planners depend on. In a preview, `options` may still be unknown. */
+type Arguments<Options> = Omit<Topology<Options | undefined>, "owner" | "volumeSizes">;
+
+/** Builds a planner's desired state from a cluster's arguments and the pending changes of its servers. */
+export function desiredState<Options>(
+  { members, options, forget, authorities, recovery, rollout, state }: Arguments<Options>,
+  servers: Pick<Wanted, "due" | "replace"> = {},
+): Wanted<Options> {
+  return {
+    members: names({ members }),
+    options,
+    ...softwareOf(options),
+    forget,
+    authorities,
+    recovery,
+    state,
+    maxUnavailable: rollout?.maxUnavailable,
+    canary: rollout?.canary,
+    ...servers,
+  };
+}

@@ -1,0 +1,46 @@
+import type { Datastore } from "../datastores/datastore";
+import type { MemberSight } from "../member/sight";
+import { dueWithout, keptBack, stillKeptBack, without } from "../planning/rollout";
+import type { Step } from "../planning/step";
+import { nothingDue, type Wanted } from "../planning/topology";
+import { only, rotates } from "../security/authorities";
+
+/** The steps of one run. */
+export interface Plan<Action extends string = string> {
+  steps: Step<Action>[];
+  /** The members that a canary rollout leaves unchanged until the next run. */
+  deferred: string[];
+}
+
+/** How far a rollout has come. A new one needs neither field. */
+export interface RolloutState {
+  /** The members that an earlier plan of the same run deferred. They stay deferred after the canary has changed. */
+  deferred?: string[];
+  /** Whether the run resumes an interrupted one, whose canary may be down or already changed. */
+  resuming?: boolean;
+}
+
+/**
+ * Returns the steps from the observed state to the desired state, or throws `Refused`. Runs, previews and `status` all
+ * plan through this function, so whatever applies to every datastore belongs here.
+ */
+export function planCluster<Options, Status extends MemberSight, Action extends string>(
+  datastore: Pick<Datastore<Options, Status, Action>, "plan">,
+  desired: Wanted<Options>,
+  observed: Record<string, Status>,
+  rollout: RolloutState = {},
+): Plan<Action> {
+  const deferred = rollout.deferred ?? deferredMembers(desired, observed, rollout);
+  const due = dueWithout(deferred, desired.due ?? nothingDue);
+  return { steps: datastore.plan({ ...desired, due }, without(deferred, observed)), deferred };
+}
+
+/** Chooses the members that wait for the canary. A CA rotation has no canary, because all members must trust the same CAs. */
+function deferredMembers(
+  { members, canary, authorities = only, due = nothingDue }: Wanted,
+  observed: Record<string, MemberSight>,
+  { resuming }: RolloutState,
+): string[] {
+  if (!canary || rotates(authorities, observed)) return [];
+  return (resuming ? stillKeptBack : keptBack)(members, observed, due);
+}

@@ -1,0 +1,14 @@
+import { assumeStatuses, newHosts, stoppedStatuses, toStored } from "../../provider/core/predict";
+import type { Model } from "../../provider/member/memory";
+import type { MemberSight } from "../../provider/member/sight";
+
+/** Returns the core's prediction functions, bound to one datastore's model. */
+export const predictionsOf = <Status extends MemberSight>(model: Model<Status>) => ({
+  ...model,
+  assume: (members: string[], stored: Record<string, Status | undefined>, leaving?: string[]) =>
+    assumeStatuses(model, members, stored, leaving),
+  allStopped: (members: string[]) => stoppedStatuses(model, members),
+  toStored: (observed: Record<string, Status>) => toStored(model, observed),
+  newHosts: (members: string[], observed: Record<string, Status>) => newHosts(model, members, observed),
+  afterLoss: (others: Record<string, Status>, lost: Record<string, Status> = {}) => model.afterLoss!(others, lost),
+});
