@@ -17,6 +17,7 @@ const rooms = [
   ["cloud", "guest"],
   ["member"],
   ["datastores"],
+  ["core"],
   ["run", "preview"],
 ];
 const order = rooms.map((level) => level.join(", ")).join(" < ");
@@ -90,6 +91,10 @@ const laws = [
   { place: ["components/rules.ts"], forbidden: [ssh, ejs, door] },
   { place: ["provider/index.ts"], forbidden: [ssh, zod, ejs, here("^\\.", "the door captures nothing")] },
   ...rooms.flat().map((room) => ({ place: [`provider/${room}/**`], forbidden: [ssh, zod, ejs, roomLaw(room)] })),
+  {
+    place: ["provider/lifecycle.ts"],
+    forbidden: [ssh, zod, ejs, here("^\\./run(/|$)", "a preview does not load ./run: import it late")],
+  },
   { place: ["provider/document/inputs.ts"], forbidden: [ssh, ejs, roomLaw("document")] },
   { place: ["provider/member/template.ts"], forbidden: [ssh, zod, roomLaw("member")] },
   { place: ["provider/guest/{ssh,commands}.ts"], forbidden: [zod, ejs, roomLaw("guest")] },
@@ -223,6 +228,11 @@ export default tseslint.config(
       message: "only packages may be loaded late",
     }),
   },
+  {
+    files: ["provider/lifecycle.ts"],
+    rules: syntax({ selector: "ImportExpression[source.value!='./run']", message: "only ./run may be loaded late" }),
+  },
+  { files: ["provider/datastores/index.ts"], rules: { "@typescript-eslint/no-require-imports": "off" } },
   // The door's functions are stored as text and may only `require` by name.
   { files: ["provider/index.ts"], rules: { "@typescript-eslint/no-require-imports": "off" } },
   {

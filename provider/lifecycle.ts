@@ -14,14 +14,13 @@ import { statusAfterRefresh } from "./preview/health";
 import { check as checkRequired } from "./preview/requirements";
 import { stepsOfCreation } from "./preview/storedPlan";
 import { allowReplacements, countReplacement } from "./replacements";
-import { converge } from "./run/converge";
-import { pauseRecovery } from "./run/maintenance";
-import { look } from "./run/refresh";
-import { tellOfKeptVolumes } from "./run/volumes";
 
 export { createGuard, removeGuard, removeJournal, updateGuard } from "./guards";
 export { check as checkJournal, create as createJournal, update as updateJournal } from "./preview/journal";
 export { create as createRequirements, update as updateRequirements } from "./preview/requirements";
+
+/** Loads the code that connects to members. A preview does not need it. */
+const runner = () => import("./run");
 
 export const checkRequirements: typeof checkRequired = (olds, news) => {
   allowReplacements(news.document as Document, news.replace, news.before);
@@ -67,6 +66,7 @@ export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynami
 
 export async function create(news: Raw): Promise<dynamic.CreateResult> {
   const resuming = interruptedRuns(undefined, news).length > 0;
+  const { converge } = await runner();
   const outs = await converge(news, { steps: stepsOfCreation(news as Document), resuming });
   noteCertificate(news as Partial<Inputs>);
   releaseOtherMembers(outs as Outputs);
@@ -74,6 +74,7 @@ export async function create(news: Raw): Promise<dynamic.CreateResult> {
 }
 
 export async function update(_id: string, olds: Outputs, news: Raw): Promise<dynamic.UpdateResult> {
+  const { converge, pauseRecovery } = await runner();
   const outs = needsNoGuest(olds, news, changed(olds, news))
     ? storeArguments(olds, news)
     : await converge(news, approvedSteps(olds, news), olds);
@@ -106,6 +107,7 @@ const storeArguments = (olds: Outputs, news: Raw): Raw =>
 export async function read(id: string, props: Outputs): Promise<dynamic.ReadResult> {
   noteRefresh(id);
   try {
+    const { look } = await runner();
     const refreshed = (await look(parse(outputs, props, "state"), props)) as Outputs;
     return { id, props: { ...refreshed, status: statusAfterRefresh(refreshed) } };
   } catch (error) {
@@ -124,5 +126,6 @@ export async function remove(_id: string, props: Outputs): Promise<void> {
         `If its resource was only given another name, give that \`aliases: [{ name: "${props.owner.cluster}" }]\``,
     );
   releaseAllMembers(props);
+  const { tellOfKeptVolumes } = await runner();
   tellOfKeptVolumes(props.owner.cluster, props.known);
 }

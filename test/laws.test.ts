@@ -240,6 +240,8 @@ describe("laws", function () {
       ['a ? "b" : c ? "d" : "e"', /no-nested-ternary/],
     ] as const)
       breaks("cli/program.ts", `export const x = (a: string, c: string) => [${part}];`, rule);
+    keeps("provider/lifecycle.ts", 'export const x = () => import("./run");');
+    breaks("provider/lifecycle.ts", 'export { converge } from "./run/converge";', /a preview does not load/);
     keeps("provider/guest/ssh.ts", 'export const x = () => import("node-ssh");');
     breaks("provider/guest/ssh.ts", 'export const x = () => import("../plan");', /only packages may be loaded late/);
   });

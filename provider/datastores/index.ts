@@ -1,15 +1,17 @@
 import type { AnyDatastore } from "./datastore";
-import { cassandra } from "./cassandra";
-import { galera } from "./galera";
-import { mongodb } from "./mongodb";
-import { redis } from "./redis";
-import { vertica } from "./vertica";
 
-const all = { cassandra, galera, mongodb, redis, vertica };
+/** The datastores, each loaded on first use so that a preview does not wait for the code of the others. */
+const loaders: Record<string, () => AnyDatastore> = {
+  cassandra: () => require("./cassandra").cassandra,
+  galera: () => require("./galera").galera,
+  mongodb: () => require("./mongodb").mongodb,
+  redis: () => require("./redis").redis,
+  vertica: () => require("./vertica").vertica,
+};
 
-/** Only here do the datastores' own types meet: what a datastore saw is given back to that datastore alone. */
+/** Returns the datastore of this name. Its own types are erased, because a status only goes back to its datastore. */
 export function byName(name: string): AnyDatastore {
-  if (!Object.hasOwn(all, name))
-    throw new Error(`datastore ${JSON.stringify(name)} is not known; known are ${Object.keys(all).join(", ")}`);
-  return all[name as keyof typeof all] as unknown as AnyDatastore;
+  if (!Object.hasOwn(loaders, name))
+    throw new Error(`datastore ${JSON.stringify(name)} is not known; known are ${Object.keys(loaders).join(", ")}`);
+  return loaders[name]!();
 }
