@@ -1,3 +1,4 @@
+import { readdirSync } from "node:fs";
 import js from "@eslint/js";
 import tseslint from "typescript-eslint";
 
@@ -5,12 +6,12 @@ const library = (name, message) => ({ group: [name, `${name}/*`], message, allow
 const ssh = library("node-ssh", "only provider/guest/ssh.ts and commands.ts talk SSH");
 const zod = library("zod", "schemas live in inputs.ts, options.ts and components/rules.ts");
 const ejs = library("ejs", "files are rendered by provider/member/template.ts");
-const here = (regex, message) => ({ regex, message });
+const modules = (regex, message) => ({ regex, message });
 
-const door = here("provider/.", "components know the door, provider/index, and nothing behind it");
+const stubOnly = modules("provider/.", "components may import only provider/index");
 
-/** The rooms of `provider/`: a file imports from its own, and from those further up. */
-const rooms = [
+/** The layers of `provider/`, lowest first. A file imports from its own folder and from lower layers. */
+const layers = [
   ["document"],
   ["planning"],
   ["security"],
@@ -20,35 +21,35 @@ const rooms = [
   ["core"],
   ["run", "preview"],
 ];
-const order = rooms.map((level) => level.join(", ")).join(" < ");
+const order = layers.map((level) => level.join(", ")).join(" < ");
 
-/** What a room may not import: its neighbours, those further down, and what stands above all of them. */
-const roomLaw = (room) => {
-  const level = rooms.findIndex((names) => names.includes(room));
-  const others = rooms
+/** Forbids imports from other folders of the same layer, from higher layers and from the entry points. */
+const layerRule = (layer) => {
+  const level = layers.findIndex((names) => names.includes(layer));
+  const others = layers
     .slice(level)
     .flat()
-    .filter((name) => name !== room);
+    .filter((name) => name !== layer);
   return {
-    ...here(
+    ...modules(
       `^(\\.\\./)+(${[...others, "lifecycle", "index"].join("|")})(/|$)`,
-      `provider/${room} imports only what stands before it: ${order}`,
+      `provider/${layer} may import only lower layers: ${order}`,
     ),
-    // The door's types are those of what passes it.
-    allowTypeImports: room === "preview",
+    // Previews use the argument types that provider/index.ts declares.
+    allowTypeImports: layer === "preview",
   };
 };
 
-/** What planners share of members is as pure as they are. */
-const ofMembers = ["memory", "outlook", "rules", "sight", "situation"];
-/** The pure files of datastores, by name: what a planner may import beside it. */
-const words = [
+/** The files of `provider/member` that planners import, and that must therefore be pure too. */
+const pureMemberFiles = ["membership", "model", "planContext", "rules", "status"];
+/** The names of the pure files of a datastore. A planner may import only these. */
+const pureFiles = [
   "decision",
   "evidence",
-  "hops",
+  "upgradePaths",
   "lockout",
   "membership",
-  "memory",
+  "model",
   "options",
   "origin",
   "plan",
@@ -58,21 +59,28 @@ const words = [
   "seeds",
   "sets",
   "shards",
-  "sight",
+  "status",
   "slots",
 ];
+const foldersIn = (path) =>
+  readdirSync(`${import.meta.dirname}/${path}`, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => name);
+const datastores = foldersIn("provider/datastores");
+const topics = datastores.flatMap((name) => foldersIn(`provider/datastores/${name}`));
+
 const pure = (local) =>
-  here(
-    `^(?!\\./(${local})$|(\\.\\./)+(errors$|planning/|security/authorities$|member/(${ofMembers.join("|")})$))`,
-    "a planner is pure: it imports words, never acts",
+  modules(
+    `^(?!\\.\\.?/(${local})$|(\\.\\./)+(errors$|planning/|security/authorities$|member/(${pureMemberFiles.join("|")})$))`,
+    "a planner is pure and may import only pure modules",
   );
-const judged = (law, allowed) => ({
-  ...here(`^(?!(${allowed.join("|")})$)`, `${law}, not gathered: beside ${allowed.join(", ")} it imports types`),
+const evaluatesOnly = (rule, allowed) => ({
+  ...modules(`^(?!(${allowed.join("|")})$)`, `${rule}: they import only types and ${allowed.join(", ")}`),
   allowTypeImports: true,
 });
 
-// The laws of the tree: what the files of each place may not import. A file is under the last place that names it.
-const laws = [
+// The import rules. Only the last entry whose `place` matches a file applies to it.
+const importRules = [
   { place: ["components/**", "provider/**"], forbidden: [ssh, zod, ejs] },
   {
     place: ["cli/**"],
@@ -80,33 +88,30 @@ const laws = [
       ssh,
       zod,
       ejs,
-      here("components(/|$)|provider(/index|/lifecycle)?$", "the command line looks, and changes no cluster"),
-      here(
+      modules("components(/|$)|provider(/index|/lifecycle)?$", "the command line must not change a cluster"),
+      modules(
         "guest/(ssh|guests)$|datastores/(?!datastore$)",
-        "the command line reaches guests through provider/run/reach, and knows no kind of database",
+        "the command line reaches guests through provider/run/reach and must not import a specific datastore",
       ),
     ],
   },
-  { place: ["components/**"], forbidden: [ssh, zod, ejs, door] },
-  { place: ["components/rules.ts"], forbidden: [ssh, ejs, door] },
-  { place: ["provider/index.ts"], forbidden: [ssh, zod, ejs, here("^\\.", "the door captures nothing")] },
-  ...rooms.flat().map((room) => ({ place: [`provider/${room}/**`], forbidden: [ssh, zod, ejs, roomLaw(room)] })),
+  { place: ["components/**"], forbidden: [ssh, zod, ejs, stubOnly] },
+  { place: ["components/rules.ts"], forbidden: [ssh, ejs, stubOnly] },
+  {
+    place: ["provider/index.ts"],
+    forbidden: [ssh, zod, ejs, modules("^\\.", "the serialized provider stub must not import local modules")],
+  },
+  ...layers.flat().map((layer) => ({ place: [`provider/${layer}/**`], forbidden: [ssh, zod, ejs, layerRule(layer)] })),
   {
     place: ["provider/lifecycle.ts"],
-    forbidden: [ssh, zod, ejs, here("^\\./run(/|$)", "a preview does not load ./run: import it late")],
+    forbidden: [ssh, zod, ejs, modules("^\\./run(/|$)", "a preview does not load ./run: import it late")],
   },
-  { place: ["provider/document/inputs.ts"], forbidden: [ssh, ejs, roomLaw("document")] },
-  { place: ["provider/member/template.ts"], forbidden: [ssh, zod, roomLaw("member")] },
-  { place: ["provider/guest/{ssh,commands}.ts"], forbidden: [zod, ejs, roomLaw("guest")] },
+  { place: ["provider/document/inputs.ts"], forbidden: [ssh, ejs, layerRule("document")] },
+  { place: ["provider/member/template.ts"], forbidden: [ssh, zod, layerRule("member")] },
+  { place: ["provider/guest/{ssh,commands}.ts"], forbidden: [zod, ejs, layerRule("guest")] },
   {
     place: ["provider/run/reconcile.ts"],
-    forbidden: [
-      ssh,
-      zod,
-      ejs,
-      roomLaw("run"),
-      here("/guest/", "reconcile knows datastores, not how guests are reached"),
-    ],
+    forbidden: [ssh, zod, ejs, layerRule("run"), modules("/guest/", "reconcile must not import provider/guest")],
   },
   {
     place: ["provider/run/preflight.ts"],
@@ -114,69 +119,75 @@ const laws = [
       ssh,
       zod,
       ejs,
-      roomLaw("run"),
-      here("/reconcile$|guest/(?!machine$)", "a preflight knows guests through guest/machine"),
+      layerRule("run"),
+      modules("/reconcile$|guest/(?!machine$)", "preflight may access guests only through guest/machine"),
     ],
   },
   {
     place: ["requirements", "asked", "quota", "supply"].map((file) => `provider/preview/${file}.ts`),
     forbidden: [
-      judged("what is required is judged", [
+      evaluatesOnly("requirement checks do no I/O", [
         ...["./asked", "./before", "./memory", "./quota", "./refusals", "./supply"],
         ...["../document/servers", "../document/volumes", "../document/unknowns"],
       ]),
     ],
   },
   {
-    place: ofMembers.map((file) => `provider/member/${file}.ts`),
-    forbidden: [ssh, zod, ejs, roomLaw("member"), pure(ofMembers.join("|"))],
+    place: pureMemberFiles.map((file) => `provider/member/${file}.ts`),
+    forbidden: [ssh, zod, ejs, layerRule("member"), pure(pureMemberFiles.join("|"))],
   },
   {
-    place: ["provider/member/demands/*.ts"],
+    place: ["provider/member/preflight/*.ts"],
     forbidden: [
-      judged("what is found is judged", ["./demand", "./(clock|duration|network|packages|resources|system)"]),
+      evaluatesOnly("preflight checks do no I/O", ["./check", "./(clock|duration|network|packages|resources|system)"]),
     ],
   },
-  { place: ["provider/run/findings.ts"], forbidden: [judged("what is found is judged", ["../member/demands"])] },
+  {
+    place: ["provider/run/findings.ts"],
+    forbidden: [evaluatesOnly("preflight checks do no I/O", ["../member/preflight"])],
+  },
   {
     place: ["provider/datastores/*/**"],
     forbidden: [
       ssh,
       zod,
       ejs,
-      roomLaw("datastores"),
-      here("guest/(ssh|guests|lease)$", "a datastore knows guests through guest/guest and the acts beside it"),
-      here("^\\.\\.(/index)?$|^\\.\\./(?!\\.\\.|datastore$)|/datastores(/|$)", "a datastore never imports another"),
+      layerRule("datastores"),
+      modules("guest/(ssh|guests|lease)$", "a datastore must use the Guest interface, not SSH or leases"),
+      modules(
+        `^(\\.\\./)*\\.\\.(/index)?$|/(datastores|${datastores.join("|")})/|\\.\\./(datastores|${datastores.join("|")})$`,
+        "a datastore never imports another",
+      ),
     ],
   },
   {
     place: ["provider/datastores/options.ts", "provider/datastores/*/options.ts"],
-    forbidden: [ssh, ejs, here("^\\.\\./(?!options$)", "options are a schema and nothing else")],
+    forbidden: [ssh, ejs, modules("^\\.\\./(?!options$)", "options.ts must contain only a schema")],
   },
-  { place: ["provider/planning/**"], forbidden: [ssh, zod, ejs, roomLaw("planning"), pure(".*")] },
-  { place: ["provider/security/authorities.ts"], forbidden: [ssh, zod, ejs, roomLaw("security"), pure(".*")] },
+  { place: ["provider/planning/**"], forbidden: [ssh, zod, ejs, layerRule("planning"), pure("\\w+")] },
+  { place: ["provider/security/authorities.ts"], forbidden: [ssh, zod, ejs, layerRule("security"), pure("\\w+")] },
   {
-    place: words
+    place: pureFiles
       .filter((file) => file !== "options" && file !== "evidence")
-      .map((file) => `provider/datastores/*/${file}.ts`),
-    forbidden: [ssh, zod, ejs, pure(words.join("|"))],
+      .map((file) => `provider/datastores/*/**/${file}.ts`),
+    forbidden: [ssh, zod, ejs, pure(`((${topics.join("|")})/)?(${pureFiles.join("|")})`)],
   },
 ];
 
 const code = { skipBlankLines: true, skipComments: true };
-const sometimes = "name it first, or leave empty parts out with `filter(Boolean)`";
-/** What no file may have, and one thing more. A later block of rules replaces an earlier one. */
+const optionalParts = "name it first, or leave empty parts out with `filter(Boolean)`";
+/** Returns the syntax rules for all files plus one more, because a later block replaces an earlier one. */
 const syntax = (more) => ({
   "no-restricted-syntax": [
     "error",
     { selector: "TemplateLiteral TemplateLiteral", message: "no template in a template: name the inner one first" },
     {
       selector: "ArrayExpression > SpreadElement > ConditionalExpression",
-      message: `no spread of a condition: ${sometimes}`,
+      message: `no spread of a condition: ${optionalParts}`,
     },
     {
       selector: "ArrayExpression > SpreadElement > LogicalExpression[operator='&&']",
-      message: `no spread of a condition: ${sometimes}`,
+      message: `no spread of a condition: ${optionalParts}`,
     },
     more,
   ],
@@ -196,11 +207,11 @@ export default tseslint.config(
       "@typescript-eslint/consistent-type-imports": ["error", { disallowTypeAnnotations: false }],
     },
   },
-  ...laws.map(({ place, forbidden }) => ({
+  ...importRules.map(({ place, forbidden }) => ({
     files: place.map((path) => (path.endsWith("**") ? `${path}/*.ts` : path)),
     rules: { "@typescript-eslint/no-restricted-imports": ["error", { patterns: forbidden }] },
   })),
-  // A person who has never seen a function understands it when reading it once.
+  // Size limits that keep a function understandable at first reading.
   {
     files: ["cli/**/*.ts", "components/**/*.ts", "provider/**/*.ts"],
     rules: {
@@ -211,11 +222,11 @@ export default tseslint.config(
       "no-nested-ternary": "error",
       ...syntax({
         selector: "ImportExpression",
-        message: "imports stand at the top of a file, where the laws see them",
+        message: "use a static import, so that the import rules apply",
       }),
     },
   },
-  // What only a change needs, and takes a preview's time to load.
+  // These files load packages lazily, because a preview does not need them.
   {
     files: [
       "provider/cloud/credentials.ts",
@@ -233,7 +244,7 @@ export default tseslint.config(
     rules: syntax({ selector: "ImportExpression[source.value!='./run']", message: "only ./run may be loaded late" }),
   },
   { files: ["provider/datastores/index.ts"], rules: { "@typescript-eslint/no-require-imports": "off" } },
-  // The door's functions are stored as text and may only `require` by name.
+  // The stub's functions are serialized into the state and may only `require` by name.
   { files: ["provider/index.ts"], rules: { "@typescript-eslint/no-require-imports": "off" } },
   {
     files: ["**/*.mjs", "**/*.js"],

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import execa from "execa";
 import { connect, type Connection } from "../provider/guest/ssh";
-import { optionsText } from "../provider/datastores/galera/configuration";
+import { optionsText } from "../provider/datastores/galera/settings/configuration";
 import type { Stack } from "../demo/stack";
 import type { Engine } from "../tools/engine";
 import { begin } from "./interruption";
@@ -79,7 +79,7 @@ async function live(kind: Kind, stack: Stack, folder: string): Promise<Life> {
           run: "",
           access: { user: "debian", privateKey: readFileSync(stack.keyFile, "utf8") },
           secrets: [],
-          say: () => undefined,
+          log: () => undefined,
         },
       ),
     ),
@@ -95,7 +95,7 @@ async function live(kind: Kind, stack: Stack, folder: string): Promise<Life> {
 /** Throws where a member is not what both ways promise; answers how often somebody logged in before this look. */
 async function whole({ guest }: Connection): Promise<number> {
   const asked = ["wsrep_cluster_size", "wsrep_cluster_status", "wsrep_local_state_comment"];
-  const rows = await guest.look(
+  const rows = await guest.probe(
     `mariadb -NBe "SHOW STATUS WHERE Variable_name IN ('${asked.join("', '")}')" | sort; findmnt -no FSTYPE /var/lib/datastore; systemctl is-enabled mariadb; journalctl -q -t sshd -g '^Accepted publickey' | wc -l`,
   );
   const [size, status, state, fileSystem, enabled, logins] = rows

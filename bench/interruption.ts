@@ -11,10 +11,10 @@ export const interrupted = (): boolean => wanted;
  * From now on a signal ends what runs and lets nothing new begin, so that who measures fails, and who called it cleans
  * up.
  */
-export function heed(say: (line: string) => void): void {
+export function heed(log: (line: string) => void): void {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
     process.on(signal, () => {
-      if (!wanted) say("interrupted: what runs ends first, then all is cleaned up");
+      if (!wanted) log("interrupted: what runs ends first, then all is cleaned up");
       wanted = true;
       // A terminal sends Ctrl-C to all of our process group; other signals come to us alone.
       for (const [child, leads] of running)

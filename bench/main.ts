@@ -1,6 +1,6 @@
 import { rmSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
-import { down, folder as devcloud, requireMachine, reserve, up } from "../devcloud";
+import { down, folder as devcloud, checkHostRequirements, reserve, up } from "../devcloud";
 import { reason } from "../provider/errors";
 import { engine } from "../tools/engine";
 import { cluster } from "./cluster";
@@ -9,19 +9,19 @@ import { phases } from "./phases";
 import { previews } from "./previews";
 
 const folder = `${devcloud}.bench`;
-const say = (line: string) => console.error(line);
+const log = (line: string) => console.error(line);
 const remove = () => rmSync(folder, { recursive: true, force: true });
 const parts = { cluster, previews, phases };
 
 /** What it finds goes to standard output, as BENCHMARKS.md has it; progress to standard error. */
 async function bench(named: string[]): Promise<void> {
   // What an earlier run left has servers of the same names.
-  await down(say);
+  await down(log);
   remove();
   goOn();
-  const tools = await engine(say);
+  const tools = await engine(log);
   goOn();
-  await up(say);
+  await up(log);
   console.log(
     `${cpus().length} × ${cpus()[0]?.model}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node.js ${process.versions.node}\n`,
   );
@@ -48,17 +48,17 @@ async function main(named: string[]): Promise<void> {
     throw new Error(
       `there is no bench ${unknown.join(", ")}: give some of ${Object.keys(parts).join(", ")}, or nothing for all`,
     );
-  await requireMachine(say);
-  const release = await reserve(say);
+  await checkHostRequirements(log);
+  const release = await reserve(log);
   // Until now there was nothing to clean up, and a signal just ended us.
-  heed(say);
+  heed(log);
   await attempt(() =>
     bench(named).catch((error) => {
       // What fails because all is being ended is no news.
       if (!interrupted()) throw error;
     }),
   );
-  for (const act of [() => down(say), remove, release]) await attempt(act);
+  for (const act of [() => down(log), remove, release]) await attempt(act);
   if (interrupted()) process.exitCode = 130;
 }
 

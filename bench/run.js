@@ -4,7 +4,7 @@ const { readFileSync } = require("fs");
 const { newAuthority } = require("../dist/provider/security/certificates");
 const { galera } = require("../dist/provider/datastores/galera");
 const { lease } = require("../dist/provider/guest/lease");
-const { names } = require("../dist/provider/planning/topology");
+const { names } = require("../dist/provider/planning/spec");
 const { reach } = require("../dist/provider/run/reach");
 const { reconcile } = require("../dist/provider/run/reconcile");
 
@@ -29,14 +29,14 @@ async function run({ members, privateKey, steps }) {
       deletionProtection: false,
       plan: {},
     },
-    { leaving: [], pins: {}, say: () => undefined },
+    { leaving: [], pins: {}, log: () => undefined },
   );
   mark("the authority");
-  const all = await Promise.all(names(cluster.want).map(guests.reach));
+  const all = await Promise.all(names(cluster.spec).map(guests.reach));
   mark("login");
   const held = await lease(all, cluster.run, "bench");
   mark("lease");
-  const plan = (want, seen) => galera.plan(want, seen).filter((step) => steps.includes(step.do));
+  const plan = (spec, seen) => galera.plan(spec, seen).filter((step) => steps.includes(step.do));
   await reconcile({ ...galera, plan }, cluster, { steps: [], resuming: false }, (line) => {
     const [, step] = /^step \d+\/\d+ (\w+) .*: done in /.exec(line) ?? [];
     if (step) mark(step);

@@ -9,8 +9,8 @@ import { clusterOf, reached } from "./stack";
 type Say = (line: string) => void;
 
 /** Asks the database of a member as its administrator. */
-export const client = (clusters: Outputs[], member: string, words: string[], say: Say): Promise<string> =>
-  alone(clusters, member, say, ({ cluster }, guest) =>
+export const client = (clusters: Outputs[], member: string, words: string[], log: Say): Promise<string> =>
+  alone(clusters, member, log, ({ cluster }, guest) =>
     byName(clusterOf(clusters, member).datastore).cli.command(cluster, guest, words),
   );
 
@@ -19,7 +19,7 @@ export async function load(
   clusters: Outputs[],
   member: string,
   { from, to }: { from: Readable; to: Writable },
-  say: Say,
+  log: Say,
 ): Promise<void> {
   const { datastore } = clusterOf(clusters, member);
   const { stdinCommand: reads } = byName(datastore).cli;
@@ -29,9 +29,9 @@ export async function load(
       `no words after ${member}`,
       `say one, as in \`client ${member} CLUSTER NODES\``,
     );
-  await alone(clusters, member, say, async ({ cluster, guests }, guest) => {
+  await alone(clusters, member, log, async ({ cluster, guests }, guest) => {
     const { command, before = "" } = await reads(cluster, guest);
-    const input = counted(from, (taken) => say(`${member} has taken ${taken}`));
+    const input = counted(from, (taken) => log(`${member} has taken ${taken}`));
     await guests.feed(member, command, Readable.from(after(before, input)), to);
   });
 }
@@ -46,11 +46,11 @@ async function* after(text: string, input: AsyncGenerator<Buffer>): AsyncGenerat
 async function alone<Answer>(
   clusters: Outputs[],
   member: string,
-  say: Say,
+  log: Say,
   act: (at: ReturnType<typeof reached>, guest: Guest) => Promise<Answer>,
 ): Promise<Answer> {
   const state = clusterOf(clusters, member);
-  const at = reached(state, say);
+  const at = reached(state, log);
   try {
     const guest = await at.guests.reach(member);
     const held = await lease([guest], at.cluster.run, `${state.owner.project}/${state.owner.stack}: client ${member}`);

@@ -17,16 +17,16 @@ export async function logs(
   clusters: Outputs[],
   member: string,
   { lines, follow, to }: Journal,
-  say: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<boolean> {
   const state = clusterOf(clusters, member);
-  const { guests, cluster } = reached(state, say);
+  const { guests, cluster } = reached(state, log);
   const until = new AbortController();
   const end = () => until.abort();
   try {
     await guests.reach(member);
     process.once("SIGINT", end);
-    const { unit } = byName(state.datastore).requirements(cluster.want.options, member);
+    const { unit } = byName(state.datastore).requirements(cluster.spec.options, member);
     const options = [`--unit=${unit}`, `--lines=${lines}`];
     if (follow) options.push("--follow");
     await guests.follow(member, sh`journalctl --quiet --no-pager ${options}`, to, until.signal);

@@ -27,7 +27,7 @@ interface Shell extends Terminal {
   /** Makes a command that knows where the stack is. */
   command(usage: string, description: string): Command;
   print(lines: string): void;
-  say(line: string): void;
+  log(line: string): void;
   /** The program's exit code, once the command has ended. */
   code: number;
 }
@@ -35,7 +35,7 @@ interface Shell extends Terminal {
 /** Runs one command, and answers its exit code: 2 for what could not be done at all. */
 export async function run(args: string[], terminal: Terminal): Promise<number> {
   const { out, error } = terminal;
-  const say = (line: string) => void error.write(`${line}\n`);
+  const log = (line: string) => void error.write(`${line}\n`);
   const program = new Command(name)
     .description(
       "Looks at the database clusters of a Pulumi stack, and changes nothing, but for `unlock --force` and what `client` is told. It reads what it needs from the stack: nothing is to be set up.",
@@ -51,20 +51,20 @@ export async function run(args: string[], terminal: Terminal): Promise<number> {
       .option("--cwd <folder>", "folder of the Pulumi program (default: this one)")
       .option("--stack <name>", "name of the stack (default: the one that is selected)");
 
-  const shell: Shell = { ...terminal, command, print: (lines) => out.write(`${lines}\n`), say, code: 0 };
+  const shell: Shell = { ...terminal, command, print: (lines) => out.write(`${lines}\n`), log, code: 0 };
   for (const add of [addStatus, addLogs, addClient, addUnlock]) add(shell);
   try {
     await program.parseAsync(args, { from: "user" });
     return shell.code;
   } catch (failure) {
     if (failure instanceof CommanderError) return failure.exitCode === 0 ? 0 : 2;
-    say(`${name}: ${reason(failure).replace(/\s*\n\s*/g, " ")}`);
+    log(`${name}: ${reason(failure).replace(/\s*\n\s*/g, " ")}`);
     return 2;
   }
 }
 
 function addStatus(shell: Shell): void {
-  const { command, print, say, colours } = shell;
+  const { command, print, log, colours } = shell;
   command("status", "how each cluster of the stack and its members are just now")
     .argument("[cluster]", "only this one, such as orders")
     .option("--cluster <name>", "the same")
@@ -73,7 +73,7 @@ function addStatus(shell: Shell): void {
     .action(
       async (only: string | undefined, { cluster, json, ...where }: Where & { cluster?: string; json?: boolean }) => {
         const states = await clustersOf(where, only ?? cluster);
-        const clusters = await Promise.all(states.map((state) => statusOf(state, where, say)));
+        const clusters = await Promise.all(states.map((state) => statusOf(state, where, log)));
         print(json ? JSON.stringify({ clusters }, null, 2) : clusters.map((each) => text(each, colours)).join("\n\n"));
         shell.code = clusters.every(({ well }) => well) ? 0 : 1;
       },
@@ -81,7 +81,7 @@ function addStatus(shell: Shell): void {
 }
 
 function addLogs(shell: Shell): void {
-  const { command, say, out } = shell;
+  const { command, log, out } = shell;
   command("logs", "what the database of a member told its journal")
     .argument("<member>", "such as orders-1")
     .option("--lines <number>", "how many of the last lines", count, 50)
@@ -89,11 +89,11 @@ function addLogs(shell: Shell): void {
     .addHelpText("after", "\nExit code: 0 done; 2 could not be done; 130 ended by Ctrl-C.")
     .action(async (member: string, { lines, follow, ...where }: Where & Omit<Journal, "to">) => {
       const states = await clustersOf(where);
-      shell.code = (await logs(states, member, { lines, follow, to: out }, say)) ? interrupted : 0;
+      shell.code = (await logs(states, member, { lines, follow, to: out }, log)) ? interrupted : 0;
     });
 }
 
-function addClient({ command, print, say, input, out }: Shell): void {
+function addClient({ command, print, log, input, out }: Shell): void {
   command("client", "what the database of a member answers its administrator")
     .argument("<member>", "such as orders-1")
     .argument(
@@ -102,17 +102,17 @@ function addClient({ command, print, say, input, out }: Shell): void {
     )
     .addHelpText("after", clientHelp)
     .action(async (member: string, words: string[], where: Where, self: Command) => {
-      if (words.length > 0) return print(await client(await clustersOf(where), member, words, say));
+      if (words.length > 0) return print(await client(await clustersOf(where), member, words, log));
       if (input.isTTY)
         self.error(
           `error: say what ${member} is to do: words after its name, or statements by standard input, as in \`client ${member} <dump.sql\``,
         );
-      await load(await clustersOf(where), member, { from: input, to: out }, say);
+      await load(await clustersOf(where), member, { from: input, to: out }, log);
     });
 }
 
 function addUnlock(shell: Shell): void {
-  const { command, print, say } = shell;
+  const { command, print, log } = shell;
   command(
     "unlock",
     "who keeps a cluster from being changed: the run that holds its lease, or commands of one that still run",
@@ -122,7 +122,7 @@ function addUnlock(shell: Shell): void {
     .addHelpText("after", unlockHelp)
     .action(async (cluster: string, { force = false, ...where }: Where & { force?: boolean }) => {
       const [state] = await clustersOf(where, cluster);
-      const { lines, free } = await unlock(state!, force, where, say);
+      const { lines, free } = await unlock(state!, force, where, log);
       print(lines.join("\n"));
       shell.code = free ? 0 : 1;
     });

@@ -3,7 +3,7 @@ import { promisify } from "node:util";
 import { outputs, parse, type Outputs } from "../provider/document/inputs";
 import { afterInterruption, entriesOf, interruptedRuns, journalIdOf, type Journal } from "../provider/document/journal";
 import { reach } from "../provider/run/reach";
-import { leavers, names, type Member } from "../provider/planning/topology";
+import { leavers, names, type Member } from "../provider/planning/spec";
 
 /** Where the stack is, as it was said: handed on to pulumi. */
 export interface Where {
@@ -67,16 +67,16 @@ export function clusterOf(clusters: Outputs[], member: string): Outputs {
 }
 
 /** Seconds that a guest gets to let us in. They are few, for a person waits for the answer. */
-const patience = 10;
+const waitOptions = 10;
 
 /** A cluster and its guests, which are reached as the last run has stored it. Close the guests at the end. */
-export const reached = (state: Outputs, say: (line: string) => void): ReturnType<typeof reach> =>
+export const reached = (state: Outputs, log: (line: string) => void): ReturnType<typeof reach> =>
   reach(state, {
     leaving: leavers(state, state.known),
     pins: state.pins,
     former: state.formerKeys,
-    seconds: patience,
-    say,
+    seconds: waitOptions,
+    log,
   });
 
 /** Reads the stack's resources from a pipe: the secrets in them are neither written to a disk nor shown in an error. */

@@ -2,7 +2,7 @@ import { desiredState } from "../provider/core/desired";
 import { planCluster } from "../provider/core/plan";
 import { byName } from "../provider/datastores";
 import type { AnyDatastore, Report } from "../provider/datastores/datastore";
-import type { Cluster } from "../provider/member/cluster";
+import type { RunContext } from "../provider/member/runContext";
 import { reason, Refused, TimedOut } from "../provider/errors";
 import { holder } from "../provider/guest/lease";
 import { sh } from "../provider/guest/shell";
@@ -11,7 +11,7 @@ import type { Access, Outputs } from "../provider/document/inputs";
 import { dueOf, givenBefore } from "../provider/cloud/machines";
 import { describe } from "../provider/planning/step";
 import { observe } from "../provider/run/reconcile";
-import { names, type Member } from "../provider/planning/topology";
+import { names, type Member } from "../provider/planning/spec";
 import { everyone, flags, reached, type Where } from "./stack";
 
 /** From this share of a volume on, it is time to act. */
@@ -66,10 +66,10 @@ interface Forecast {
 }
 
 /** Looks at all guests of a cluster, side by side. It changes nothing and takes no lease. */
-export async function statusOf(state: Outputs, where: Where, say: (line: string) => void): Promise<ClusterStatus> {
+export async function statusOf(state: Outputs, where: Where, log: (line: string) => void): Promise<ClusterStatus> {
   const it = byName(state.datastore);
   const members = everyone(state);
-  const { guests, cluster } = reached(state, say);
+  const { guests, cluster } = reached(state, log);
   try {
     // The leases are read once all guests are dialled, so that the answer is fresh when the volumes are looked into.
     const dialled = Promise.allSettled(members.map(({ name }) => cluster.guest(name)));
@@ -77,18 +77,18 @@ export async function statusOf(state: Outputs, where: Where, say: (line: string)
     // While a run changes the cluster, a forecast would only say what that run does, and look into a volume that is
     // just being mounted.
     const foretold = holders.then((held): Promise<Forecast> | Forecast =>
-      held.some(Boolean) ? { lines: [] } : forecast(it, { ...cluster, glance: true }, state),
+      held.some(Boolean) ? { lines: [] } : forecast(it, { ...cluster, passive: true }, state),
     );
     const looks = members.map((member) => look({ it, cluster, state, where }, member));
-    const [seen, held, next] = await Promise.all([Promise.all(looks), holders, foretold]);
+    const [observed, held, next] = await Promise.all([Promise.all(looks), holders, foretold]);
     const underWay = held.find(Boolean) ?? null;
-    const wrong = [...seen.flatMap((each) => each.wrong), ...wrongOfAll(state, next, underWay !== null, where)];
+    const wrong = [...observed.flatMap((each) => each.wrong), ...wrongOfAll(state, next, underWay !== null, where)];
     return {
       name: state.owner.cluster,
       datastore: state.datastore,
       well: wrong.length === 0,
       underWay,
-      members: seen.map(({ status }) => status),
+      members: observed.map(({ status }) => status),
       plan: next.lines,
       warnings: state.warnings ?? [],
       wrong,
@@ -99,7 +99,7 @@ export async function statusOf(state: Outputs, where: Where, say: (line: string)
 }
 
 /** The run that holds a member's lease, in its own words; empty where none does, or where nobody can tell. */
-const holderOf = (cluster: Cluster<unknown>, name: string): Promise<string> =>
+const holderOf = (cluster: RunContext<unknown>, name: string): Promise<string> =>
   cluster
     .guest(name)
     .then(holder)
@@ -129,11 +129,11 @@ function wrongOfAll(
 }
 
 /** The planner's own steps from what is seen now, or why it refuses any. */
-async function forecast(it: AnyDatastore, cluster: Cluster<unknown>, state: Outputs): Promise<Forecast> {
-  const seen = await observe(it, cluster);
-  const due = dueOf(names(state), givenBefore(state.members, state), state.servers);
+async function forecast(it: AnyDatastore, cluster: RunContext<unknown>, state: Outputs): Promise<Forecast> {
+  const observed = await observe(it, cluster);
+  const pending = dueOf(names(state), givenBefore(state.members, state), state.servers);
   try {
-    return { lines: describe(planCluster(it, desiredState(cluster.want, { due }), seen).steps) };
+    return { lines: describe(planCluster(it, desiredState(cluster.spec, { pending }), observed).steps) };
   } catch (error) {
     if (error instanceof Refused) return { lines: [], refused: error.message };
     throw error;
@@ -142,7 +142,7 @@ async function forecast(it: AnyDatastore, cluster: Cluster<unknown>, state: Outp
 
 interface Looked {
   it: AnyDatastore;
-  cluster: Cluster<unknown>;
+  cluster: RunContext<unknown>;
   state: Outputs;
   where: Where;
 }

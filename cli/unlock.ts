@@ -1,5 +1,5 @@
 import { reason } from "../provider/errors";
-import { gripOf, letGo, type Command, type Grip } from "../provider/guest/grip";
+import { gripOf, letGo, type Command, type Grip } from "../provider/guest/lockHolder";
 import { sh } from "../provider/guest/shell";
 import type { Outputs } from "../provider/document/inputs";
 import { everyone, flags, reached, type Where } from "./stack";
@@ -17,10 +17,10 @@ export async function unlock(
   state: Outputs,
   force: boolean,
   where: Where,
-  say: (line: string) => void,
+  log: (line: string) => void,
 ): Promise<Unlocked> {
   const members = everyone(state);
-  const { guests } = reached(state, say);
+  const { guests } = reached(state, log);
   try {
     const told = await Promise.all(
       members.map(async ({ name }) => {

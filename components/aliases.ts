@@ -23,7 +23,7 @@ const inheritParentAliases: pulumi.ResourceTransformation = ({ type, name, props
  * its servers and volumes. The engine normally does this itself, but not once it has registered the component under its
  * new URN, for example in a run that was refused because the alias was missing.
  */
-export const movable = (opts: pulumi.ComponentResourceOptions = {}): pulumi.ComponentResourceOptions => ({
+export const withInheritedAliases = (opts: pulumi.ComponentResourceOptions = {}): pulumi.ComponentResourceOptions => ({
   ...opts,
   transformations: [...(opts.transformations ?? []), inheritParentAliases],
 });

@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
-import { movable } from "./aliases";
+import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs } from "./arguments";
-import { createCluster, sealed } from "./cluster";
+import { createCluster, withCommonSecrets } from "./cluster";
 import { clusterNameOf } from "./name";
-import { numbered, placesOf } from "./numbered";
-import { refuseArguments, type Kind } from "./refusals";
+import { numberedMemberRules, numberedPlacements } from "./numbered";
+import { validateClusterArguments, type ClusterValidation } from "./validation";
 
 const port = 9042;
 
@@ -125,19 +125,21 @@ export class CassandraCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: CassandraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args, validation);
-    const securedArgs = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
-    super("pulumi-openstack-datastores:index:CassandraCluster", name, securedArgs, movable(opts));
+    const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args, validation);
+    const securedArgs = opts?.urn
+      ? args
+      : { ...withCommonSecrets(args), password: args.password && pulumi.secret(args.password) };
+    super("pulumi-openstack-datastores:index:CassandraCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { version, heap, numTokens, configuration = {}, dataCenter = "dc1" } = securedArgs;
     const common = createCluster({
       name: clusterName,
       resource: name,
       component: this,
-      places: placesOf(clusterName, args),
+      places: numberedPlacements(clusterName, args),
       args: securedArgs,
       port,
-      own: {
+      typeSpecific: {
         datastore: "cassandra",
         options: {
           version,
@@ -149,7 +151,7 @@ export class CassandraCluster extends pulumi.ComponentResource {
         },
         rootPassword: securedArgs.password,
       },
-      late: deferredChecks,
+      deferredChecks,
     });
     const outputs = {
       ...common.outputs,
@@ -165,10 +167,10 @@ export class CassandraCluster extends pulumi.ComponentResource {
 /** Returns the racks, in the order in which members are assigned to them. Each availability zone is a rack. */
 const racksOf = ({ availabilityZones = ["rack1"] }: ClusterArgs): string[] => availabilityZones;
 
-const validation: Kind<CassandraClusterArgs> = {
-  ...numbered,
-  own: ["version", "dataCenter", "numTokens", "heap", "configuration", "password", "packages"],
-  wrongTogether: (args, cluster) => [...memberCountErrors(args), ...rackErrors(args, cluster)],
+const validation: ClusterValidation<CassandraClusterArgs> = {
+  ...numberedMemberRules,
+  ownArguments: ["version", "dataCenter", "numTokens", "heap", "configuration", "password", "packages"],
+  combinationErrors: (args, cluster) => [...memberCountErrors(args), ...rackErrors(args, cluster)],
 };
 
 /** Returns an error for fewer than 3 members, unless `allowUnsafe` accepts that risk. */
@@ -192,7 +194,8 @@ function rackErrors(args: CassandraClusterArgs, cluster: string): string[] {
       `memberOverrides.${member}.zone cannot be set, because a member's zone is its rack. Racks are assigned from availabilityZones`,
   );
   const sizes = [...new Set(racks)].map(
-    (rack) => placesOf(cluster, args).filter(({ turn }) => racks[turn % racks.length] === rack).length,
+    (rack) =>
+      numberedPlacements(cluster, args).filter(({ zoneIndex }) => racks[zoneIndex % racks.length] === rack).length,
   );
   if (new Set(sizes).size > 1 && !allowUnsafe.includes(Unsafe.UnevenRacks))
     errors.push(

@@ -14,7 +14,7 @@ interface MachineInputs {
 }
 
 /** The desired servers and volumes of a cluster, together with its previous state. */
-export interface Change extends MachineInputs {
+export interface DesiredMachines extends MachineInputs {
   /** Name of the cluster's Nova key pair. */
   keyPairName: string;
   before: Promise<Before>;
@@ -26,7 +26,7 @@ async function machinesAreUnchanged(
   { cluster }: Before,
 ): Promise<boolean> {
   if (!cluster) return false;
-  const desired = await known<object>(pulumi.output(servers));
+  const desired = await resolveIfKnown<object>(pulumi.output(servers));
   // Drop undefined properties, as Pulumi's state does.
   const dropUndefined = (value: unknown): unknown => JSON.parse(JSON.stringify(value ?? null));
   const stored = {
@@ -45,7 +45,11 @@ async function machinesAreUnchanged(
  * created or changed. A fact is omitted if the cloud does not return it, for example because a permission is missing.
  * The servers' previous flavors are looked up too, so that a resize can be compared with them.
  */
-export async function factsOf(args: ClusterArgs, change: Change, parent: pulumi.Resource): Promise<Facts> {
+export async function lookUpCloudFacts(
+  args: ClusterArgs,
+  change: DesiredMachines,
+  parent: pulumi.Resource,
+): Promise<Facts> {
   if (await machinesAreUnchanged(change, await change.before))
     return { flavors: {}, images: {}, networks: {}, quotas: {} };
   const lookup = createCachedLookup(parent);
@@ -77,7 +81,7 @@ export async function factsOf(args: ClusterArgs, change: Change, parent: pulumi.
 
 /** Returns the distinct values of the inputs that are already known. */
 async function resolveKnownStrings(inputs: pulumi.Input<string | undefined>[]): Promise<string[]> {
-  const values = await Promise.all(inputs.map(known));
+  const values = await Promise.all(inputs.map(resolveIfKnown));
   return [...new Set(values)].filter((value) => value !== undefined);
 }
 
@@ -139,7 +143,7 @@ const specifiesZone = ({ availabilityZones, memberOverrides = {} }: ClusterArgs)
  * Resolves a network to its id. If the lookup fails, returns the name, with which no port can be created. New members
  * have been refused by then, and for existing members the cloud's error shows the name.
  */
-export async function networkId(network: string, parent: pulumi.Resource): Promise<string> {
+export async function resolveNetworkId(network: string, parent: pulumi.Resource): Promise<string> {
   if (isUuid(network)) return network;
   const found = await lookUpNetwork(network, createCachedLookup(parent));
   return typeof found === "object" && "id" in found ? found.id : network;
@@ -237,5 +241,5 @@ function classifyLookupError({ message }: Error): "none" | "several" | { unasked
 }
 
 /** Returns the value of an input, or undefined if it is unknown during a preview. */
-export const known = async <T>(input: pulumi.Input<T | undefined>): Promise<T | undefined> =>
+export const resolveIfKnown = async <T>(input: pulumi.Input<T | undefined>): Promise<T | undefined> =>
   (pulumi.output(input) as unknown as { promise(): Promise<T | undefined> }).promise();

@@ -1,16 +1,16 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Cluster } from "../provider";
-import { documentOf } from "./document";
+import { buildInputDocument } from "./document";
 import { createMembers } from "./members";
-import { skipMissing, trustedBy } from "./outputs";
+import { skipMissing, caBundleOf } from "./outputs";
 import { createSafeguards } from "./safeguards";
 import type { ClusterSpec, CommonArgs } from "./spec";
-import { lastOf } from "./state";
-import { mermaid } from "./topology";
-import { withShortTraces } from "./traces";
+import { readPreviousCluster } from "./previousState";
+import { mermaidDiagram } from "./topology";
+import { withShortTraces } from "./stackTraces";
 
 /** Marks the sensitive common arguments as secrets, because Pulumi stores a component's arguments in its state. */
-export const sealed = <Args extends CommonArgs>(args: Args): Args => ({
+export const withCommonSecrets = <Args extends CommonArgs>(args: Args): Args => ({
   ...args,
   access: { ...args.access, privateKey: pulumi.secret(args.access.privateKey) },
   formerPasswords: args.formerPasswords && pulumi.secret(args.formerPasswords),
@@ -23,8 +23,8 @@ export const sealed = <Args extends CommonArgs>(args: Args): Args => ({
  */
 export function createCluster(spec: ClusterSpec) {
   const { component, name, places, port } = spec;
-  const document = documentOf(spec);
-  const previous = lastOf(component, spec.resource, name);
+  const document = buildInputDocument(spec);
+  const previous = readPreviousCluster(component, spec.resource, name);
   const { members, resources, placed, servers, rules, serverGroupIds, securityGroupId } = withShortTraces(() =>
     createMembers(spec, document, previous),
   );
@@ -52,13 +52,13 @@ export function createCluster(spec: ClusterSpec) {
     members: pulumi.output(memberNames),
     addresses,
     endpoints: allAddresses.apply((values) => values.filter(acceptsClients).map((address) => `${address}:${port}`)),
-    caCertificate: trustedBy(cluster),
+    caCertificate: caBundleOf(cluster),
     plan: cluster.plan,
     status: cluster.status,
     warnings: cluster.warnings.apply((warnings) => warnings ?? []),
     zones: placementByMember("zone"),
     volumeTypes: placementByMember("volumeType"),
-    topology: allAddresses.apply((values) => mermaid(name, memberNames, values)),
+    topology: allAddresses.apply((values) => mermaidDiagram(name, memberNames, values)),
     securityGroupId,
   };
   const urlOf = <Urls>(compose: (endpoints: string[], password: string) => Urls): pulumi.Output<Urls> =>

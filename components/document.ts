@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
 import { State } from "./arguments";
-import { loginOf } from "./login";
+import { providerLoginOf } from "./login";
 import type { ClusterSpec } from "./spec";
 
 /** Builds the cluster's input document for the dynamic provider, without the members. */
-export function documentOf({ name, resource, component, args, own }: ClusterSpec) {
+export function buildInputDocument({ name, resource, component, args, typeSpecific: own }: ClusterSpec) {
   const { user, privateKey, bastion, hostKeys } = args.access;
   const { restartTrigger, upgradeTrigger } = args;
   const packages = args.packages && { source: args.packages.source, key: args.packages.key };
@@ -14,7 +14,7 @@ export function documentOf({ name, resource, component, args, own }: ClusterSpec
     access: pulumi.secret({ user, privateKey, bastion, hostKeys }),
     formerPasswords: args.formerPasswords,
     cloud: args.cloud,
-    login: loginOf(component),
+    login: providerLoginOf(component),
     forget: args.forget,
     replace: args.replace,
     rollout: args.rollout,

@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import { movable } from "./aliases";
+import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs } from "./arguments";
-import { createCluster, sealed } from "./cluster";
+import { createCluster, withCommonSecrets } from "./cluster";
 import { clusterNameOf } from "./name";
-import { numbered, placesOf } from "./numbered";
-import { refuseArguments, type Kind } from "./refusals";
-import { refuseAll } from "./rules";
+import { numberedMemberRules, numberedPlacements } from "./numbered";
+import { validateClusterArguments, type ClusterValidation } from "./validation";
+import { throwIfErrors } from "./rules";
 
 const port = 3306;
 
@@ -184,27 +184,27 @@ export class GaleraCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: GaleraClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const deferredChecks = opts?.urn ? [] : refuseWrong(clusterName, args);
+    const deferredChecks = opts?.urn ? [] : validateGaleraArguments(clusterName, args);
     const securedArgs = opts?.urn
       ? args
-      : { ...sealed(args), rootPassword: args.rootPassword && pulumi.secret(args.rootPassword) };
-    super("pulumi-openstack-datastores:index:GaleraCluster", name, securedArgs, movable(opts));
+      : { ...withCommonSecrets(args), rootPassword: args.rootPassword && pulumi.secret(args.rootPassword) };
+    super("pulumi-openstack-datastores:index:GaleraCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { vendor, version, configuration = {}, gcacheSize, rootPassword, recovery } = securedArgs;
     const common = createCluster({
       name: clusterName,
       resource: name,
       component: this,
-      places: placesOf(clusterName, args),
+      places: numberedPlacements(clusterName, args),
       args: securedArgs,
       port,
-      own: {
+      typeSpecific: {
         datastore: "galera",
         options: { vendor, version, configuration, gcacheSize },
         rootPassword,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
-      late: deferredChecks,
+      deferredChecks,
     });
     const outputs = {
       ...common.outputs,
@@ -237,19 +237,31 @@ export function connectionStrings(endpoints: string[], password: string): Connec
   };
 }
 
-const validation: Kind<GaleraClusterArgs> = {
-  ...numbered,
-  own: ["vendor", "version", "configuration", "gcacheSize", "recovery", "rootPassword", "formerPasswords", "packages"],
-  wrongTogether: (args) => [...memberCountErrors(args), ...gcacheSizeErrors(args), ...formerPasswordErrors(args)],
+const validation: ClusterValidation<GaleraClusterArgs> = {
+  ...numberedMemberRules,
+  ownArguments: [
+    "vendor",
+    "version",
+    "configuration",
+    "gcacheSize",
+    "recovery",
+    "rootPassword",
+    "formerPasswords",
+    "packages",
+  ],
+  combinationErrors: (args) => [...memberCountErrors(args), ...gcacheSizeErrors(args), ...formerPasswordErrors(args)],
 };
 
 /** Throws an error that lists the invalid arguments. Returns deferred checks for arguments that are not yet known. */
-export function refuseWrong(cluster: string, args: GaleraClusterArgs): pulumi.Output<void>[] {
-  const deferredChecks = refuseArguments(cluster, args, validation);
+export function validateGaleraArguments(cluster: string, args: GaleraClusterArgs): pulumi.Output<void>[] {
+  const deferredChecks = validateClusterArguments(cluster, args, validation);
   const gcacheCheck = pulumi
     .all([args.gcacheSize, args.volume.size])
     .apply(([size, volume]) =>
-      refuseAll(cluster, gcacheFitsVolume(size, volume) ? [] : [`${gcacheSizeRule}. Lower it, or raise volume.size`]),
+      throwIfErrors(
+        cluster,
+        gcacheFitsVolume(size, volume) ? [] : [`${gcacheSizeRule}. Lower it, or raise volume.size`],
+      ),
     );
   return [...deferredChecks, gcacheCheck];
 }

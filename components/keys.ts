@@ -6,10 +6,10 @@ const passphraseRemedy =
 
 /** Returns the public key of a cluster's private key as a non-secret output, in OpenSSH form. */
 export const publicKeyOf = (cluster: string, privateKey: pulumi.Input<string>): pulumi.Output<string> =>
-  pulumi.unsecret(pulumi.output(privateKey).apply((key) => publicHalf(cluster, key)));
+  pulumi.unsecret(pulumi.output(privateKey).apply((key) => derivePublicKey(cluster, key)));
 
 /** Derives the public key from a private key. Throws a user-facing error if the private key cannot be parsed. */
-export function publicHalf(cluster: string, key: string): string {
+export function derivePublicKey(cluster: string, key: string): string {
   try {
     return sshpk.parsePrivateKey(key).toPublic().toString("ssh");
   } catch (error) {

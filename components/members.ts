@@ -2,19 +2,19 @@ import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import type { Before } from "../provider";
 import { Locality, type ClusterArgs, type VolumeArgs } from "./arguments";
-import { networkId } from "./cloud";
+import { resolveNetworkId } from "./cloud";
 import { createSecurityGroup } from "./firewall";
 import { publicKeyOf } from "./keys";
 import { skipMissing } from "./outputs";
-import { policiesOf } from "./policies";
+import { serverGroupPolicies } from "./policies";
 import { createRequirements } from "./requirements";
-import type { ClusterSpec, Document, Place } from "./spec";
+import type { ClusterSpec, InputDocument, MemberPlacement } from "./spec";
 
 /**
  * Registers the servers of a cluster and their supporting resources. A member's port and volume outlive its server, so
  * that the member keeps its address and its data.
  */
-export function createMembers(spec: ClusterSpec, document: Document, previous: Promise<Before>) {
+export function createMembers(spec: ClusterSpec, document: InputDocument, previous: Promise<Before>) {
   const { name, component: parent, places, args, port } = spec;
   const { flavor, image, network, availabilityZones, memberOverrides, locality = Locality.SoftAntiAffinity } = args;
   const publicKey = publicKeyOf(name, args.access.privateKey);
@@ -65,14 +65,14 @@ const keyPairNameOf = (cluster: string): string =>
   `${pulumi.getProject()}-${pulumi.getStack()}-${cluster}`.replace(/[^\w-]/g, "-");
 
 /** Returns a member's volume arguments, with its overrides applied. */
-const volumeArgsOf = ({ volume: overrides }: Place, { volume }: ClusterArgs): VolumeArgs => ({
+const volumeArgsOf = ({ volume: overrides }: MemberPlacement, { volume }: ClusterArgs): VolumeArgs => ({
   size: overrides?.size ?? volume.size,
   type: overrides?.type ?? volume.type,
   keep: volume.keep,
 });
 
 /** Returns the volumes that differ from the `volume` argument, by member name. A size of 0 means no volume. */
-function volumeOverrides(places: Place[], args: ClusterArgs): { volumes?: object } {
+function volumeOverrides(places: MemberPlacement[], args: ClusterArgs): { volumes?: object } {
   const overrides = places
     .filter((place) => place.hasNoVolume ?? place.volume)
     .map((place) => {
@@ -83,7 +83,7 @@ function volumeOverrides(places: Place[], args: ClusterArgs): { volumes?: object
 }
 
 /** Returns the names of the members in each server group. */
-function membersByServerGroup(places: Place[]): Record<string, string[]> {
+function membersByServerGroup(places: MemberPlacement[]): Record<string, string[]> {
   const membersOf = (group: string) => places.filter((place) => place.group === group).map((place) => place.name);
   return Object.fromEntries(places.map(({ group }) => [group, membersOf(group)]));
 }
@@ -91,7 +91,7 @@ function membersByServerGroup(places: Place[]): Record<string, string[]> {
 const createServerGroup = (name: string, locality: Locality, options: pulumi.CustomResourceOptions) =>
   new openstack.compute.ServerGroup(
     name,
-    { name, policies: policiesOf(locality) },
+    { name, policies: serverGroupPolicies(locality) },
     { ...options, ignoreChanges: ["policies"] },
   );
 
@@ -107,8 +107,8 @@ interface MemberContext {
 }
 
 /** Registers the ports, the volume and the server of one member. */
-function createMember(place: Place, context: MemberContext) {
-  const { name, turn: zoneIndex, hasNoVolume } = place;
+function createMember(place: MemberPlacement, context: MemberContext) {
+  const { name, zoneIndex, hasNoVolume } = place;
   const { args, parent } = context;
   const { availabilityZones } = args;
   const zone = args.memberOverrides?.[name]?.zone ?? availabilityZones?.[zoneIndex % availabilityZones.length];
@@ -162,7 +162,7 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Mem
       portName,
       {
         name: portName,
-        networkId: networkId(network, parent),
+        networkId: resolveNetworkId(network, parent),
         securityGroupIds: [securityGroup.id],
         adminStateUp: true,
       },
@@ -180,7 +180,7 @@ function createPorts(name: string, { args, parent, options, securityGroup }: Mem
  * of the OpenStack plugin would retype the volume under a running database, and earlier versions would delete the
  * previous volume while its server is still running.
  */
-function createVolume(place: Place, { args, options }: MemberContext) {
+function createVolume(place: MemberPlacement, { args, options }: MemberContext) {
   const { name } = place;
   const { size, type, keep = true } = volumeArgsOf(place, args);
   return new openstack.blockstorage.Volume(

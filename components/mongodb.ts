@@ -1,12 +1,12 @@
 import * as pulumi from "@pulumi/pulumi";
-import { movable } from "./aliases";
+import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs, type MemberOverrideArgs } from "./arguments";
-import { createCluster, sealed } from "./cluster";
+import { createCluster, withCommonSecrets } from "./cluster";
 import type { RecoveryArgs } from "./galera";
 import { clusterNameOf } from "./name";
 import { memberNames } from "./numbered";
-import { refuseArguments, type Kind } from "./refusals";
-import type { Place } from "./spec";
+import { validateClusterArguments, type ClusterValidation } from "./validation";
+import type { MemberPlacement } from "./spec";
 
 const port = 27017;
 
@@ -223,9 +223,11 @@ export class MongoDbCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: MongoDbClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args, validation);
-    const securedArgs = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
-    super("pulumi-openstack-datastores:index:MongoDbCluster", name, securedArgs, movable(opts));
+    const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args, validation);
+    const securedArgs = opts?.urn
+      ? args
+      : { ...withCommonSecrets(args), password: args.password && pulumi.secret(args.password) };
+    super("pulumi-openstack-datastores:index:MongoDbCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { vendor = MongoDbVendor.MongoDb, version, configuration, recovery } = securedArgs;
     const places = memberPlacements(clusterName, args);
@@ -236,13 +238,13 @@ export class MongoDbCluster extends pulumi.ComponentResource {
       places,
       args: { ...securedArgs, memberOverrides: overridesWithRoleFlavors(places, securedArgs) },
       port,
-      own: {
+      typeSpecific: {
         datastore: "mongodb",
         options: { vendor, version, configuration },
         rootPassword: securedArgs.password,
         recovery: recovery && { from: recovery.from, evidence: recovery.evidence },
       },
-      late: deferredChecks,
+      deferredChecks,
     });
     const outputs = {
       ...common.outputs,
@@ -259,7 +261,7 @@ export class MongoDbCluster extends pulumi.ComponentResource {
   }
 }
 
-type RolePlacement = Place & { role: "config" | "shard" | "router" };
+type RolePlacement = MemberPlacement & { role: "config" | "shard" | "router" };
 
 /**
  * Returns the placement of each member. Consecutive members of a group are in different zones, and so are the first
@@ -275,7 +277,7 @@ function memberPlacements(cluster: string, args: MongoDbClusterArgs): RolePlacem
   ): RolePlacement[] => {
     const group = `${cluster}-${suffix}`;
     return memberNames(group, count, without).map((name) => ({
-      ...{ name, role, group, turn: firstZoneIndex + Number(name.slice(group.length + 1)) - 1 },
+      ...{ name, role, group, zoneIndex: firstZoneIndex + Number(name.slice(group.length + 1)) - 1 },
       ...(role === "router" ? { hasNoVolume: true } : { hasNoClients: true }),
       ...(role === "config" && { volume: volumes?.config }),
     }));
@@ -308,16 +310,16 @@ function membersByShard(places: RolePlacement[]): Record<string, string[]> {
   return Object.fromEntries(members.map(({ group }) => [group, namesIn(group)]));
 }
 
-const validation: Kind<MongoDbClusterArgs> = {
-  size: ["mongodb.shards", "membersPerShard", "configServers", "routers"],
-  own: ["flavors", "volumes", "vendor", "version", "configuration", "password", "packages", "recovery"],
-  wrongTogether: (args) => [
+const validation: ClusterValidation<MongoDbClusterArgs> = {
+  sizeArguments: ["mongodb.shards", "membersPerShard", "configServers", "routers"],
+  ownArguments: ["flavors", "volumes", "vendor", "version", "configuration", "password", "packages", "recovery"],
+  combinationErrors: (args) => [
     ...replicaSetSizeErrors("membersPerShard", args),
     ...replicaSetSizeErrors("configServers", args),
   ],
   membersOf: (cluster, args) => memberPlacements(cluster, args).map(({ name }) => name),
   namingOf: (cluster) => ({
-    words: `${cluster}-config-1, ${cluster}-router-1, ${cluster}-1-1 and so on`,
+    examples: `${cluster}-config-1, ${cluster}-router-1, ${cluster}-1-1 and so on`,
     pattern: new RegExp(`^${cluster}-(config|router|[1-9][0-9]*)-[1-9][0-9]*$`),
   }),
 };

@@ -1,6 +1,6 @@
 import type { ClusterArgs } from "./arguments";
-import type { Kind } from "./refusals";
-import type { Place } from "./spec";
+import type { ClusterValidation } from "./validation";
+import type { MemberPlacement } from "./spec";
 
 /** Arguments of a cluster whose members all have the same role and are named `CLUSTER-NUMBER`. */
 type NumberedArgs = ClusterArgs & { members: number };
@@ -12,19 +12,19 @@ export function memberNames(cluster: string, count: number, without: string[] = 
 }
 
 /** Returns the placement of each member: consecutive members in different zones, and all in one server group. */
-export const placesOf = (cluster: string, { members, without }: NumberedArgs): Place[] =>
+export const numberedPlacements = (cluster: string, { members, without }: NumberedArgs): MemberPlacement[] =>
   memberNames(cluster, members, without).map((name) => ({
     name,
-    turn: Number(name.slice(cluster.length + 1)) - 1,
+    zoneIndex: Number(name.slice(cluster.length + 1)) - 1,
     group: cluster,
   }));
 
 /** The size argument and naming scheme of clusters whose members are named `CLUSTER-NUMBER`. */
-export const numbered: Pick<Kind<NumberedArgs>, "size" | "membersOf" | "namingOf"> = {
-  size: ["members"],
+export const numberedMemberRules: Pick<ClusterValidation<NumberedArgs>, "sizeArguments" | "membersOf" | "namingOf"> = {
+  sizeArguments: ["members"],
   membersOf: (cluster, { members, without }) => memberNames(cluster, members, without),
   namingOf: (cluster) => ({
-    words: `${cluster}-1, ${cluster}-2 and so on`,
+    examples: `${cluster}-1, ${cluster}-2 and so on`,
     pattern: new RegExp(`^${cluster}-[1-9][0-9]*$`),
   }),
 };

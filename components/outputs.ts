@@ -11,7 +11,7 @@ export const skipMissing =
     ([from].flat() as unknown[]).includes(undefined) ? (undefined as To) : compute(from);
 
 /** Returns the CA bundle with which clients verify members: the signing CA first, then the other trusted CAs. */
-export const trustedBy = ({ authority }: Cluster): pulumi.Output<string> =>
+export const caBundleOf = ({ authority }: Cluster): pulumi.Output<string> =>
   pulumi.unsecret(
     authority.apply(
       skipMissing(({ certificate, trusted = [] }) =>

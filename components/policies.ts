@@ -6,5 +6,8 @@ import type { Locality } from "./arguments";
  * Returns a server group policy in the form that the installed `@pulumi/openstack` expects: a string since 5.0, and a
  * one-element list in earlier versions.
  */
-export const policiesOf = (locality: Locality, installed = version): openstack.compute.ServerGroupArgs["policies"] =>
+export const serverGroupPolicies = (
+  locality: Locality,
+  installed = version,
+): openstack.compute.ServerGroupArgs["policies"] =>
   (Number(/\d+/.exec(installed)) >= 5 ? locality : [locality]) as openstack.compute.ServerGroupArgs["policies"];

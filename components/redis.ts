@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import { movable } from "./aliases";
+import { withInheritedAliases } from "./aliases";
 import { Unsafe, type ClusterArgs } from "./arguments";
-import { createCluster, sealed } from "./cluster";
+import { createCluster, withCommonSecrets } from "./cluster";
 import { clusterNameOf } from "./name";
 import { skipMissing } from "./outputs";
-import { refuseArguments, type Kind } from "./refusals";
-import type { Place } from "./spec";
+import { validateClusterArguments, type ClusterValidation } from "./validation";
+import type { MemberPlacement } from "./spec";
 
 const port = 6379;
 
@@ -205,9 +205,11 @@ export class RedisCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: RedisClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args, validation);
-    const securedArgs = opts?.urn ? args : { ...sealed(args), password: args.password && pulumi.secret(args.password) };
-    super("pulumi-openstack-datastores:index:RedisCluster", name, securedArgs, movable(opts));
+    const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args, validation);
+    const securedArgs = opts?.urn
+      ? args
+      : { ...withCommonSecrets(args), password: args.password && pulumi.secret(args.password) };
+    super("pulumi-openstack-datastores:index:RedisCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { vendor, version, configuration = {}, maxMemory, persistence, clientCommands } = securedArgs;
     const places = memberPlacements(clusterName, args);
@@ -218,12 +220,12 @@ export class RedisCluster extends pulumi.ComponentResource {
       places,
       args: securedArgs,
       port,
-      own: {
+      typeSpecific: {
         datastore: "redis",
         options: { vendor, version, configuration, maxMemory, persistence, clientCommands },
         rootPassword: securedArgs.password,
       },
-      late: deferredChecks,
+      deferredChecks,
     });
     const outputs = {
       ...common.outputs,
@@ -241,7 +243,7 @@ export class RedisCluster extends pulumi.ComponentResource {
 }
 
 /** Returns the members of each shard, by shard number. */
-const membersByShard = (name: string, shards: number, places: Place[]): Record<string, string[]> =>
+const membersByShard = (name: string, shards: number, places: MemberPlacement[]): Record<string, string[]> =>
   Object.fromEntries(
     Array.from({ length: shards }, (_, index) => {
       const members = places.filter(({ group }) => group === `${name}-${index + 1}`);
@@ -257,22 +259,22 @@ const rolesByMember = (observed: Record<string, { role?: string }>): Record<stri
  * Returns the placement of each member. A member's name permanently identifies its shard, whichever member is the
  * primary. Consecutive members of a shard are in different zones, and so are the first members of consecutive shards.
  */
-function memberPlacements(cluster: string, args: RedisClusterArgs): Place[] {
+function memberPlacements(cluster: string, args: RedisClusterArgs): MemberPlacement[] {
   const { shards, replicasPerShard = 1, without = [] } = args;
   return Array.from({ length: shards }, (_, index) => {
     const group = `${cluster}-${index + 1}`;
     const places = Array.from({ length: replicasPerShard + 1 + without.length }, (__, number) => ({
       name: `${group}-${number + 1}`,
-      turn: index + number,
+      zoneIndex: index + number,
       group,
     }));
     return places.filter(({ name }) => !without.includes(name)).slice(0, replicasPerShard + 1);
   }).flat();
 }
 
-const validation: Kind<RedisClusterArgs> = {
-  size: ["shards", "replicasPerShard"],
-  own: [
+const validation: ClusterValidation<RedisClusterArgs> = {
+  sizeArguments: ["shards", "replicasPerShard"],
+  ownArguments: [
     "vendor",
     "version",
     "configuration",
@@ -283,10 +285,10 @@ const validation: Kind<RedisClusterArgs> = {
     "formerPasswords",
     "packages",
   ],
-  wrongTogether: replicaCountErrors,
+  combinationErrors: replicaCountErrors,
   membersOf: (cluster, args) => memberPlacements(cluster, args).map(({ name }) => name),
   namingOf: (cluster) => ({
-    words: `${cluster}-1-1, ${cluster}-1-2, ${cluster}-2-1 and so on`,
+    examples: `${cluster}-1-1, ${cluster}-1-2, ${cluster}-2-1 and so on`,
     pattern: new RegExp(`^${cluster}-[1-9][0-9]*-[1-9][0-9]*$`),
   }),
 };

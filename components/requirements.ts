@@ -1,10 +1,10 @@
 import * as pulumi from "@pulumi/pulumi";
 import { Requirements, type Before } from "../provider";
-import { factsOf } from "./cloud";
-import type { ClusterSpec, Document } from "./spec";
+import { lookUpCloudFacts } from "./cloud";
+import type { ClusterSpec, InputDocument } from "./spec";
 
 /** The desired servers of a cluster, and the resources that they share. */
-export interface Planned {
+export interface PlannedServers {
   servers: object;
   /** The members of each server group. */
   grouped: Record<string, string[]>;
@@ -18,8 +18,8 @@ export interface Planned {
  * Registers the resource that checks a cluster's requirements. All other resources of the cluster depend on it, so
  * nothing is created or changed if a check fails.
  */
-export function createRequirements(spec: ClusterSpec, document: Document, planned: Planned): Requirements {
-  const { name, component: parent, places, args, late: deferredChecks } = spec;
+export function createRequirements(spec: ClusterSpec, document: InputDocument, planned: PlannedServers): Requirements {
+  const { name, component: parent, places, args, deferredChecks } = spec;
   const { servers, grouped, keyPairName, publicKey, before: previous } = planned;
   const members = places.map((place) => place.name);
   const replace = args.replace?.length ? args.replace : undefined;
@@ -32,7 +32,7 @@ export function createRequirements(spec: ClusterSpec, document: Document, planne
       ...(places.some(({ group }) => group !== name) ? { groups: grouped } : {}),
       servers,
       document,
-      facts: factsOf(args, { members, replace, servers, keyPairName, before: previous }, parent),
+      facts: lookUpCloudFacts(args, { members, replace, servers, keyPairName, before: previous }, parent),
       late: pulumi.all([deferredChecks, publicKey]),
       before: pulumi.secret(previous),
     },

@@ -27,7 +27,7 @@ const strictObject = <Shape extends z.ZodRawShape>(shape: Shape) =>
 /** Wraps a schema so that it also accepts an Output or a Promise, whose value is validated once it is known. */
 const orUnresolved = (rule: z.ZodType) =>
   z.unknown().superRefine((value, context) => {
-    if (isLater(value)) return;
+    if (isUnresolved(value)) return;
     for (const { message, path } of rule.safeParse(value).error?.issues ?? [])
       context.addIssue({ code: "custom", message, path });
   });
@@ -127,14 +127,19 @@ const sizeSchemas = {
   configServers: replicaSetSize,
   routers: integer("a whole number, 1 to 100", 1, 100).optional(),
 };
-export type Size = keyof typeof sizeSchemas;
+export type SizeArgument = keyof typeof sizeSchemas;
 
 /**
  * Validates each argument on its own, and throws an error that lists all invalid ones. Returns outputs that validate
  * the arguments that are not yet known; no resource may be created until these resolve. `size` lists the cluster type's
  * size arguments, and `ownArguments` its other specific arguments, most of which the provider validates.
  */
-export function refuse(cluster: string, args: object, size: Size[], ownArguments: string[]): pulumi.Output<void>[] {
+export function validateEachArgument(
+  cluster: string,
+  args: object,
+  size: SizeArgument[],
+  ownArguments: string[],
+): pulumi.Output<void>[] {
   const schema = strictObject({
     ...Object.fromEntries(size.map((key) => [key.split(".").at(-1)!, sizeSchemas[key]])),
     ...commonSchemas,
@@ -143,7 +148,7 @@ export function refuse(cluster: string, args: object, size: Size[], ownArguments
     ),
   });
   const issues = schema.safeParse(args).error?.issues ?? [];
-  refuseAll(
+  throwIfErrors(
     cluster,
     issues.map(
       ({ code, path, message }) =>
@@ -165,7 +170,7 @@ export function refuse(cluster: string, args: object, size: Size[], ownArguments
 /** Validates an argument once its value is known. Errors omit the value, because it may be a secret. */
 const validateWhenKnown = (cluster: string, argument: string[], rule: z.ZodType, value: unknown): pulumi.Output<void> =>
   (pulumi.output(value as object) as pulumi.Output<unknown>).apply((resolved) =>
-    refuseAll(
+    throwIfErrors(
       cluster,
       (rule.safeParse(resolved).error?.issues ?? []).map(
         ({ path, message }) => `${[...argument, ...path].join(".")} ${message}`,
@@ -177,7 +182,7 @@ const validateWhenKnown = (cluster: string, argument: string[], rule: z.ZodType,
  * Throws one error that lists all given problems, if there are any. A `RunError` is printed without a stack trace,
  * which would not help users.
  */
-export function refuseAll(cluster: string, errors: string[]): void {
+export function throwIfErrors(cluster: string, errors: string[]): void {
   if (errors.length > 0) throw new pulumi.RunError(errors.map((line) => `${cluster}: ${line}`).join("\n"));
 }
 
@@ -185,7 +190,7 @@ export function refuseAll(cluster: string, errors: string[]): void {
 function describeValue(args: object, path: PropertyKey[]): string {
   const value = valueAt(args, path);
   if (value === undefined) return "; it is missing";
-  if (isLater(value)) return "; it is an Output. Pass a plain value, because it determines which resources exist";
+  if (isUnresolved(value)) return "; it is an Output. Pass a plain value, because it determines which resources exist";
   const printable =
     path[0] !== "access" &&
     (typeof value === "number" || typeof value === "boolean" || (typeof value === "string" && value.length <= 80));
@@ -193,6 +198,6 @@ function describeValue(args: object, path: PropertyKey[]): string {
 }
 
 /** Checks whether a value is an Output or a Promise, and so is not yet known. */
-export const isLater = (value: unknown): boolean => pulumi.Output.isInstance(value) || value instanceof Promise;
+export const isUnresolved = (value: unknown): boolean => pulumi.Output.isInstance(value) || value instanceof Promise;
 const valueAt = (args: unknown, path: PropertyKey[]): unknown =>
   path.reduce((found, key) => (found as Record<PropertyKey, unknown> | undefined)?.[key], args);

@@ -3,13 +3,13 @@ import type { RequirementsArgs } from "../provider";
 import type { ClusterArgs, VolumeArgs } from "./arguments";
 
 /** The placement of a member: its zone, server group and volume. */
-export interface Place {
+export interface MemberPlacement {
   name: string;
   /**
    * The index that assigns the member to an availability zone, round-robin. It is derived from the member's name rather
    * than its position in the list, so removing a member never moves another one to a different zone.
    */
-  turn: number;
+  zoneIndex: number;
   /** The member's server group, named like the member without its number. `locality` applies within each group. */
   group: string;
   /** Set if the member stores no data, like a MongoDB router. */
@@ -24,7 +24,7 @@ export interface Place {
 export type CommonArgs = ClusterArgs & { formerPasswords?: pulumi.Input<pulumi.Input<string>[]> };
 
 /** A cluster's input document for the dynamic provider, without the members. */
-export type Document = RequirementsArgs["document"];
+export type InputDocument = RequirementsArgs["document"];
 
 /** The description of a cluster of any type, which its component passes to `createCluster`. */
 export interface ClusterSpec {
@@ -34,12 +34,12 @@ export interface ClusterSpec {
   resource: string;
   /** The parent of all resources of the cluster. */
   component: pulumi.ComponentResource;
-  places: Place[];
+  places: MemberPlacement[];
   args: CommonArgs;
   /** TCP port that clients use. */
   port: number;
   /** The part of the input document that is specific to the cluster type. */
-  own: Pick<Document, "datastore" | "options" | "rootPassword" | "recovery">;
+  typeSpecific: Pick<InputDocument, "datastore" | "options" | "rootPassword" | "recovery">;
   /** Deferred checks of arguments whose values are not yet known. */
-  late: pulumi.Input<unknown>;
+  deferredChecks: pulumi.Input<unknown>;
 }

@@ -1,11 +1,11 @@
 import * as pulumi from "@pulumi/pulumi";
-import { movable } from "./aliases";
+import { withInheritedAliases } from "./aliases";
 import { Unsafe, type BasicClusterArgs, type ClusterArgs } from "./arguments";
-import { createCluster, sealed } from "./cluster";
+import { createCluster, withCommonSecrets } from "./cluster";
 import type { RecoveryArgs } from "./galera";
 import { clusterNameOf } from "./name";
-import { memberNames, numbered, placesOf } from "./numbered";
-import { refuseArguments, type Kind } from "./refusals";
+import { memberNames, numberedMemberRules, numberedPlacements } from "./numbered";
+import { validateClusterArguments, type ClusterValidation } from "./validation";
 
 const port = 5433;
 
@@ -140,9 +140,9 @@ export class VerticaCluster extends pulumi.ComponentResource {
    */
   constructor(name: string, args: VerticaClusterArgs, opts?: pulumi.ComponentResourceOptions) {
     const clusterName = clusterNameOf(name, opts?.aliases);
-    const deferredChecks = opts?.urn ? [] : refuseArguments(clusterName, args as ValidatedArgs, validation);
+    const deferredChecks = opts?.urn ? [] : validateClusterArguments(clusterName, args as ValidatedArgs, validation);
     const securedArgs = opts?.urn ? args : withSecrets(args);
-    super("pulumi-openstack-datastores:index:VerticaCluster", name, securedArgs, movable(opts));
+    super("pulumi-openstack-datastores:index:VerticaCluster", name, securedArgs, withInheritedAliases(opts));
     if (opts?.urn) return;
     const { packages, ...shared } = securedArgs;
     const { version, license, configuration = {}, memberConfiguration = {}, recovery } = securedArgs;
@@ -151,16 +151,16 @@ export class VerticaCluster extends pulumi.ComponentResource {
       name: clusterName,
       resource: name,
       component: this,
-      places: placesOf(clusterName, shared),
+      places: numberedPlacements(clusterName, shared),
       args: shared,
       port,
-      own: {
+      typeSpecific: {
         datastore: "vertica",
         options: { version, ...packages, license, kSafety, configuration, memberConfiguration },
         rootPassword: securedArgs.dbadminPassword,
         recovery,
       },
-      late: deferredChecks,
+      deferredChecks,
     });
     const outputs = { ...common.outputs, dbadminPassword: common.password, serverGroupId: common.serverGroupIds[0]! };
     Object.assign(this, outputs);
@@ -172,7 +172,7 @@ export class VerticaCluster extends pulumi.ComponentResource {
 type ValidatedArgs = VerticaClusterArgs & ClusterArgs;
 
 const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({
-  ...sealed(args as ValidatedArgs),
+  ...withCommonSecrets(args as ValidatedArgs),
   dbadminPassword: args.dbadminPassword && pulumi.secret(args.dbadminPassword),
   license: args.license && pulumi.secret(args.license),
 });
@@ -180,9 +180,9 @@ const withSecrets = (args: VerticaClusterArgs): VerticaClusterArgs => ({
 /** Returns the highest K-safety that this number of members allows. */
 const maxKSafety = (members: number): number => Math.min(2, Math.floor((members - 1) / 2));
 
-const validation: Kind<ValidatedArgs> = {
-  ...numbered,
-  own: [
+const validation: ClusterValidation<ValidatedArgs> = {
+  ...numberedMemberRules,
+  ownArguments: [
     "packages",
     "version",
     "kSafety",
@@ -192,7 +192,7 @@ const validation: Kind<ValidatedArgs> = {
     "dbadminPassword",
     "recovery",
   ],
-  wrongTogether: (args, cluster) => [
+  combinationErrors: (args, cluster) => [
     ...kSafetyErrors(args),
     ...packageAndLicenseErrors(args),
     ...configurationErrors(args, cluster),

@@ -1,6 +1,6 @@
 import { existsSync, readFileSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { cloudsYaml, down, requireMachine, reserve, up } from "../devcloud";
+import { cloudsYaml, down, checkHostRequirements, reserve, up } from "../devcloud";
 import { engine } from "../tools/engine";
 import { members } from "./members";
 import { stack, type Stack } from "./stack";
@@ -11,13 +11,13 @@ const keep = process.argv.includes("--keep");
 const began = Date.now();
 const times: [string, number][] = [];
 
-const say = (line: string) => console.log(`[${((Date.now() - began) / 1000).toFixed(0).padStart(4)} s] ${line}`);
+const log = (line: string) => console.log(`[${((Date.now() - began) / 1000).toFixed(0).padStart(4)} s] ${line}`);
 
 let interrupted = false;
 let pulumi: ReturnType<Stack["pulumi"]> | undefined;
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
   process.on(signal, () => {
-    if (!interrupted) say("interrupted: what runs ends first (Ctrl-C again ends it at once), then all is cleaned up");
+    if (!interrupted) log("interrupted: what runs ends first (Ctrl-C again ends it at once), then all is cleaned up");
     interrupted = true;
     // A terminal sends Ctrl-C to all that runs in it; other signals come to us alone.
     if (signal !== "SIGINT") pulumi?.kill("SIGINT");
@@ -35,7 +35,7 @@ async function part<T>(name: string, act: () => Promise<T>): Promise<T> {
 }
 
 async function demo(): Promise<void> {
-  const [tools] = await part("Get what is missing and start an OpenStack", () => both(engine(say), up(say)));
+  const [tools] = await part("Get what is missing and start an OpenStack", () => both(engine(log), up(log)));
   const galera = await stack(tools, join(root, "examples/galera"), folder, "demo");
   const shown = (...args: string[]) => (pulumi = galera.pulumi(args, { stdio: "inherit" }));
   await galera.pulumi(["config", "set", "--secret", "privateKey"], {
@@ -67,7 +67,7 @@ async function demo(): Promise<void> {
 
 /** Both must end before either's failure is told: what goes on alone could not be cleaned up. */
 async function both<A, B>(a: Promise<A>, b: Promise<B>): Promise<[A, B]> {
-  for (const each of [a, b]) each.catch((error) => say(`${told(error)} (what else is under way ends first)`));
+  for (const each of [a, b]) each.catch((error) => log(`${told(error)} (what else is under way ends first)`));
   const done = await Promise.allSettled([a, b]);
   for (const each of done) if (each.status === "rejected") throw each.reason;
   return done.map((each) => (each as PromiseFulfilledResult<unknown>).value) as [A, B];
@@ -114,7 +114,7 @@ To end it all:
 
 /** A devcloud goes as a whole, with all servers and volumes: so the demo leaves nothing also when it fails half-way. */
 const clean = async (): Promise<void> => {
-  await down(say);
+  await down(log);
   rmSync(folder, { recursive: true, force: true });
 };
 
@@ -122,8 +122,8 @@ const told = (error: unknown) => (error instanceof Error ? error.message : Strin
 
 async function main(): Promise<void> {
   try {
-    await requireMachine(say);
-    await reserve(say);
+    await checkHostRequirements(log);
+    await reserve(log);
     // A demo that was killed or kept leaves half a cluster that no state need know.
     if (existsSync(folder)) await part("Remove what an earlier demo left", clean);
   } catch (error) {

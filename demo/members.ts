@@ -21,7 +21,7 @@ export async function members({ pulumi, keyFile }: Stack): Promise<Members> {
   const access = { user: "debian", privateKey: readFileSync(keyFile, "utf8") };
   const connections = await Promise.all(
     outputs.members.map((name, index) =>
-      connect({ name, address: outputs.addresses[index]! }, { run: "", access, secrets: [], say: () => undefined }),
+      connect({ name, address: outputs.addresses[index]! }, { run: "", access, secrets: [], log: () => undefined }),
     ),
   );
   const address = (name: string) => outputs.addresses[outputs.members.indexOf(name)]!;
@@ -31,7 +31,7 @@ export async function members({ pulumi, keyFile }: Stack): Promise<Members> {
     address,
     guest,
     sql: async (name, statements) =>
-      (await guest(name).look("$(command -v mariadb || echo mysql) --batch --skip-column-names", statements)).trim(),
+      (await guest(name).probe("$(command -v mariadb || echo mysql) --batch --skip-column-names", statements)).trim(),
     close: () => connections.forEach((connection) => connection.close()),
   };
 }

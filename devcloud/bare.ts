@@ -2,7 +2,7 @@ import { randomUUID } from "node:crypto";
 import { cpSync, mkdirSync, truncateSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import execa from "execa";
-import { type Container, exec, inside, run } from "./container";
+import { type Container, exec, containerPathOnHost, runShell } from "./container";
 import { startDaemon } from "./supervisor";
 
 const state = "/var/lib/devcloud";
@@ -42,7 +42,7 @@ export class BareGuests {
   static async start(container: Container, folder: string): Promise<BareGuests> {
     mkdirSync(join(folder, "state/volumes"));
     writeFileSync(join(folder, "state/gateways"), `private ${bridge} ${container.place.gateway}/24\n`);
-    await run(container, "bash /opt/devcloud/container/gateway.sh");
+    await runShell(container, "bash /opt/devcloud/container/gateway.sh");
     await Promise.all(["dns", "package-cache"].map((daemon) => startDaemon(container, daemon)));
     return new BareGuests(container, folder);
   }
@@ -73,7 +73,7 @@ export class BareGuests {
       disks: volume ? [{ device: "vdb", volume, file: `${state}/volumes/${volume}` }] : [],
     };
     writeFileSync(join(guestFolder, "machine.json"), JSON.stringify(machine));
-    writeFileSync(inside(this.container, `/run/names/${name}`), `${address} ${name}\n`);
+    writeFileSync(containerPathOnHost(this.container, `/run/names/${name}`), `${address} ${name}\n`);
     await exec(this.container, ["unshare", "--mount", `${hypervisor}/machine`, `${state}/guests/${server}`]);
     return { name, address, server, volume };
   }

@@ -3,11 +3,11 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { dirname, join } from "node:path";
 import ejs from "ejs";
 import { stringify } from "yaml";
-import { daemonsAt, hosts } from "./daemons";
+import { controlPlaneDaemons, computeHostZones } from "./daemons";
 import { images } from "./image";
 import type { Mirror } from "./mirror";
-import type { Place } from "./network";
-import { served } from "./packages";
+import type { NetworkLayout } from "./network";
+import { packageServer } from "./packages";
 
 const templates = join(__dirname, "openstack");
 
@@ -46,7 +46,7 @@ function ensureKeystoneKeys(repository: string): void {
  * Writes the configuration of every daemon into `etc`. Also writes the users' clouds.yaml, both to `clouds` for use on
  * the host and into `etc` for use in the container.
  */
-export function configure(etc: string, clouds: string, network: Place, { proxy }: Mirror): void {
+export function writeConfiguration(etc: string, clouds: string, network: NetworkLayout, { proxy }: Mirror): void {
   for (const repository of ["fernet", "credential"]) ensureKeystoneKeys(join(etc, repository));
   const passwords = loadOrCreateSecrets(join(etc, "secrets.json"));
   const { api } = network;
@@ -55,10 +55,10 @@ export function configure(etc: string, clouds: string, network: Place, { proxy }
     api,
     address: network.inside,
     queue: `rabbit://openstack:${passwords.queue}@127.0.0.1:5672/`,
-    daemons: daemonsAt(network),
+    daemons: controlPlaneDaemons(network),
     place: network,
     proxy,
-    served,
+    served: packageServer,
   };
   const write = (name: string, content: string) => {
     mkdirSync(dirname(join(etc, name)), { recursive: true, mode: 0o700 });
@@ -73,9 +73,12 @@ export function configure(etc: string, clouds: string, network: Place, { proxy }
       ejs.render(readFileSync(filename, "utf8"), data, { filename, escape: String }),
     );
   }
-  for (const host of Object.keys(hosts))
+  for (const host of Object.keys(computeHostZones))
     write(`${host}.conf`, `[DEFAULT]\nhost = ${host}\nstate_path = /var/lib/devcloud/nova/${host}\n`);
-  write("seed.json", JSON.stringify({ secrets: passwords, api, network, hosts, images: Object.keys(images) }));
+  write(
+    "seed.json",
+    JSON.stringify({ secrets: passwords, api, network, hosts: computeHostZones, images: Object.keys(images) }),
+  );
   const entries = {
     devcloud: cloudEntry(api, "devcloud", passwords.member),
     "devcloud-other": cloudEntry(api, "other", passwords.member),

@@ -2,14 +2,14 @@ import execa from "execa";
 import { existsSync, openSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { eventually } from "./eventually";
-import type { Place } from "./network";
+import type { NetworkLayout } from "./network";
 
 /**
  * The namespaces in which the devcloud runs, identified by their init process. When it exits, all others are killed.
  */
 export interface Container {
   pid: number;
-  place: Place;
+  place: NetworkLayout;
 }
 
 export const supervisorSocket = "/run/supervisor.sock";
@@ -26,7 +26,7 @@ function startTime(pid: number): string | undefined {
 }
 
 /** Returns the container of the devcloud in `folder`, if it is running. */
-export function running(folder: string): Container | undefined {
+export function findRunningContainer(folder: string): Container | undefined {
   try {
     const { pid, place, started } = JSON.parse(readFileSync(recordFile(folder), "utf8")) as Container & {
       started: string;
@@ -46,7 +46,11 @@ export interface Mounts {
 }
 
 /** Starts the container and waits for its supervisor. It runs in its own session, so Ctrl-C does not reach it. */
-export async function start(folder: string, place: Place, { tree, packages, images }: Mounts): Promise<Container> {
+export async function startContainer(
+  folder: string,
+  place: NetworkLayout,
+  { tree, packages, images }: Mounts,
+): Promise<Container> {
   const log = join(folder, "log", "container.log");
   const output = openSync(log, "a");
   const enter = [
@@ -72,7 +76,7 @@ export async function start(folder: string, place: Place, { tree, packages, imag
   return Promise.race([exited, waitForSupervisor(folder, place, outer.pid!)]);
 }
 
-async function waitForSupervisor(folder: string, place: Place, outer: number): Promise<Container> {
+async function waitForSupervisor(folder: string, place: NetworkLayout, outer: number): Promise<Container> {
   const pid = await eventually("the container's init process", 10, async () => {
     const [child] = readFileSync(`/proc/${outer}/task/${outer}/children`, "utf8").split(" ");
     return child ? Number(child) : undefined;
@@ -80,20 +84,20 @@ async function waitForSupervisor(folder: string, place: Place, outer: number): P
   writeFileSync(recordFile(folder), JSON.stringify({ pid, place, started: startTime(pid) }), { mode: 0o600 });
   // Until pivot_root, the container shares the host's root, where the socket could belong to the host's supervisor.
   const container: Container = { pid, place };
-  const files = ["/etc/devcloud", supervisorSocket].map((path) => inside(container, path));
+  const files = ["/etc/devcloud", supervisorSocket].map((path) => containerPathOnHost(container, path));
   await eventually("the container's supervisor", 30, async () => files.every((file) => existsSync(file)) || undefined);
   return container;
 }
 
 /** Returns the host path of a file in the container. */
-export const inside = ({ pid }: Container, path: string) => `/proc/${pid}/root${path}`;
+export const containerPathOnHost = ({ pid }: Container, path: string) => `/proc/${pid}/root${path}`;
 
 /** Kills every process in the container, which also removes its mounts, links, firewall rules and bridges. */
-export async function stop(folder: string): Promise<void> {
-  const container = running(folder);
+export async function stopContainer(folder: string): Promise<void> {
+  const container = findRunningContainer(folder);
   if (container) {
     process.kill(container.pid, "SIGKILL");
-    await eventually("the container to exit", 30, async () => (running(folder) ? undefined : true));
+    await eventually("the container to exit", 30, async () => (findRunningContainer(folder) ? undefined : true));
   }
   rmSync(recordFile(folder), { force: true });
 }
@@ -122,5 +126,5 @@ export const exec = ({ pid }: Container, command: string[], options: execa.Optio
   );
 
 /** Runs a shell command in the container and returns its output. */
-export const run = async (container: Container, line: string, options: execa.Options = {}): Promise<string> =>
+export const runShell = async (container: Container, line: string, options: execa.Options = {}): Promise<string> =>
   (await exec(container, ["bash", "--norc", "-c", line], options)).stdout;

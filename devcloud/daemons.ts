@@ -1,4 +1,4 @@
-import type { Place } from "./network";
+import type { NetworkLayout } from "./network";
 
 /** A program that the supervisor keeps running. */
 export interface Daemon {
@@ -25,7 +25,13 @@ export interface Job {
 }
 
 /** The compute hosts and their zones. */
-export const hosts: Record<string, string> = { host1: "az1", host2: "az1", host3: "az2", host4: "az2", host5: "az3" };
+export const computeHostZones: Record<string, string> = {
+  host1: "az1",
+  host2: "az1",
+  host3: "az2",
+  host4: "az2",
+  host5: "az3",
+};
 
 const etc = "/etc/devcloud";
 const serviceCommand = (program: string, ...files: string[]) =>
@@ -52,9 +58,9 @@ const waitForRowScript = (table: string, condition: string) =>
 const sinceDatabaseStart = (column: string) =>
   `${column} > utc_timestamp() - interval (select variable_value from information_schema.global_status where variable_name = 'uptime') second`;
 
-const waitForServiceScript = (database: string, condition: string) =>
+const waitForServiceScript = (databaseDaemon: string, condition: string) =>
   waitForRowScript(
-    `${database}.services`,
+    `${databaseDaemon}.services`,
     `${condition} and ${sinceDatabaseStart("greatest(created_at, coalesce(updated_at, 0))")}`,
   );
 
@@ -69,7 +75,7 @@ const uwsgiCommand = (address: string, port: number, file: string, threads: numb
 
 const seedCommand = (part: string) => `python3 /opt/devcloud/openstack/seed.py ${part}`;
 
-export const database: Daemon = {
+export const databaseDaemon: Daemon = {
   name: "mariadb",
   command: `mariadbd --defaults-file=${etc}/mariadb.cnf`,
   needs: [],
@@ -80,12 +86,12 @@ export const database: Daemon = {
  * Returns the control plane's daemons. The start order matters: Nova's conductor and scheduler exit if their Keystone
  * user is missing, and nova-compute sleeps for a minute if no conductor is running.
  */
-export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
+export function controlPlaneDaemons({ inside, api, gateway }: NetworkLayout): Daemon[] {
   // An open port is not enough: a worker that briefly outlives its killed parent accepts connections but never replies.
   const waitForHttpScript = (port: number) =>
     `${waitForPortScript(inside, port)}; until curl -s -o /dev/null ${api}:${port}/; do sleep 0.5; done`;
   return [
-    database,
+    databaseDaemon,
     {
       name: "memcached",
       command: "memcached -u root -l 127.0.0.1 -p 11211 -U 0 -m 64",
@@ -167,13 +173,15 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
     },
     {
       name: "nova-compute",
-      command: `${serviceCommand("/opt/devcloud/hypervisor/nova-compute", "nova.conf")} -- ${Object.keys(hosts)
+      command: `${serviceCommand("/opt/devcloud/hypervisor/nova-compute", "nova.conf")} -- ${Object.keys(
+        computeHostZones,
+      )
         .map((host) => `${etc}/${host}.conf`)
         .join(" ")}`,
       needs: ["nova-conductor", "placement"],
       // A host can take servers once it is registered in Placement and the scheduler has discovered it. The scheduler
       // checks every two seconds.
-      ready: Object.keys(hosts)
+      ready: Object.keys(computeHostZones)
         .flatMap((host) => [
           waitForServiceScript("nova", `services.binary = 'nova-compute' and host = '${host}'`),
           waitForRowScript("placement.resource_providers", `name = '${host}'`),
@@ -209,7 +217,7 @@ export function daemonsAt({ inside, api, gateway }: Place): Daemon[] {
 }
 
 /** Returns the setup jobs: shell scripts, and the steps of `seed.py`, which uses the OpenStack SDK. */
-export const jobsAt = ({ api }: Place): Job[] => [
+export const setupJobs = ({ api }: NetworkLayout): Job[] => [
   { name: "identity", run: `bash /opt/devcloud/openstack/identity.sh ${api}:5000/v3/`, needs: ["mariadb"], once: true },
   { name: "users", run: seedCommand("users"), needs: ["keystone", "identity"], once: true },
   {

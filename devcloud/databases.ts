@@ -3,15 +3,20 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cached } from "../tools/cache";
 import type { Progress } from "../tools/progress";
-import { type Container, run } from "./container";
-import { database } from "./daemons";
-import { ready } from "./start";
+import { type Container, runShell } from "./container";
+import { databaseDaemon } from "./daemons";
+import { waitUntilReady } from "./start";
 import { startDaemon, stopDaemon } from "./supervisor";
 
 const schemas = join(__dirname, "openstack", "schemas.sh");
 
 /** Fills `state/mariadb` with OpenStack's migrated databases. The migrations run once, and their result is cached. */
-export async function databases(container: Container, tree: string, state: string, progress: Progress): Promise<void> {
+export async function initializeDatabases(
+  container: Container,
+  tree: string,
+  state: string,
+  progress: Progress,
+): Promise<void> {
   const files = join(state, "mariadb");
   const migrated = await cached(
     {
@@ -30,12 +35,12 @@ export async function databases(container: Container, tree: string, state: strin
 }
 
 async function migrate(container: Container): Promise<void> {
-  await run(
+  await runShell(
     container,
     "mariadb-install-db --defaults-file=/etc/devcloud/mariadb.cnf --skip-test-db >/var/log/devcloud/mariadb-install.log 2>&1",
   );
-  await startDaemon(container, database.name);
-  await ready(container, database);
-  await run(container, "bash /opt/devcloud/openstack/schemas.sh >/var/log/devcloud/schemas.log 2>&1");
-  await stopDaemon(container, database.name);
+  await startDaemon(container, databaseDaemon.name);
+  await waitUntilReady(container, databaseDaemon);
+  await runShell(container, "bash /opt/devcloud/openstack/schemas.sh >/var/log/devcloud/schemas.log 2>&1");
+  await stopDaemon(container, databaseDaemon.name);
 }

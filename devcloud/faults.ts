@@ -1,6 +1,6 @@
-import { type Container, exec, run } from "./container";
+import { type Container, exec, runShell } from "./container";
 import { eventually } from "./eventually";
-import { rows } from "./status";
+import { queryRows } from "./status";
 
 /** A server's record in Nova's database. */
 interface Server {
@@ -48,18 +48,18 @@ export async function fillDisk(container: Container, name: string, point: string
 /**
  * Delays the boot of servers that start from now on by a number of seconds. With "never", they never finish booting.
  */
-export async function hinderBoots(container: Container, delay: number | "never"): Promise<void> {
+export async function delayBoots(container: Container, delay: number | "never"): Promise<void> {
   if (delay !== "never" && !(delay >= 0))
     throw new Error(`the boot delay must be a non-negative number of seconds or "never", but got ${delay}`);
-  await run(container, delay === 0 ? "rm -f /run/hindrance" : `echo ${delay} >/run/hindrance`);
+  await runShell(container, delay === 0 ? "rm -f /run/hindrance" : `echo ${delay} >/run/hindrance`);
 }
 
 /** Drops all traffic from `from` to `to` on the networks that they share. The reverse direction is not affected. */
-export async function cutNetwork(container: Container, from: string[], to: string[]): Promise<void> {
+export async function blockTraffic(container: Container, from: string[], to: string[]): Promise<void> {
   await changeDropRules(container, "-I", from, to);
 }
 
-export async function mendNetwork(container: Container, from: string[], to: string[]): Promise<void> {
+export async function unblockTraffic(container: Container, from: string[], to: string[]): Promise<void> {
   await changeDropRules(container, "-D", from, to);
 }
 
@@ -74,26 +74,26 @@ async function changeDropRules(container: Container, change: "-I" | "-D", from: 
     throw new Error(
       `cannot block traffic, because ${from.join(", ")} and ${to.join(", ")} share no network. Routed traffic is not filtered.`,
     );
-  await run(container, rules.join(" && "));
+  await runShell(container, rules.join(" && "));
 }
 
 /** Returns the tap device and network ID of each of the servers' ports. */
 async function findTapDevices(container: Container, names: string[]): Promise<string[][]> {
   const ids = (await findServers(container, names)).map(({ id }) => `'${id}'`);
-  return rows(
+  return queryRows(
     container,
     `select concat('tap', left(id, 11)), network_id from neutron.ports where device_id in (${ids.join(",")})`,
   );
 }
 
 /** Returns a server's folder as HOST/ID, relative to the folder of all guests. */
-export async function machineOf(container: Container, name: string): Promise<string> {
+export async function guestFolderOf(container: Container, name: string): Promise<string> {
   const [server] = await findServers(container, [name]);
   return `${server!.host}/${server!.id}`;
 }
 
 async function findServers(container: Container, names: string[]): Promise<Server[]> {
-  const found = await rows(
+  const found = await queryRows(
     container,
     "select display_name, uuid, host, concat_ws(' ', vm_state, task_state) from nova.instances where deleted = 0",
   );

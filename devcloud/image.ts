@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Progress } from "../tools/progress";
-import { debianTree } from "./tree";
+import { buildDebianRootfs } from "./rootfs";
 
 /** The packages of Debian's cloud image that a server needs. The provider installs the databases itself. */
 const packages = [
@@ -18,7 +18,7 @@ export const images: Record<string, string> = { "debian-12": "bookworm", "debian
 export function guestImage(name: string, progress: Progress): Promise<string> {
   const files = ["customize", "90_devcloud.cfg"].map((file) => readFileSync(join(imageFolder, file), "utf8"));
   const customize = { program: join(imageFolder, "customize"), files };
-  return debianTree(
+  return buildDebianRootfs(
     { name: "guest-image", title: `building the ${name} guest image`, release: images[name]!, packages, customize },
     progress,
   );
@@ -40,7 +40,7 @@ const dependencies = {
  */
 export function preparedImage(progress: Progress): Promise<string> {
   const files = ["prepare", "customize"].map((file) => readFileSync(join(imageFolder, file), "utf8"));
-  return debianTree(
+  return buildDebianRootfs(
     {
       name: "guest-image",
       title: "building the image for guests without OpenStack",

@@ -1,27 +1,27 @@
 import execa from "execa";
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { cacheFolder, lock, locked } from "../tools/cache";
+import { cacheFolder, acquireFileLock, withFileLock } from "../tools/cache";
 import { cassandraRepository, type Major as CassandraMajor } from "../tools/cassandra";
 import { type Major, mongoDbRepository } from "../tools/mongodb";
 import type { Progress } from "../tools/progress";
 import type { Repository } from "../tools/repository";
 import { BareGuests, bareImage } from "./bare";
-import { configure } from "./configuration";
-import { type Container, exec as execIn, running, start, stop } from "./container";
-import { databases } from "./databases";
+import { writeConfiguration } from "./configuration";
+import { type Container, exec as execIn, findRunningContainer, startContainer, stopContainer } from "./container";
+import { initializeDatabases } from "./databases";
 import * as faults from "./faults";
-import { Front } from "./front";
+import { ApiProxy } from "./apiProxy";
 import { guestImage, images, preparedImage } from "./image";
 import { removeLeftovers } from "./leftovers";
-import { mirror } from "./mirror";
-import { claim, connect, disconnect, linkOf, type Place } from "./network";
-import { serve, type Served } from "./packages";
-import { requireKernel, requireLinuxAndRoot, requireRoom } from "./requirements";
+import { detectMirror } from "./mirror";
+import { allocateNetwork, connect, disconnect, linkNameOf, type NetworkLayout } from "./network";
+import { publishRepository, type ServedRepository } from "./packages";
+import { requireKernelFeatures, requireLinuxAndRoot, requireHostResources } from "./requirements";
 import { startAll } from "./start";
-import { type Status, statusOf } from "./status";
+import { type Status, readStatus } from "./status";
 import { startDaemon, stopDaemon } from "./supervisor";
-import { controlPlaneTree } from "./tree";
+import { buildControlPlaneRootfs } from "./rootfs";
 
 /** The devcloud's folder. Set DEVCLOUD to another folder to use a separate devcloud. */
 export const folder = resolve(dirname(__dirname), process.env.DEVCLOUD ?? ".devcloud");
@@ -41,9 +41,9 @@ const lockFile = (suffix: string) => `${folder}.${suffix}`;
 export const cloudsYaml = join(folder, "clouds.yaml");
 
 /** Throws a one-line error with a remedy if this machine cannot run a devcloud. */
-export async function requireMachine(progress: Progress): Promise<void> {
+export async function checkHostRequirements(progress: Progress): Promise<void> {
   requireLinuxAndRoot();
-  if (!running(folder)) await requireRoom(folder, progress);
+  if (!findRunningContainer(folder)) await requireHostResources(folder, progress);
 }
 
 /** Starts the devcloud, whatever state it is in. */
@@ -66,7 +66,9 @@ export function upWithoutOpenStack(progress: Progress): Promise<BareGuests> {
 
 /** Reserves the devcloud for one demo or test, so that others wait. Returns a function that releases it. */
 export function reserve(progress: Progress): Promise<() => void> {
-  return lock(lockFile("reserved"), () => progress("waiting for another demo or test to release this devcloud"));
+  return acquireFileLock(lockFile("reserved"), () =>
+    progress("waiting for another demo or test to release this devcloud"),
+  );
 }
 
 /** Stops and deletes the devcloud. The build cache is kept. */
@@ -77,26 +79,28 @@ export async function down(progress: Progress): Promise<void> {
 /**
  * Handles Ctrl-C: removes the devcloud if this process is in the middle of changing it, and otherwise leaves it alone.
  */
-export async function interrupt(): Promise<void> {
+export async function cleanUpAfterInterrupt(): Promise<void> {
   if (isCommandRunning) await remove();
 }
 
 /** Returns the devcloud's status, or undefined if it is down. */
 export async function status(): Promise<Status | undefined> {
   requireLinuxAndRoot();
-  const container = running(folder);
-  return container && statusOf(container);
+  const container = findRunningContainer(folder);
+  return container && readStatus(container);
 }
 
 /** Returns the path of a service's log or of a server's console log. */
-export async function logOf(name: string): Promise<string> {
+export async function logFileOf(name: string): Promise<string> {
   const container = requireRunningContainer();
   const service = join(folder, "log", `${name}.log`);
-  return existsSync(service) ? service : join(state, "guests", await faults.machineOf(container, name), "console.log");
+  return existsSync(service)
+    ? service
+    : join(state, "guests", await faults.guestFolderOf(container, name), "console.log");
 }
 
 /** Returns the address at which guests reach this machine. */
-export const address = (): string => requireRunningContainer().place.host;
+export const hostAddress = (): string => requireRunningContainer().place.host;
 
 /** Adds files, by path, to the root disk of every guest that is created or rebuilt from now on. */
 export function addGuestFiles(files: Record<string, string>): void {
@@ -136,19 +140,19 @@ export const fillDisk = async (server: string, point: string): Promise<void> =>
  * Delays the boot of servers that start from now on by a number of seconds. With "never", they never finish booting. 0
  * clears the fault.
  */
-export const hinderBoots = async (delay: number | "never"): Promise<void> =>
-  faults.hinderBoots(requireRunningContainer(), delay);
+export const delayBoots = async (delay: number | "never"): Promise<void> =>
+  faults.delayBoots(requireRunningContainer(), delay);
 
 /**
  * Drops all traffic from the servers `from` to the servers `to` on the networks that they share. For a full partition,
  * block the reverse direction too. The fault lasts until `unblockTraffic` is called or a server restarts.
  */
-export const cutNetwork = async (from: string[], to: string[]): Promise<void> =>
-  faults.cutNetwork(requireRunningContainer(), from, to);
+export const blockTraffic = async (from: string[], to: string[]): Promise<void> =>
+  faults.blockTraffic(requireRunningContainer(), from, to);
 
 /** Undoes a call of `blockTraffic` with the same servers. */
-export const mendNetwork = async (from: string[], to: string[]): Promise<void> =>
-  faults.mendNetwork(requireRunningContainer(), from, to);
+export const unblockTraffic = async (from: string[], to: string[]): Promise<void> =>
+  faults.unblockTraffic(requireRunningContainer(), from, to);
 
 /** Stops one of the services that `status` lists, as if its process had failed permanently. */
 export const stopService = async (name: string): Promise<void> => stopDaemon(requireRunningContainer(), name);
@@ -182,8 +186,8 @@ async function serveRepository(
 ): Promise<PackageSource> {
   requireRunningContainer();
   const repository = await make(progress);
-  const { address, key } = await servePackages(name, repository, progress);
-  return { source: `${address} ${repository.suite} main`, key };
+  const { address: hostAddress, key } = await servePackages(name, repository, progress);
+  return { source: `${hostAddress} ${repository.suite} main`, key };
 }
 
 /** Lets guests install packages from a folder of apt repositories. */
@@ -191,16 +195,16 @@ export async function servePackages(
   name: string,
   repository: Pick<Repository, "folder" | "key">,
   progress: Progress,
-): Promise<Served> {
+): Promise<ServedRepository> {
   requireRunningContainer();
-  return locked(lockFile("lock"), reportWaiting(progress), () => serve(state, name, repository));
+  return withFileLock(lockFile("lock"), reportWaiting(progress), () => publishRepository(state, name, repository));
 }
 
 /** Starts a proxy that can fail and delay API requests. Clients reach it through its `cloudsYaml`. */
-export const front = (): Promise<Front> => Front.open(requireRunningContainer().place.inside, cloudsYaml);
+export const startApiProxy = (): Promise<ApiProxy> => ApiProxy.open(requireRunningContainer().place.inside, cloudsYaml);
 
 function requireRunningContainer(): Container {
-  const found = running(folder);
+  const found = findRunningContainer(folder);
   if (!found) throw new Error("The devcloud is down: run `npm run devcloud -- up`.");
   return found;
 }
@@ -212,7 +216,7 @@ const reportWaiting = (progress: Progress) => () => progress("waiting for anothe
 /** Runs `action` under the devcloud's lock, so that only one command runs at a time. */
 async function runExclusively<T>(progress: Progress, action: () => Promise<T>): Promise<T> {
   requireLinuxAndRoot();
-  return locked(lockFile("lock"), reportWaiting(progress), async () => {
+  return withFileLock(lockFile("lock"), reportWaiting(progress), async () => {
     isCommandRunning = true;
     return action().finally(() => (isCommandRunning = false));
   });
@@ -223,7 +227,7 @@ async function runExclusively<T>(progress: Progress, action: () => Promise<T>): 
  * that was fully seeded.
  */
 async function ensureContainer(progress: Progress): Promise<Container> {
-  const found = running(folder);
+  const found = findRunningContainer(folder);
   if (found && existsSync(seededMarker)) return found;
   await stopAndCleanUp();
   const { container, tree } = await createContainer(
@@ -231,7 +235,7 @@ async function ensureContainer(progress: Progress): Promise<Container> {
     (name) => guestImage(name, progress),
     progress,
   );
-  if (!existsSync(seededMarker)) await databases(container, tree, state, progress);
+  if (!existsSync(seededMarker)) await initializeDatabases(container, tree, state, progress);
   return container;
 }
 
@@ -241,15 +245,18 @@ async function createContainer(
   imageOf: (name: string) => Promise<string>,
   progress: Progress,
 ): Promise<{ container: Container; tree: string }> {
-  await requireRoom(folder, progress);
-  await requireKernel();
-  const [tree, ...trees] = await Promise.all([controlPlaneTree(progress), ...names.map(imageOf)]);
-  await requireKernel(tree);
+  await requireHostResources(folder, progress);
+  await requireKernelFeatures();
+  const [tree, ...trees] = await Promise.all([buildControlPlaneRootfs(progress), ...names.map(imageOf)]);
+  await requireKernelFeatures(tree);
   if (!existsSync(seededMarker)) rmSync(folder, { recursive: true, force: true });
   for (const name of ["state", "log", "root"]) mkdirSync(join(folder, name), { recursive: true, mode: 0o700 });
-  const place = await claim(folder, existsSync(seededMarker) ? Number(readFileSync(seededMarker, "utf8")) : undefined);
-  configure(join(folder, "etc"), cloudsYaml, place, await mirror());
-  const container = await start(folder, place, {
+  const place = await allocateNetwork(
+    folder,
+    existsSync(seededMarker) ? Number(readFileSync(seededMarker, "utf8")) : undefined,
+  );
+  writeConfiguration(join(folder, "etc"), cloudsYaml, place, await detectMirror());
+  const container = await startContainer(folder, place, {
     tree,
     images: names.map((name, index) => `${name}=${trees[index]}`),
     packages: await preparePackageCache(place),
@@ -262,7 +269,7 @@ async function createContainer(
  * Returns the folder for the apt package cache. Two cache servers would corrupt a shared folder, so the first devcloud
  * uses the original and the others use a copy.
  */
-async function preparePackageCache({ number }: Place): Promise<string> {
+async function preparePackageCache({ number }: NetworkLayout): Promise<string> {
   const [shared, copy] = [cacheFolder("packages"), join(state, "packages")];
   if (number === 0) return shared;
   if (!existsSync(copy)) await execa("cp", ["--archive", "--reflink=auto", shared, copy]);
@@ -275,7 +282,7 @@ async function remove(): Promise<void> {
 }
 
 async function stopAndCleanUp(): Promise<void> {
-  await stop(folder);
+  await stopContainer(folder);
   await disconnect(folder);
-  await removeLeftovers(state, linkOf(folder));
+  await removeLeftovers(state, linkNameOf(folder));
 }

@@ -50,7 +50,7 @@ const commands: Record<string, Command> = {
       if (!found) return console.log("The devcloud is down: run `npm run devcloud -- up` to start it.");
       printTable(
         ["service", "state"],
-        found.services.map(({ name, says }) => [name, says]),
+        found.services.map(({ name, description: says }) => [name, says]),
       );
       printTable(
         ["host", "zone", "servers"],
@@ -73,7 +73,7 @@ const commands: Record<string, Command> = {
   logs: {
     usage: "SERVICE|SERVER [--follow]",
     async run(name = "", follow) {
-      await execa("tail", ["--lines=200", ...(follow === "--follow" ? [follow] : []), await devcloud.logOf(name)], {
+      await execa("tail", ["--lines=200", ...(follow === "--follow" ? [follow] : []), await devcloud.logFileOf(name)], {
         stdio: "inherit",
       });
     },
@@ -82,21 +82,21 @@ const commands: Record<string, Command> = {
   "power-on": { usage: "SERVER,…", run: (names) => devcloud.powerOn(servers(names)) },
   freeze: { usage: "SERVER,…", run: (names) => devcloud.freeze(servers(names)) },
   thaw: { usage: "SERVER,…", run: (names) => devcloud.thaw(servers(names)) },
-  "cut-network": { usage: "FROM,… TO,…", run: (from, to) => devcloud.cutNetwork(servers(from), servers(to)) },
-  "mend-network": { usage: "FROM,… TO,…", run: (from, to) => devcloud.mendNetwork(servers(from), servers(to)) },
+  "cut-network": { usage: "FROM,… TO,…", run: (from, to) => devcloud.blockTraffic(servers(from), servers(to)) },
+  "mend-network": { usage: "FROM,… TO,…", run: (from, to) => devcloud.unblockTraffic(servers(from), servers(to)) },
   "fill-disk": { usage: "SERVER PATH", run: (server = "", path = "") => devcloud.fillDisk(server, path) },
   "hinder-boots": {
     usage: "SECONDS|never",
-    run: (delay = "") => devcloud.hinderBoots(delay === "never" ? delay : Number(delay)),
+    run: (delay = "") => devcloud.delayBoots(delay === "never" ? delay : Number(delay)),
   },
   "stop-service": { usage: "SERVICE", run: (name = "") => devcloud.stopService(name) },
   "start-service": { usage: "SERVICE", run: (name = "") => devcloud.startService(name) },
   front: {
     usage: "METHOD PATH STATUS|SECONDSs|none [TIMES]",
     async run(method = "", path = "", fault = "", times) {
-      const proxy = await devcloud.front();
+      const proxy = await devcloud.startApiProxy();
       const seconds = /^(\d+)s$/.exec(fault)?.[1];
-      proxy.interfere({
+      proxy.injectFault({
         method,
         path: new RegExp(path),
         times: times ? Number(times) : undefined,
@@ -115,7 +115,7 @@ let interruption: Promise<never> | undefined;
 async function handleInterrupt(): Promise<never> {
   process.once("SIGINT", () => process.exit(130));
   progress("interrupted, cleaning up");
-  await devcloud.interrupt().catch((error: Error) => console.error(error.message));
+  await devcloud.cleanUpAfterInterrupt().catch((error: Error) => console.error(error.message));
   return process.exit(130);
 }
 

@@ -16,7 +16,7 @@ const defaultSources = [
 ];
 
 /** Reads apt's configuration. Falls back to Debian's public mirror if this machine runs another release. */
-export async function mirror(): Promise<Mirror> {
+export async function detectMirror(): Promise<Mirror> {
   const targets = ["indextargets", "--format", "deb $(REPO_URI) $(RELEASE) $(COMPONENT)", "Created-By: Packages"];
   const { stdout: lines } = await execa("apt-get", targets, { reject: false });
   const sources = (lines ?? "").split("\n").filter((line) => / bookworm(-updates|-security)? main$/.test(line));

@@ -7,7 +7,7 @@ import { eventually } from "./eventually";
  * The network addresses of one devcloud. The host reaches the devcloud over one veth link, and the guests' network is
  * routed through that link. Each devcloud has its own address ranges.
  */
-export interface Place {
+export interface NetworkLayout {
   number: number;
   /** The name of the link's host end. `host` and `inside` are the addresses of its two ends. */
   link: string;
@@ -30,8 +30,8 @@ const maxNetworks = 200;
 type AddressBuilder = (part: string) => string;
 
 /** Returns the addresses for a network number. They are in 198.18.0.0/15, which is reserved for network testing. */
-function networkLayoutOf(folder: string, number: number): Place {
-  const [link, inside] = [linkOf(folder), `198.19.${number}.2`];
+function networkLayoutOf(folder: string, number: number): NetworkLayout {
+  const [link, inside] = [linkNameOf(folder), `198.19.${number}.2`];
   const [guests, floating] = ["18", "19"].map((net) => (part: string) => `198.${net}.${number}.${part}`) as [
     AddressBuilder,
     AddressBuilder,
@@ -56,7 +56,8 @@ function networkLayoutOf(folder: string, number: number): Place {
 /**
  * Returns the name of a devcloud's link. It is derived from the folder, so the link's owner is known from its creation.
  */
-export const linkOf = (folder: string) => `devcloud-${createHash("sha256").update(folder).digest("hex").slice(0, 6)}`;
+export const linkNameOf = (folder: string) =>
+  `devcloud-${createHash("sha256").update(folder).digest("hex").slice(0, 6)}`;
 
 const peerOf = (link: string) => link.replace("devcloud", "inside");
 
@@ -64,8 +65,8 @@ const peerOf = (link: string) => link.replace("devcloud", "inside");
  * Allocates a network for the devcloud in `folder`: its previous one, or else the first free one. The route to the
  * guests acts as a lock, because the kernel lets only one process add it.
  */
-export async function claim(folder: string, previousNumber?: number): Promise<Place> {
-  const link = linkOf(folder);
+export async function allocateNetwork(folder: string, previousNumber?: number): Promise<NetworkLayout> {
+  const link = linkNameOf(folder);
   await removeOrphanedLinks();
   await ip(`link add ${link} type veth peer name ${peerOf(link)}`);
   await execa("ip", ["link", "set", link, "alias", folder]);
@@ -92,7 +93,7 @@ export async function claim(folder: string, previousNumber?: number): Promise<Pl
 }
 
 /** Connects the host to the network namespace of process `pid`. */
-export async function connect({ link, inside }: Place, pid: number): Promise<void> {
+export async function connect({ link, inside }: NetworkLayout, pid: number): Promise<void> {
   await ip(`link set ${peerOf(link)} netns ${pid} name host`);
   await ipInNamespace(pid, `address add ${inside}/30 dev host`);
   await ipInNamespace(pid, "link set host up");
@@ -117,7 +118,7 @@ async function removeOrphanedLinks(): Promise<void> {
  * so shortly after the namespace is destroyed.
  */
 export async function disconnect(folder: string): Promise<void> {
-  const link = linkOf(folder);
+  const link = linkNameOf(folder);
   await execa("ip", ["link", "delete", link], { reject: false });
   await eventually(
     "the devcloud's link to be deleted",

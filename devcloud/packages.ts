@@ -4,10 +4,10 @@ import { join } from "node:path";
 import type { Repository } from "../tools/repository";
 
 /** A virtual host of the package cache, and the subfolder of the devcloud's state that it serves. */
-export const served = { host: "packages.devcloud.internal", folder: "served" };
+export const packageServer = { host: "packages.devcloud.internal", folder: "served" };
 
 /** Apt repositories that guests can reach. */
-export interface Served {
+export interface ServedRepository {
   /** The base URL. Append a repository's relative path to it. */
   address: string;
   /** The public signing key, ASCII-armoured. apt requires the name of such a key file to end in `.asc`. */
@@ -15,21 +15,21 @@ export interface Served {
 }
 
 /** Copies the folder to the location that only this devcloud's package cache serves. */
-export async function serve(
+export async function publishRepository(
   state: string,
   name: string,
   { folder, key }: Pick<Repository, "folder" | "key">,
-): Promise<Served> {
-  const destination = join(state, served.folder, name);
+): Promise<ServedRepository> {
+  const destination = join(state, packageServer.folder, name);
   if (!existsSync(destination) || readReleaseFiles(destination) !== readReleaseFiles(folder)) {
-    mkdirSync(join(state, served.folder), { recursive: true });
+    mkdirSync(join(state, packageServer.folder), { recursive: true });
     const partial = `${destination}.partial`;
     rmSync(partial, { recursive: true, force: true });
     await execa("cp", ["--archive", "--reflink=auto", folder, partial]);
     rmSync(destination, { recursive: true, force: true });
     renameSync(partial, destination);
   }
-  return { address: `http://${served.host}/${name}`, key };
+  return { address: `http://${packageServer.host}/${name}`, key };
 }
 
 /** Returns the concatenated InRelease files of all repositories in a folder. */

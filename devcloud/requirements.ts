@@ -3,7 +3,7 @@ import { release } from "node:os";
 import { dirname } from "node:path";
 import execa from "execa";
 import { cacheFolder } from "../tools/cache";
-import { debianPackages } from "../tools/debian";
+import { installDebianPackages } from "../tools/debian";
 import type { Progress } from "../tools/progress";
 
 const gibibyte = 2 ** 30;
@@ -25,7 +25,7 @@ export function requireLinuxAndRoot(): void {
  * Checks that there is enough free memory and disk space to start a devcloud, and installs the tools that it needs. A
  * running devcloud does not need this check.
  */
-export async function requireRoom(folder: string, progress: Progress): Promise<void> {
+export async function requireHostResources(folder: string, progress: Progress): Promise<void> {
   const available = Number(/MemAvailable:\s+(\d+)/.exec(readFileSync("/proc/meminfo", "utf8"))?.[1]) * 1024;
   if (available < requiredMemory)
     throw new Error(
@@ -41,7 +41,7 @@ export async function requireRoom(folder: string, progress: Progress): Promise<v
         `The devcloud needs ${inGibibytes(requiredDiskSpace)} of disk space, but ${path} has only ${inGibibytes(bavail * bsize)} free. Free up space${remedy}.`,
       );
   }
-  await debianPackages(["iproute2", "mount", "util-linux"], progress);
+  await installDebianPackages(["iproute2", "mount", "util-linux"], progress);
   // A modular kernel loads most modules on demand, but not br_netfilter.
   if (existsSync("/proc/modules")) await execa("modprobe", ["br_netfilter"], { reject: false });
 }
@@ -71,8 +71,8 @@ const chrootKernelProbes = (tree: string): Record<string, string> => ({
  * Throws an error that lists the missing kernel features, if any. With `tree`, runs the probes that need the control
  * plane's tools. Without it, runs the others.
  */
-export async function requireKernel(tree?: string): Promise<void> {
-  const missing = await lacking(tree === undefined ? kernelProbes : chrootKernelProbes(tree));
+export async function requireKernelFeatures(tree?: string): Promise<void> {
+  const missing = await findMissingFeatures(tree === undefined ? kernelProbes : chrootKernelProbes(tree));
   if (missing.length > 0)
     throw new Error(
       `The devcloud cannot run without these kernel features: ${missing.join(", ")}. Kernel ${release()} was built without them, or this environment forbids them.`,
@@ -80,7 +80,7 @@ export async function requireKernel(tree?: string): Promise<void> {
 }
 
 /** Returns the names of the features whose probe fails. */
-export async function lacking(probes: Record<string, string>): Promise<string[]> {
+export async function findMissingFeatures(probes: Record<string, string>): Promise<string[]> {
   const script = Object.entries(probes)
     .map(([feature, probe]) => `(${probe}) >&2 || echo '${feature}'`)
     .join("\n");

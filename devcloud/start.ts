@@ -1,6 +1,6 @@
 import type { Progress } from "../tools/progress";
-import { type Container, exec, run } from "./container";
-import { type Daemon, daemonsAt, type Job, jobsAt } from "./daemons";
+import { type Container, exec, runShell } from "./container";
+import { type Daemon, controlPlaneDaemons, type Job, setupJobs } from "./daemons";
 import { startDaemon } from "./supervisor";
 
 /**
@@ -10,7 +10,7 @@ import { startDaemon } from "./supervisor";
  */
 export async function startAll(container: Container, isSeeded: boolean, progress: Progress): Promise<void> {
   const startedTasks = new Map<string, Promise<void>>();
-  const tasks: readonly (Daemon | Job)[] = [...daemonsAt(container.place), ...jobsAt(container.place)];
+  const tasks: readonly (Daemon | Job)[] = [...controlPlaneDaemons(container.place), ...setupJobs(container.place)];
   const ensureReady = (name: string): Promise<void> => {
     const found = tasks.find((task) => task.name === name);
     if (!found) throw new Error(`cannot find a daemon or job named ${name}`);
@@ -29,17 +29,17 @@ export async function startAll(container: Container, isSeeded: boolean, progress
 
 async function startAndWait(container: Container, daemon: Daemon): Promise<void> {
   await startDaemon(container, daemon.name);
-  if (daemon.ready) await withLogOnFailure(container, daemon.name, () => ready(container, daemon));
+  if (daemon.ready) await withLogOnFailure(container, daemon.name, () => waitUntilReady(container, daemon));
 }
 
 /** Waits until a daemon is ready. */
-export const ready = (container: Container, daemon: Daemon) =>
+export const waitUntilReady = (container: Container, daemon: Daemon) =>
   exec(container, ["timeout", "240", "bash", "--norc", "-c", daemon.ready ?? "true"]);
 
 async function runJob(container: Container, job: Job, isSeeded: boolean): Promise<void> {
   if (job.once && isSeeded) return;
   await withLogOnFailure(container, job.name, () =>
-    run(container, `${job.run} >/var/log/devcloud/${job.name}.log 2>&1`, { timeout: 240_000 }),
+    runShell(container, `${job.run} >/var/log/devcloud/${job.name}.log 2>&1`, { timeout: 240_000 }),
   );
 }
 
@@ -49,7 +49,7 @@ async function withLogOnFailure(container: Container, name: string, action: () =
     await action();
   } catch (error) {
     const log = `/var/log/devcloud/${name}.log`;
-    const lastLines = await run(container, `tail --lines=8 ${log}`).catch(() => "");
+    const lastLines = await runShell(container, `tail --lines=8 ${log}`).catch(() => "");
     throw new Error(
       `${name} failed; last lines of .devcloud${log.replace("/var/log/devcloud", "/log")}:\n${lastLines}`,
       {

@@ -1,11 +1,11 @@
 import { request } from "node:http";
-import { type Container, inside, run, supervisorSocket } from "./container";
+import { type Container, containerPathOnHost, runShell, supervisorSocket } from "./container";
 
 /** A daemon's status as reported by supervisord. */
-export interface Supervised {
+export interface DaemonStatus {
   name: string;
   running: boolean;
-  says: string;
+  description: string;
 }
 
 /** Asks the supervisor to start a daemon, without waiting. Does nothing if the daemon is already running. */
@@ -16,15 +16,15 @@ export async function startDaemon(container: Container, name: string): Promise<v
 }
 
 export async function stopDaemon(container: Container, name: string): Promise<void> {
-  await run(container, `supervisorctl stop ${name}`);
+  await runShell(container, `supervisorctl stop ${name}`);
 }
 
-export async function supervised(container: Container): Promise<Supervised[]> {
+export async function listDaemonStatuses(container: Container): Promise<DaemonStatus[]> {
   // Exit status 3 only means that a daemon is down, so it is not an error.
-  const lines = (await run(container, "supervisorctl status || [ $? = 3 ]")).split("\n");
+  const lines = (await runShell(container, "supervisorctl status || [ $? = 3 ]")).split("\n");
   return lines.map((line) => {
-    const [name = "", state = "", ...says] = line.split(/\s+/);
-    return { name, running: state === "RUNNING", says: `${state.toLowerCase()} ${says.join(" ")}`.trim() };
+    const [name = "", state = "", ...details] = line.split(/\s+/);
+    return { name, running: state === "RUNNING", description: `${state.toLowerCase()} ${details.join(" ")}`.trim() };
   });
 }
 
@@ -33,7 +33,7 @@ function callSupervisor(container: Container, method: string, ...values: string[
   const params = values.map((value) => `<param><value>${value}</value></param>`).join("");
   const body = `<?xml version="1.0"?><methodCall><methodName>supervisor.${method}</methodName><params>${params}</params></methodCall>`;
   return new Promise((resolve, reject) => {
-    const socketPath = inside(container, supervisorSocket);
+    const socketPath = containerPathOnHost(container, supervisorSocket);
     const sent = request(
       { socketPath, path: "/RPC2", method: "POST", headers: { "Content-Type": "text/xml" } },
       (response) => {

@@ -6,7 +6,7 @@ import { isAskedToEnd } from "./interruption";
 /** How far something has come, in numbers that grow while it goes on: `{ "MiB received": 5120 }`. */
 export type Progress = Record<string, number>;
 
-export interface Patience {
+export interface WaitOptions {
   /** Seconds until the deadline. With `progress` they are counted from when something last moved. */
   seconds: number;
   /**
@@ -17,7 +17,7 @@ export interface Patience {
   /** How many looks in a row must hold: databases flap after joining. */
   steady?: number;
   /** Called every 10 s with what is waited for. */
-  say?: (line: string) => void;
+  log?: (line: string) => void;
   /**
    * Measures what goes on meanwhile. Each time that a number is higher than ever before, the deadline begins anew:
    * terabytes take as long as they take, while what starts over again and again and comes no further still ends.
@@ -73,7 +73,7 @@ async function checkOnce(check: () => Promise<true | string>): Promise<true | st
  */
 export async function eventually(
   what: string,
-  { seconds, every, steady = 1, say, progress }: Patience,
+  { seconds, every, steady = 1, log, progress }: WaitOptions,
   check: () => Promise<true | string>,
 ): Promise<void> {
   const began = Date.now();
@@ -95,9 +95,9 @@ export async function eventually(
     if (isAskedToEnd()) throw new Interrupted(what, saw === true ? "it held for a moment" : saw);
     if (saw !== true) {
       await throwIfLate(saw);
-      if (say && Date.now() - lastSaid >= tellEvery) {
+      if (log && Date.now() - lastSaid >= tellEvery) {
         lastSaid = Date.now();
-        say(`waiting for ${what}: ${saw}${course.words} (${secondsSince(began)} s)`);
+        log(`waiting for ${what}: ${saw}${course.words} (${secondsSince(began)} s)`);
       }
     }
     await sleep(every ?? (held > 0 ? pause.shortest : pauseAfter(Date.now() - began)));

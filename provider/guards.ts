@@ -3,7 +3,7 @@ import type { Document } from "./document/changes";
 import type { Outputs } from "./document/inputs";
 import { journalIdOf } from "./document/journal";
 import type { MemberGuardArgs } from "./index";
-import { names } from "./planning/topology";
+import { names } from "./planning/spec";
 import { refuse } from "./preview/diff";
 
 /**

@@ -6,7 +6,7 @@ import { isUnknown, plain } from "./document/unknowns";
 import { reason } from "./errors";
 import { keepAllMembers, releaseAllMembers, releaseOtherMembers } from "./guards";
 import type { Approved } from "./planning/approval";
-import type { Member } from "./planning/topology";
+import type { Member } from "./planning/spec";
 import { check as checkDocument } from "./preview/check";
 import { diff as diffDocument, needsNoGuest, noteRefresh, refuse } from "./preview/diff";
 import { forecast } from "./preview/forecast";

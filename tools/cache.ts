@@ -4,7 +4,7 @@ import { closeSync, existsSync, mkdirSync, openSync, renameSync } from "node:fs"
 import { homedir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { type Progress, timed } from "./progress";
+import { type Progress, runWithProgress } from "./progress";
 
 /** Returns the path of a folder in the cache, and creates the folder if it is missing. */
 export function cacheFolder(...names: string[]): string {
@@ -16,9 +16,9 @@ export function cacheFolder(...names: string[]): string {
 }
 
 /** Runs a build command. The command and its child processes are killed if the build is interrupted. */
-export type Run = (file: string, args: string[], options?: execa.Options) => Promise<execa.ExecaReturnValue>;
+export type RunCommand = (file: string, args: string[], options?: execa.Options) => Promise<execa.ExecaReturnValue>;
 
-export interface Entry {
+export interface CacheEntry {
   /** The kind of artifact, used as the folder name in the cache. */
   name: string;
   /** The text of the progress lines, such as "building the Pulumi engine". */
@@ -29,29 +29,29 @@ export interface Entry {
    * Fills the folder. An interrupted build is simply killed and removed, so it must start every process with `run` and
    * create mounts only in a private mount namespace.
    */
-  build(folder: string, run: Run): Promise<void>;
+  build(folder: string, run: RunCommand): Promise<void>;
 }
 
 /**
  * Returns the folder of a cache entry, and builds it if it is missing. The build runs in a temporary folder that is
  * renamed on success, so an existing entry is always complete. Concurrent processes build an entry only once.
  */
-export async function cached(entry: Entry, progress: Progress): Promise<string> {
+export async function cached(entry: CacheEntry, progress: Progress): Promise<string> {
   const hash = createHash("sha256").update(JSON.stringify(entry.from)).digest("hex").slice(0, 16);
   const entryPath = join(cacheFolder(entry.name), hash);
   if (existsSync(entryPath)) return entryPath;
-  await locked(
+  await withFileLock(
     `${entryPath}.lock`,
     () => progress(`${entry.title}: waiting for another process to finish the same build`),
     async () => {
       if (existsSync(entryPath)) return;
-      await timed(entry.title, progress, () => buildAtomically(entryPath, entry));
+      await runWithProgress(entry.title, progress, () => buildAtomically(entryPath, entry));
     },
   );
   return entryPath;
 }
 
-async function buildAtomically(entryPath: string, entry: Entry): Promise<void> {
+async function buildAtomically(entryPath: string, entry: CacheEntry): Promise<void> {
   const partial = `${entryPath}.partial`;
   remove(partial);
   mkdirSync(partial);
@@ -74,7 +74,7 @@ const terminationSignals = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 async function runInterruptibly(
   title: string,
   cleanUp: () => void,
-  action: (run: Run) => Promise<void>,
+  action: (run: RunCommand) => Promise<void>,
 ): Promise<void> {
   const groups = new Set<number>();
   let receivedSignal: NodeJS.Signals | undefined;
@@ -130,8 +130,8 @@ function remove(path: string): void {
 }
 
 /** Runs `action` while holding an exclusive lock on the file. */
-export async function locked<T>(file: string, onWait: () => void, action: () => Promise<T>): Promise<T> {
-  const release = await lock(file, onWait);
+export async function withFileLock<T>(file: string, onWait: () => void, action: () => Promise<T>): Promise<T> {
+  const release = await acquireFileLock(file, onWait);
   try {
     return await action();
   } finally {
@@ -143,7 +143,7 @@ export async function locked<T>(file: string, onWait: () => void, action: () => 
  * Locks a file and returns a function that releases the lock. `flock` locks a descriptor inherited from this process,
  * so the lock lasts only while this process keeps the file open. A crash cannot leave a stale lock.
  */
-export async function lock(file: string, onWait: () => void): Promise<() => void> {
+export async function acquireFileLock(file: string, onWait: () => void): Promise<() => void> {
   const descriptor = openSync(file, "a", 0o600);
   try {
     const stdio: execa.Options["stdio"] = ["ignore", "ignore", "pipe", descriptor];

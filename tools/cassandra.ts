@@ -1,9 +1,9 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import type { Run } from "./cache";
-import { condaPackages } from "./conda";
+import type { RunCommand } from "./cache";
+import { unpackCondaPackages } from "./conda";
 import type { Progress } from "./progress";
-import { type Repository, repositoryOf } from "./repository";
+import { type Repository, buildRepository } from "./repository";
 
 /** The packaged 5.0 releases, oldest first. There are two so that upgrades can be tested. */
 export const releases = ["5.0.8", "5.0.9"] as const;
@@ -29,10 +29,10 @@ const scripts = join(__dirname, "cassandra");
  * - in `cqlsh`: DESCRIBE, COPY, SOURCE, CAPTURE, TRACING, EXPAND, colors and the bundled driver (it uses Debian's).
  */
 export const cassandraRepository = (major: Major, progress: Progress): Promise<Repository> =>
-  repositoryOf(
+  buildRepository(
     {
       name: `cassandra-${major}`,
-      what: "Cassandra",
+      product: "Cassandra",
       ...majorVersions[major],
       scripts,
       from: [pom(""), java11],
@@ -52,14 +52,14 @@ export const cassandraRepository = (major: Major, progress: Progress): Promise<R
     progress,
   );
 
-async function packageJava(pool: string, folder: string, run: Run): Promise<void> {
+async function packageJava(pool: string, folder: string, run: RunCommand): Promise<void> {
   const unpacked = join(folder, "java");
-  await condaPackages([`openjdk=${java11}`], unpacked, run);
+  await unpackCondaPackages([`openjdk=${java11}`], unpacked, run);
   await run(join(scripts, "java.sh"), [java11, unpacked, join(folder, "tree"), join(pool, "openjdk-11.deb")]);
 }
 
 /** Downloads Cassandra and its runtime dependencies with Maven. */
-async function fetchJars(version: string, jars: string, run: Run): Promise<void> {
+async function fetchJars(version: string, jars: string, run: RunCommand): Promise<void> {
   const file = `${jars}.xml`;
   writeFileSync(file, pom(version));
   const plugin = "org.apache.maven.plugins:maven-dependency-plugin:2.8:copy-dependencies";

@@ -1,12 +1,12 @@
-import type { Run } from "./cache";
-import { missingOf } from "./repository";
+import type { RunCommand } from "./cache";
+import { findMissingPrograms } from "./repository";
 
 /**
  * Unpacks conda-forge packages (such as `mongodb=8.0.23`) and their dependencies into a folder. The programs are meant
  * to run on other machines, where they expect their files in `/usr/lib/conda`.
  */
-export async function condaPackages(packages: string[], folder: string, run: Run): Promise<void> {
-  if ((await missingOf(["micromamba"], run)).length > 0)
+export async function unpackCondaPackages(packages: string[], folder: string, run: RunCommand): Promise<void> {
+  if ((await findMissingPrograms(["micromamba"], run)).length > 0)
     throw new Error(
       `Cannot download ${packages.join(" and ")} from conda-forge, because micromamba is not on the PATH. ` +
         `Install it as described at https://mamba.readthedocs.io.`,

@@ -2,21 +2,21 @@ import { closeSync, existsSync, openSync, readdirSync, rmSync, writeFileSync } f
 import { join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import execa from "execa";
-import { cacheFolder, locked } from "./cache";
-import { type Progress, timed } from "./progress";
+import { cacheFolder, withFileLock } from "./cache";
+import { type Progress, runWithProgress } from "./progress";
 
 /** Installs the named Debian packages that are missing on this machine, without starting their services. */
-export async function debianPackages(names: string[], progress: Progress): Promise<void> {
+export async function installDebianPackages(names: string[], progress: Progress): Promise<void> {
   if ((await findMissingPackages(names)).length === 0) return;
   const lock = join(cacheFolder("debian"), "lock");
-  await locked(
+  await withFileLock(
     lock,
     () => progress("waiting for another process to finish installing Debian packages"),
     async () => {
       const missingPackages = await findMissingPackages(names);
       if (missingPackages.length === 0) return;
       requireAptAndRoot(missingPackages);
-      await timed(`installing Debian packages: ${missingPackages.join(" ")}`, progress, () =>
+      await runWithProgress(`installing Debian packages: ${missingPackages.join(" ")}`, progress, () =>
         withPolicyMountPoint(() => install(missingPackages)),
       );
     },
@@ -45,7 +45,7 @@ function requireAptAndRoot(missingPackages: string[]): void {
 async function install(names: string[]): Promise<void> {
   const hasPackageLists = readdirSync("/var/lib/apt/lists").some((file) => /_Packages(\.|$)/.test(file));
   if (hasPackageLists && (await apt("install", installOptions, names)).exitCode === 0) return;
-  await updateLists();
+  await updatePackageLists();
   const { exitCode, stderr } = await apt("install", installOptions, names);
   if (exitCode !== 0) throw new Error(`apt-get could not install ${names.join(" ")}: ${extractAptErrors(stderr)}`);
 }
@@ -54,7 +54,7 @@ const installOptions = ["--yes", "--no-install-recommends", "--no-remove"];
 const lockTimeoutSeconds = 300;
 
 /** Updates the package lists. Retries while they are locked, because apt waits only for the dpkg lock. */
-export async function updateLists(): Promise<void> {
+export async function updatePackageLists(): Promise<void> {
   const deadline = Date.now() + lockTimeoutSeconds * 1000;
   for (;;) {
     const { exitCode, stderr } = await apt("update", []);

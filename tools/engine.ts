@@ -15,7 +15,7 @@ import { homedir } from "node:os";
 import { delimiter, join } from "node:path";
 import { version } from "@pulumi/openstack/package.json";
 import { cached, cacheFolder } from "./cache";
-import { enginePrograms } from "./engine/go";
+import { buildEnginePrograms } from "./engine/go";
 import type { Progress } from "./progress";
 
 /** The Pulumi CLI and plugins that are needed to run a program. */
@@ -34,7 +34,7 @@ const nodePrograms = ["pulumi-language-nodejs", "pulumi-resource-pulumi-nodejs"]
 export async function engine(progress: Progress): Promise<Engine> {
   const plugin = findOnPath(openstackPlugin) ?? findInstalledPlugin();
   const goPrograms = [!findOnPath("pulumi") && "pulumi", !plugin && openstackPlugin].filter((name) => name !== false);
-  const built = goPrograms.length > 0 ? await enginePrograms(goPrograms, progress) : undefined;
+  const built = goPrograms.length > 0 ? await buildEnginePrograms(goPrograms, progress) : undefined;
   const bin = await assembleBinFolder(built && !findOnPath("pulumi") ? join(built, "pulumi") : undefined, progress);
   return { bin, env: prepareEnvironment(plugin ?? join(built!, openstackPlugin)) };
 }

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import execa from "execa";
-import { cached, cacheFolder, locked, type Run } from "./cache";
+import { cached, cacheFolder, withFileLock, type RunCommand } from "./cache";
 import type { Progress } from "./progress";
 
 /** The programs to build from one Go module. `packages` maps each program name to its Go package. */
@@ -41,7 +41,7 @@ export function goBuild(programs: GoPrograms, progress: Progress): Promise<strin
       from: { names, sources, flags, compilerFlags, linkerFlags, machine: [process.platform, process.arch] },
       build: (folder, run) => {
         pendingBuilds += 1;
-        return locked(
+        return withFileLock(
           `${goCacheFolder()}.lock`,
           () => progress("waiting for another Go build to finish"),
           () => build(programs, folder, run, progress),
@@ -60,7 +60,7 @@ const goCacheFolder = () => cacheFolder("go");
 async function build(
   { module, packages, linkerFlags }: GoPrograms,
   folder: string,
-  run: Run,
+  run: RunCommand,
   progress: Progress,
 ): Promise<void> {
   const scratch = join(goCacheFolder(), "scratch");

@@ -3,7 +3,7 @@ import { goBuild } from "./go";
 import type { Progress } from "./progress";
 
 /** Builds a program that authenticates with the official OpenStack plugin's own code, and returns its path. */
-export async function pluginLogin(progress: Progress): Promise<string> {
+export async function buildPluginLogin(progress: Progress): Promise<string> {
   const folder = await goBuild(
     {
       cache: "login",

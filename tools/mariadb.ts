@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { cached } from "./cache";
-import { updateLists } from "./debian";
+import { updatePackageLists } from "./debian";
 import type { Progress } from "./progress";
 
 /**
@@ -32,7 +32,7 @@ const packages = [
  * Returns a folder with Debian's MariaDB and Galera packages, unpacked without installing anything on this machine. Its
  * `data` subfolder is a newly initialized data directory.
  */
-export const mariadb = (progress: Progress): Promise<string> =>
+export const unpackMariaDb = (progress: Progress): Promise<string> =>
   cached(
     {
       name: "mariadb",
@@ -42,7 +42,7 @@ export const mariadb = (progress: Progress): Promise<string> =>
         const download = () => run("apt-get", ["--quiet", "download", ...packages], { cwd: folder });
         // apt finds no packages if its lists are missing or stale.
         await download().catch(async () => {
-          await updateLists();
+          await updatePackageLists();
           await download();
         });
         await run("sh", ["-ec", 'for package in *.deb; do dpkg-deb --extract "$package" .; rm "$package"; done'], {
@@ -59,7 +59,7 @@ export const mariadb = (progress: Progress): Promise<string> =>
             "--auth-root-authentication-method=socket",
             "--auth-root-socket-user=root",
           ],
-          { env: environmentOf(folder) },
+          { env: mariaDbEnvironment(folder) },
         );
       },
     },
@@ -67,7 +67,7 @@ export const mariadb = (progress: Progress): Promise<string> =>
   );
 
 /** Returns environment variables that give the unpacked programs and libraries priority over installed ones. */
-export const environmentOf = (folder: string): Record<string, string> => ({
+export const mariaDbEnvironment = (folder: string): Record<string, string> => ({
   PATH: [...["usr/sbin", "usr/bin"].map((part) => join(folder, part)), process.env.PATH].join(":"),
   LD_LIBRARY_PATH: ["usr/lib/x86_64-linux-gnu", "lib/x86_64-linux-gnu"].map((part) => join(folder, part)).join(":"),
 });

@@ -1,9 +1,9 @@
 import { copyFileSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { cached, type Run } from "./cache";
-import { condaPackages } from "./conda";
+import { cached, type RunCommand } from "./cache";
+import { unpackCondaPackages } from "./conda";
 import type { Progress } from "./progress";
-import { type Repository, repositoryOf, requirePrograms, textsIn } from "./repository";
+import { type Repository, buildRepository, requirePrograms, readAllFiles } from "./repository";
 
 /** The packaged release of each major version. */
 export const releases = { "7.0": "7.0.34", "8.0": "8.0.23" } as const;
@@ -25,10 +25,10 @@ const programs = { strip: "binutils", gpg: "gnupg", "dpkg-deb": "dpkg" };
 export async function mongoDbRepository(major: Major, progress: Progress): Promise<Repository> {
   const version = releases[major];
   const clientPackagesFolder = await buildClientPackages(progress);
-  return repositoryOf(
+  return buildRepository(
     {
       name: "mongodb",
-      what: "MongoDB",
+      product: "MongoDB",
       suite: `bookworm/mongodb-org/${major}`,
       releases: [version],
       scripts,
@@ -36,7 +36,7 @@ export async function mongoDbRepository(major: Major, progress: Progress): Promi
       programs,
       build: async (pool, folder, run) => {
         const conda = join(folder, "conda");
-        await condaPackages([`mongodb=${version}`], conda, run);
+        await unpackCondaPackages([`mongodb=${version}`], conda, run);
         const buildPackage = createPackager({ folder, conda, pool, run });
         await buildPackage("mongodb-org-server", version, "mongod");
         await buildPackage("mongodb-org-mongos", version, "mongos");
@@ -57,7 +57,7 @@ interface PackagingContext {
   conda: string;
   /** The output folder for the built packages. */
   pool: string;
-  run: Run;
+  run: RunCommand;
 }
 
 /** Returns a function that builds a Debian package from its name, version and programs. */
@@ -72,11 +72,11 @@ const buildClientPackages = (progress: Progress): Promise<string> =>
     {
       name: "mongodb-clients",
       title: "packaging MongoDB's shell and tools",
-      from: { clients: clientVersions, files: textsIn(scripts) },
+      from: { clients: clientVersions, files: readAllFiles(scripts) },
       build: async (folder, run) => {
         await requirePrograms("MongoDB's packages", programs, run);
         const conda = join(folder, "conda");
-        await condaPackages([`nodejs=${clientVersions.node}`, `mongo-tools=${clientVersions.tools}`], conda, run);
+        await unpackCondaPackages([`nodejs=${clientVersions.node}`, `mongo-tools=${clientVersions.tools}`], conda, run);
         const buildPackage = createPackager({ folder, conda, pool: folder, run });
         await bundleShell(folder, join(folder, "mongosh.js"), run);
         await snapshotShell(folder, join(conda, "bin/node"), run);
@@ -100,7 +100,7 @@ const excludedModules = [
 ];
 
 /** Bundles mongosh and its hundreds of dependencies into one file, from which a startup snapshot can be built. */
-async function bundleShell(folder: string, file: string, run: Run): Promise<void> {
+async function bundleShell(folder: string, file: string, run: RunCommand): Promise<void> {
   const modules = join(folder, "npm");
   mkdirSync(modules);
   const quiet = ["--no-fund", "--no-audit", "--loglevel=error"];
@@ -133,7 +133,7 @@ async function bundleShell(folder: string, file: string, run: Run): Promise<void
 }
 
 /** Builds a Node.js startup snapshot of mongosh. It halves the startup time, and a run starts hundreds of shells. */
-async function snapshotShell(folder: string, node: string, run: Run): Promise<void> {
+async function snapshotShell(folder: string, node: string, run: RunCommand): Promise<void> {
   const [bundle, installFolder] = [join(folder, "mongosh.js"), join(folder, "tree/usr/lib/mongodb-mongosh")];
   mkdirSync(installFolder, { recursive: true });
   await run(node, [

@@ -1,7 +1,7 @@
 import { mkdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { cached } from "./cache";
-import { condaPackages } from "./conda";
+import { unpackCondaPackages } from "./conda";
 import type { Progress } from "./progress";
 
 /** The MySQL release that the tests use for each major version. */
@@ -23,7 +23,7 @@ log_error = /var/log/mysql/error.log
 `;
 
 /** Returns a folder with conda-forge's MySQL programs at Debian's paths. Percona XtraDB Cluster is based on MySQL. */
-export const mysql = (release: string, progress: Progress): Promise<string> =>
+export const unpackMySql = (release: string, progress: Progress): Promise<string> =>
   cached(
     {
       name: "mysql",
@@ -32,7 +32,11 @@ export const mysql = (release: string, progress: Progress): Promise<string> =>
       build: async (folder, run) => {
         for (const path of ["usr/lib", "usr/bin", "usr/sbin", "etc/mysql/mysql.conf.d", "var/log/mysql"])
           mkdirSync(join(folder, path), { recursive: true });
-        await condaPackages([`mysql-server=${release}`, `mysql-client=${release}`], join(folder, "usr/lib/conda"), run);
+        await unpackCondaPackages(
+          [`mysql-server=${release}`, `mysql-client=${release}`],
+          join(folder, "usr/lib/conda"),
+          run,
+        );
         for (const path of programs) symlinkSync(`/usr/lib/conda/bin/${basename(path)}`, join(folder, "usr", path));
         writeFileSync(join(folder, "etc/mysql/my.cnf"), options);
       },

@@ -4,7 +4,7 @@ export type Progress = (line: string) => void;
 const reportIntervalSeconds = 10;
 
 /** Runs `action` and reports its start, the elapsed time at regular intervals, and its total duration. */
-export async function timed<T>(title: string, progress: Progress, action: () => Promise<T>): Promise<T> {
+export async function runWithProgress<T>(title: string, progress: Progress, action: () => Promise<T>): Promise<T> {
   const start = Date.now();
   const seconds = () => `${Math.round((Date.now() - start) / 1000)} s`;
   progress(`${title} …`);

@@ -1,17 +1,17 @@
 import { mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { cached, type Run } from "./cache";
+import { cached, type RunCommand } from "./cache";
 import type { Progress } from "./progress";
 
 /** The Debian release to download the package from. */
-export type Suite = "bookworm" | "trixie";
+export type DebianSuite = "bookworm" | "trixie";
 
 /**
  * Returns a folder with a Debian package and all its dependencies unpacked. The folder's `run` script starts one of the
  * programs: `FOLDER/run redis-server FILE`. Nothing is installed on this machine. Each folder has its own libraries, so
  * programs from different Debian releases can run at the same time.
  */
-export function unpacked(suite: Suite, name: string, progress: Progress): Promise<string> {
+export function unpackDebianPackage(suite: DebianSuite, name: string, progress: Progress): Promise<string> {
   return cached(
     {
       name: "unpacked",
@@ -24,10 +24,10 @@ export function unpacked(suite: Suite, name: string, progress: Progress): Promis
 }
 
 interface UnpackRequest {
-  suite: Suite;
+  suite: DebianSuite;
   name: string;
   folder: string;
-  run: Run;
+  run: RunCommand;
 }
 
 async function fetchAndUnpack({ suite, name, folder, run }: UnpackRequest): Promise<void> {

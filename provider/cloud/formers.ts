@@ -2,7 +2,7 @@ import type { Cloud } from "./nova";
 import { reason, Refused } from "../errors";
 import { noCloud } from "./machines";
 import { CloudFailed } from "./openstack";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 
 /**
  * Refuses to go on where all servers and volumes of a cluster are new ones, and a former server may still run: a

@@ -2,7 +2,7 @@ import { isSettled, type Cloud } from "./nova";
 import { reason, Refused } from "../errors";
 import { eventually } from "../eventually";
 import { flavorOf, imageOf, unsettled } from "../document/servers";
-import type { Due, Member } from "../planning/topology";
+import type { PendingServerChanges, Member } from "../planning/spec";
 
 /**
  * By member name: the flavor and the image that its server was last given, where that is known; `unsettled` where Nova
@@ -48,8 +48,8 @@ export function givenBefore(members: Member[], olds?: Before): Given {
  * What members' servers were given otherwise than they are asked to have, and what that is. Of one of which nothing is
  * known nothing is said.
  */
-export function dueOf(names: string[], given: Given, servers: Record<string, unknown>): Due {
-  const due = (given: Record<string, string>, wantedOf: (name: string) => string | undefined) =>
+export function dueOf(names: string[], given: Given, servers: Record<string, unknown>): PendingServerChanges {
+  const pending = (given: Record<string, string>, wantedOf: (name: string) => string | undefined) =>
     Object.fromEntries(
       names.flatMap((name) => {
         const wanted = wantedOf(name);
@@ -57,8 +57,8 @@ export function dueOf(names: string[], given: Given, servers: Record<string, unk
       }),
     );
   return {
-    resize: due(given.flavors, (name) => flavorOf(servers, name)),
-    rebuild: due(given.images, () => imageOf(servers)),
+    resize: pending(given.flavors, (name) => flavorOf(servers, name)),
+    rebuild: pending(given.images, () => imageOf(servers)),
   };
 }
 
@@ -104,7 +104,7 @@ export class Machines {
    *
    * `unreached` members keep their recorded image. It is the evidence by which a later run accepts their new host keys.
    */
-  async due(unreached: string[] = []): Promise<Due> {
+  async pending(unreached: string[] = []): Promise<PendingServerChanges> {
     const [resize, rebuild] = await Promise.all([
       this.differences("flavors", (name) => flavorOf(this.servers, name), hasFlavor),
       this.differences("images", () => imageOf(this.servers), hasImage, unreached),
@@ -136,23 +136,23 @@ export class Machines {
   }
 
   /** Gives a server the flavor that is asked for. */
-  async resize(member: Member, say: (line: string) => void): Promise<void> {
+  async resize(member: Member, log: (line: string) => void): Promise<void> {
     const flavor = flavorOf(this.servers, member.name)!;
-    await this.give("flavors", member, flavor, (nova) => nova.resize(member.server, flavor, say));
+    await this.give("flavors", member, flavor, (nova) => nova.resize(member.server, flavor, log));
   }
 
   /**
    * Gives a server the image that is asked for, on a new disk; answers the host keys that its console tells of that.
    */
-  async rebuild(member: Member, say: (line: string) => void): Promise<string[]> {
+  async rebuild(member: Member, log: (line: string) => void): Promise<string[]> {
     const image = imageOf(this.servers)!;
     const { name, server } = member;
     const nova = await this.nova(name);
     const before = await nova.hostKeys(server);
     await this.giveKeys([member]);
-    await this.give("images", member, image, () => nova.rebuild(server, image, say));
+    await this.give("images", member, image, () => nova.rebuild(server, image, log));
     if (before === undefined) {
-      say(
+      log(
         "the cloud shows no console that would tell the host keys of the new disk: the first that is shown is trusted",
       );
       return [];
@@ -160,12 +160,12 @@ export class Machines {
     let keys: string[] = [];
     await eventually(
       "the console to tell the host keys of the new disk",
-      { seconds: keysSeconds, every: 1000, say },
+      { seconds: keysSeconds, every: 1000, log },
       async () => {
         keys = (await nova.hostKeys(server))?.filter((key) => !before.includes(key)) ?? [];
         return keys.length > 0 || "it tells none yet";
       },
-    ).catch((error) => say(`${reason(error)}: the first that is shown is trusted`));
+    ).catch((error) => log(`${reason(error)}: the first that is shown is trusted`));
     return keys;
   }
 

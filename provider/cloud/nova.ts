@@ -33,7 +33,7 @@ export const isSettled = ({ status, task }: Server): boolean =>
 export interface Cloud {
   server(id: string): Promise<Server>;
   /** Gives a server another flavor, for which Nova stops it and starts it again. */
-  resize(id: string, flavor: string, say: (line: string) => void): Promise<void>;
+  resize(id: string, flavor: string, log: (line: string) => void): Promise<void>;
   /** GiB of disk that a flavor gives. */
   diskOf(flavor: string): Promise<number>;
   /** Of an image's name. */
@@ -42,7 +42,7 @@ export interface Cloud {
    * Gives a server a new disk, made of an image, and starts it: it lets in what its key pair is called now, not when it
    * was made. Its volumes, ports and address stay.
    */
-  rebuild(id: string, image: string, say: (line: string) => void): Promise<void>;
+  rebuild(id: string, image: string, log: (line: string) => void): Promise<void>;
   /** Has a key pair of this name hold this public key: for servers that are made or rebuilt from now on. */
   giveKey(keyPair: string, publicKey: string): Promise<void>;
   /**
@@ -112,7 +112,7 @@ class Nova implements Cloud {
     };
   }
 
-  async resize(id: string, flavor: string, say: Say): Promise<void> {
+  async resize(id: string, flavor: string, log: Say): Promise<void> {
     const change: Change = {
       waitsFor: `Nova to resize the server to ${flavor}`,
       idOf: async () => (await this.flavorNamed(flavor)).id,
@@ -120,10 +120,10 @@ class Nova implements Cloud {
       actionOf: (_, flavorRef) => ({ resize: { flavorRef } }),
       gaveUp: `Nova gave up to resize the server to ${flavor}: mostly there is no host with room for it. See \`openstack server event list ${id}\``,
     };
-    await this.change(id, change, say);
+    await this.change(id, change, log);
   }
 
-  async rebuild(id: string, image: string, say: Say): Promise<void> {
+  async rebuild(id: string, image: string, log: Say): Promise<void> {
     const change: Change = {
       waitsFor: `Nova to rebuild the server with ${image}`,
       idOf: () => this.imageId(image),
@@ -133,7 +133,7 @@ class Nova implements Cloud {
       }),
       gaveUp: `Nova gave up to rebuild the server with ${image}. See \`openstack server event list ${id}\``,
     };
-    await this.change(id, change, say);
+    await this.change(id, change, log);
   }
 
   async diskOf(flavor: string): Promise<number> {
@@ -185,11 +185,11 @@ class Nova implements Cloud {
   }
 
   /** Changes a server, and waits until it runs again. Goes on from wherever an earlier run was cut. */
-  private async change(id: string, { waitsFor, idOf, isDone, actionOf, gaveUp }: Change, say: Say): Promise<void> {
+  private async change(id: string, { waitsFor, idOf, isDone, actionOf, gaveUp }: Change, log: Say): Promise<void> {
     let isAskedFor = false;
     let wanted: string | undefined;
     const busyWith = this.settler(id);
-    await outlastOutages(waitsFor, say, async () => {
+    await outlastOutages(waitsFor, log, async () => {
       wanted ??= await idOf();
       const now = await this.server(id);
       const busy = await busyWith(now);
@@ -246,8 +246,8 @@ class Nova implements Cloud {
 }
 
 /** Waits for what Nova does, also while it answers nobody: it may go on meanwhile. */
-const outlastOutages = (what: string, say: Say, check: () => Promise<true | string>): Promise<void> =>
-  eventually(what, { seconds: actSeconds, every: 500, say }, () =>
+const outlastOutages = (what: string, log: Say, check: () => Promise<true | string>): Promise<void> =>
+  eventually(what, { seconds: actSeconds, every: 500, log }, () =>
     check().catch((error) => {
       if (isOutage(error)) return reason(error);
       throw error;

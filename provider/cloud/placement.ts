@@ -1,4 +1,4 @@
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 
 /**
  * Where Nova has a server: on which host, in a word that is the same for all servers of a project there, and in which

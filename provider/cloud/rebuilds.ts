@@ -1,6 +1,6 @@
 import type { Outputs } from "../document/inputs";
 import { imageOf, unsettled } from "../document/servers";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 import { givenBefore, noCloud } from "./machines";
 import { UnknownImage, type Cloud } from "./nova";
 

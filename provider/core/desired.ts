@@ -1,14 +1,14 @@
-import { names, type Topology, type Wanted } from "../planning/topology";
+import { names, type ClusterSpec, type Desired } from "../planning/spec";
 import { softwareOf } from "../planning/versions";
 
 /** The arguments of a cluster that planners depend on. In a preview, `options` may still be unknown. */
-type Arguments<Options> = Omit<Topology<Options | undefined>, "owner" | "volumeSizes">;
+type Arguments<Options> = Omit<ClusterSpec<Options | undefined>, "owner" | "volumeSizes">;
 
 /** Builds a planner's desired state from a cluster's arguments and the pending changes of its servers. */
 export function desiredState<Options>(
   { members, options, forget, authorities, recovery, rollout, state }: Arguments<Options>,
-  servers: Pick<Wanted, "due" | "replace"> = {},
-): Wanted<Options> {
+  servers: Pick<Desired, "pending" | "replace"> = {},
+): Desired<Options> {
   return {
     members: names({ members }),
     options,

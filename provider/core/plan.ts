@@ -1,9 +1,9 @@
 import type { Datastore } from "../datastores/datastore";
-import type { MemberSight } from "../member/sight";
-import { dueWithout, keptBack, stillKeptBack, without } from "../planning/rollout";
+import type { MemberStatus } from "../member/status";
+import { dueWithout, deferredByCanary, stillKeptBack, without } from "../planning/rollout";
 import type { Step } from "../planning/step";
-import { nothingDue, type Wanted } from "../planning/topology";
-import { only, rotates } from "../security/authorities";
+import { noServerChanges, type Desired } from "../planning/spec";
+import { defaultAuthorities, rotates } from "../security/authorities";
 
 /** The steps of one run. */
 export interface Plan<Action extends string = string> {
@@ -24,23 +24,23 @@ export interface RolloutState {
  * Returns the steps from the observed state to the desired state, or throws `Refused`. Runs, previews and `status` all
  * plan through this function, so whatever applies to every datastore belongs here.
  */
-export function planCluster<Options, Status extends MemberSight, Action extends string>(
+export function planCluster<Options, Status extends MemberStatus, Action extends string>(
   datastore: Pick<Datastore<Options, Status, Action>, "plan">,
-  desired: Wanted<Options>,
+  desired: Desired<Options>,
   observed: Record<string, Status>,
   rollout: RolloutState = {},
 ): Plan<Action> {
   const deferred = rollout.deferred ?? deferredMembers(desired, observed, rollout);
-  const due = dueWithout(deferred, desired.due ?? nothingDue);
-  return { steps: datastore.plan({ ...desired, due }, without(deferred, observed)), deferred };
+  const pending = dueWithout(deferred, desired.pending ?? noServerChanges);
+  return { steps: datastore.plan({ ...desired, pending }, without(deferred, observed)), deferred };
 }
 
 /** Chooses the members that wait for the canary. A CA rotation has no canary, because all members must trust the same CAs. */
 function deferredMembers(
-  { members, canary, authorities = only, due = nothingDue }: Wanted,
-  observed: Record<string, MemberSight>,
+  { members, canary, authorities = defaultAuthorities, pending = noServerChanges }: Desired,
+  observed: Record<string, MemberStatus>,
   { resuming }: RolloutState,
 ): string[] {
   if (!canary || rotates(authorities, observed)) return [];
-  return (resuming ? stillKeptBack : keptBack)(members, observed, due);
+  return (resuming ? stillKeptBack : deferredByCanary)(members, observed, pending);
 }

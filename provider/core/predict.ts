@@ -1,6 +1,6 @@
-import type { Severity } from "../member/demands";
-import type { Model } from "../member/memory";
-import type { MemberSight } from "../member/sight";
+import type { Severity } from "../member/preflight";
+import type { Model } from "../member/model";
+import type { MemberStatus } from "../member/status";
 import { kept } from "../security/authorities";
 
 /**
@@ -8,7 +8,7 @@ import { kept } from "../security/authorities";
  * a member that was still starting counts as healthy too, because the run observes it again. A member that was never
  * reached counts as a new server, unless it is leaving.
  */
-export function assumeStatuses<Status extends MemberSight>(
+export function assumeStatuses<Status extends MemberStatus>(
   model: Model<Status>,
   members: string[],
   stored: Record<string, Status | undefined>,
@@ -32,7 +32,7 @@ export const stoppedStatuses = <Status>(model: Model<Status>, members: string[])
   Object.fromEntries(members.map((name) => [name, model.stopped(name, members)]));
 
 /** Returns the observed statuses as they are stored in Pulumi's state, without their volatile fields. */
-export function toStored<Status extends MemberSight>(
+export function toStored<Status extends MemberStatus>(
   model: Model<Status>,
   observed: Record<string, Status>,
 ): Record<string, Status> {
@@ -49,7 +49,7 @@ export function toStored<Status extends MemberSight>(
  * member without data may block the run. A cluster that has data and is down has no new hosts, so that no finding
  * delays its recovery.
  */
-export function newHosts<Status extends MemberSight>(
+export function newHosts<Status extends MemberStatus>(
   model: Model<Status>,
   members: string[],
   observed: Record<string, Status>,

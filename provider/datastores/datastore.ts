@@ -2,29 +2,29 @@ import type { z } from "zod";
 import type { Refused } from "../errors";
 import type { Guest } from "../guest/guest";
 import type { Needs } from "../guest/machine";
-import type { Cluster } from "../member/cluster";
+import type { RunContext } from "../member/runContext";
 import type { Doubt } from "../member/known";
-import type { Model } from "../member/memory";
-import type { MemberSight } from "../member/sight";
+import type { Model } from "../member/model";
+import type { MemberStatus } from "../member/status";
 import type { ApprovalRules } from "../planning/approval";
 import type { Step } from "../planning/step";
-import type { Member, Wanted } from "../planning/topology";
+import type { Member, Desired } from "../planning/spec";
 import type { Software } from "../planning/versions";
 
 /** Everything that the core needs to manage one kind of database. */
-export interface Datastore<Options, Status extends MemberSight, Action extends string> {
+export interface Datastore<Options, Status extends MemberStatus, Action extends string> {
   options: OptionRules<Options, Status>;
   /** Returns a member's requirements for its host. Where members have roles, the name gives the role. */
   requirements(options: Options, member: string): Needs;
   /** Returns a member's current status. Changes nothing. */
-  observe(cluster: Cluster<Options>, member: Member): Promise<Status>;
+  observe(cluster: RunContext<Options>, member: Member): Promise<Status>;
   /** The facts from which the core predicts statuses for a preview, which has no SSH connection. */
   model: Model<Status>;
   /**
    * Returns the ordered steps from the observed state, which includes leaving members, to the desired state. It is pure,
    * and throws `Refused` if no safe plan exists. Only `planCluster` calls it.
    */
-  plan(desired: Wanted<Options>, observed: Record<string, Status>): Step<Action>[];
+  plan(desired: Desired<Options>, observed: Record<string, Status>): Step<Action>[];
   disruption: DisruptionRules<Status>;
   actions: Actions<Options, Action>;
   cli: Commands<Options>;
@@ -57,21 +57,21 @@ interface DisruptionRules<Status> {
 /** The operations that change members. */
 interface Actions<Options, Action extends string> {
   /** The function that performs each action on one member. It must be idempotent, because a run can be interrupted. */
-  handlers: Record<Action, (cluster: Cluster<Options>, member: Member, step: Step<Action>) => Promise<void>>;
+  handlers: Record<Action, (cluster: RunContext<Options>, member: Member, step: Step<Action>) => Promise<void>>;
   /** For each action, whether a run may perform it only if the preview listed it. */
   approval: ApprovalRules<Action>;
   /** Turns off a member's automatic recovery until the next run. Only for datastores that have such a recovery. */
-  pauseRecovery?(cluster: Cluster<Options>, member: Member): Promise<void>;
+  pauseRecovery?(cluster: RunContext<Options>, member: Member): Promise<void>;
 }
 
 /** The datastore's part of the command line. */
 interface Commands<Options> {
   /** Returns a member's row for the `status` command. Changes nothing. */
-  report(cluster: Cluster<Options>, member: Member): Promise<Report>;
+  report(cluster: RunContext<Options>, member: Member): Promise<Report>;
   /** Runs the user's database command as the administrator, and returns its output. */
-  command(cluster: Cluster<Options>, guest: Guest, args: string[]): Promise<string>;
+  command(cluster: RunContext<Options>, guest: Guest, args: string[]): Promise<string>;
   /** Returns the client command that reads the user's standard input, such as a dump. Omit it if there is none. */
-  stdinCommand?(cluster: Cluster<Options>, guest: Guest): Promise<Reading>;
+  stdinCommand?(cluster: RunContext<Options>, guest: Guest): Promise<Reading>;
 }
 
 /** One member's row in the output of the `status` command. */
@@ -106,4 +106,4 @@ export interface Reading {
 }
 
 /** A datastore of any kind. The core passes a status only to the datastore that observed it. */
-export type AnyDatastore = Datastore<unknown, MemberSight, string>;
+export type AnyDatastore = Datastore<unknown, MemberStatus, string>;

@@ -43,20 +43,20 @@ systemd-run --quiet --no-block --unit=${unit} --description="Installation of pac
 
 /** Waits until no script installs packages. */
 export const ended = (guest: Guest, seconds: number): Promise<void> =>
-  eventually("packages to be installed", { seconds, say: guest.say }, async () => {
+  eventually("packages to be installed", { seconds, log: guest.log }, async () => {
     if (!(await isAtWork(guest))) return true;
-    return (await guest.look(sh`journalctl -q -o cat -n 1 -u ${unit}`)).trim() || "started";
+    return (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${unit}`)).trim() || "started";
   });
 
 /** Whether a script installs packages at this moment. */
 export async function isAtWork(guest: Guest): Promise<boolean> {
-  const state = await guest.look(sh`systemctl show -P ActiveState ${unit}`);
+  const state = await guest.probe(sh`systemctl show -P ActiveState ${unit}`);
   return ["active", "activating", "deactivating"].includes(state.trim());
 }
 
 /** The error for what the last script did not do with packages: what apt and dpkg said, and what a person can do. */
 export async function failure(guest: Guest, what: "install" | "upgrade", packages: string[]): Promise<Error> {
-  const log = (await guest.look(sh`journalctl -q -o cat -n 15 -u ${unit}`).catch(reason)).trim();
+  const log = (await guest.probe(sh`journalctl -q -o cat -n 15 -u ${unit}`).catch(reason)).trim();
   const complaints = log.split("\n").filter((line) => /^(E:|W:|dpkg)/.test(line));
   const hasNoSource = /Unable to locate|Failed to fetch|no installation candidate|Could not resolve/.test(log);
   const wayForward = hasNoSource

@@ -1,7 +1,7 @@
 import { afterStep, bundle, each } from "../security/bundle";
 import { isLeaf, newLeaf } from "../security/certificates";
 import type { Authority } from "../document/inputs";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 import { eventually } from "../eventually";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
@@ -32,7 +32,7 @@ export const noteRead = (guest: Guest, folder: string): Promise<string> => guest
 
 /** The authorities that a member trusts now, as one PEM text; empty where it has none yet. */
 export const presentBundle = (guest: Guest, { folder }: Pick<Place, "folder">): Promise<string> =>
-  guest.look(sh`cat ${folder}/ca.pem 2>/dev/null || true`);
+  guest.probe(sh`cat ${folder}/ca.pem 2>/dev/null || true`);
 
 /**
  * Writes the certificates that a member has after a step. The authorities that it trusts come first; the options file
@@ -50,7 +50,7 @@ export async function writeCertificates(
   const authority = afterStep(step, wanted, before);
   if (before !== bundle(authority)) await guest.write(unread(folder), "");
   await guest.write(`${folder}/ca.pem`, bundle(authority), { owner: shared });
-  const present = await guest.look(sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`);
+  const present = await guest.probe(sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`);
   const anew = !(await isLeaf(present, authority, member.name, member.address));
   if (anew) {
     const leaf = await newLeaf(authority.key === "" ? wanted : authority, member.name, member.address);
@@ -76,8 +76,8 @@ export async function showsCertificate(
     const connect = sh`timeout 10 openssl s_client ${end.split(" ")} -cert ${folder}/server.pem -key ${folder}/server.key -verify_return_error -CAfile /dev/stdin 2>&1 || true`;
     await eventually(
       `${guest.name} to show its new certificate (${end})`,
-      { seconds: showSeconds, every: 1000, say: guest.say },
-      async () => verdictOf(await guest.look(connect, signer!.certificate)),
+      { seconds: showSeconds, every: 1000, log: guest.log },
+      async () => verdictOf(await guest.probe(connect, signer!.certificate)),
     );
   }
 }

@@ -159,7 +159,7 @@ export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
     execute(runSeconds, `${onlyUnder(session.run)}\n${command}`, stdin, command);
   return {
     name,
-    look: async (command, stdin = "", { keep } = { keep: false }) =>
+    probe: async (command, stdin = "", { keep } = { keep: false }) =>
       keep ? outputOf(await ask(command, stdin), command, lookSeconds) : execute(lookSeconds, command, stdin),
     run,
     async write(path, content, { mode = "0644", owner = "root:root" } = {}) {
@@ -172,6 +172,6 @@ if cmp -s "$new" ${path} && [ "$(stat -c %a:%U:%G "$new")" = "$(stat -c %a:%U:%G
 sync "$new"; mv "$new" ${path}; sync -f ${path}; echo changed`;
       return (await run(replace, content)).trim() === "changed";
     },
-    say: session.say,
+    log: session.log,
   };
 }

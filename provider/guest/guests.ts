@@ -3,7 +3,7 @@ import type { Feed, Follow } from "./commands";
 import type { Guest } from "./guest";
 import type { Session } from "./session";
 import { connect, connectBastion, fingerprintsOf, type Bastion, type Connection } from "./ssh";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 
 /** Seconds for a guest that is up to let in a key that it was just given. */
 const presentSeconds = 20;
@@ -36,9 +36,9 @@ export class Guests {
   constructor(
     private readonly members: Member[],
     pins: Record<string, string>,
-    private session: Omit<Session, "say" | "seconds"> & {
+    private session: Omit<Session, "log" | "seconds"> & {
       seconds(name: string): number | undefined;
-      say(name: string, line: string): void;
+      log(name: string, line: string): void;
     },
   ) {
     this.pins = { ...pins };
@@ -156,7 +156,7 @@ export class Guests {
     const connection = await this.open(name, pins);
     this.renew(name, keys);
     const source = pins ? "its console shows the new host key" : "its console shows no host keys";
-    this.session.say(name, `the server was rebuilt, and ${source}; accepted ${connection.fingerprint}`);
+    this.session.log(name, `the server was rebuilt, and ${source}; accepted ${connection.fingerprint}`);
     return connection;
   }
 
@@ -207,7 +207,7 @@ export class Guests {
   }
 
   private as(name: string): Session {
-    return { ...this.session, seconds: this.session.seconds(name), say: (line) => this.session.say(name, line) };
+    return { ...this.session, seconds: this.session.seconds(name), log: (line) => this.session.log(name, line) };
   }
 
   /** The pins to remember: of each of these servers, and of the bastion, what it showed now or before. */

@@ -5,7 +5,7 @@ import { sh } from "./shell";
 /** Where sshd reads whom a user lets in, as Debian has it. */
 async function authorized(guest: Guest, user: string): Promise<{ path: string; owner: string; text: string }> {
   const [home = "", group = "", ...lines] = (
-    await guest.look(sh`
+    await guest.probe(sh`
 home=$(getent passwd ${user} | cut -d : -f 6); echo "$home"; id -gn ${user}
 [ ! -e "$home/.ssh/authorized_keys" ] || cat "$home/.ssh/authorized_keys"`)
   ).split("\n");

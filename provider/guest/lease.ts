@@ -62,7 +62,7 @@ read -r uptime _ </proc/uptime; now=\${uptime%.*}
 /** What the run that holds this guest's lease says of itself, or nothing. Only looks. */
 export const holder = async (guest: Guest): Promise<string> =>
   (
-    await guest.look(sh`
+    await guest.probe(sh`
 [ -s ${folder}/lease ] || exit 0
 { read -r _; read -r until; read -r what; } <${folder}/lease
 read -r uptime _ </proc/uptime
@@ -170,7 +170,7 @@ class Leases implements Held {
 
   async resume(guest: Guest): Promise<void> {
     const { name } = guest;
-    const answer = (await guest.look(transfer(this.run, this.id, this.title))).trim();
+    const answer = (await guest.probe(transfer(this.run, this.id, this.title))).trim();
     if (answer === "rebooted" && this.rebooted.has(name)) return this.take(guest);
     if (answer !== "" && answer !== "busy") throw leaseLost(name, answer);
     if (answer === "busy") this.busy.add(name);
@@ -181,11 +181,11 @@ class Leases implements Held {
 
   async awaitCommands(): Promise<void> {
     for (const guest of [...this.taken.values()].filter(({ name }) => this.busy.has(name))) {
-      guest.say("a command from before the connection dropped is still running; waiting for it to end");
+      guest.log("a command from before the connection dropped is still running; waiting for it to end");
       await eventually(
         `the interrupted command on ${guest.name} to end`,
-        { seconds: commandSeconds, say: guest.say },
-        async () => (await guest.look(printBusy)).trim() === "" || "it is still running",
+        { seconds: commandSeconds, log: guest.log },
+        async () => (await guest.probe(printBusy)).trim() === "" || "it is still running",
       );
       this.busy.delete(guest.name);
     }
@@ -203,7 +203,7 @@ class Leases implements Held {
 
   // By `run`: a lease that was lost is not taken again, for the plan of this run is old by then.
   private async renewOn(guest: Guest): Promise<void> {
-    await guest.run(take(this.id, this.title)).catch((error) => guest.say(`lease not renewed: ${reason(error)}`));
+    await guest.run(take(this.id, this.title)).catch((error) => guest.log(`lease not renewed: ${reason(error)}`));
   }
 
   /** The lease of a busy member is left to expire, which makes the next run wait for the command. */
@@ -233,7 +233,7 @@ function leaseLost(name: string, answer: string): Refused {
 
 /** Nothing when the lease is ours, else the seconds that it has left and whose it is. */
 const tryOn = async (guest: Guest, run: string, title: string): Promise<string> =>
-  (await guest.look(take(run, title))).trim();
+  (await guest.probe(take(run, title))).trim();
 
 async function takeOn(guest: Guest, run: string, title: string) {
   const began = Date.now();
@@ -248,7 +248,7 @@ async function takeOn(guest: Guest, run: string, title: string) {
         `${guest.name} is held by: ${what.join(" ")}`,
         "wait until that run ends, or end it; its lease ends by itself 30 s after it",
       );
-    if (!told) guest.say(`held by another run (${what.join(" ")}); its lease ends in ${seconds} s unless it is alive`);
+    if (!told) guest.log(`held by another run (${what.join(" ")}); its lease ends in ${seconds} s unless it is alive`);
     told = true;
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }

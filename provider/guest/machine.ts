@@ -1,4 +1,4 @@
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 import { findDevice } from "./device";
 import { guard } from "./guard";
 import type { Guest } from "./guest";
@@ -211,7 +211,7 @@ echo "ended=$EPOCHREALTIME"`;
 /** Looks at a machine. Changes nothing. */
 export async function lookAtMachine(guest: Guest, asked: Asked): Promise<MachineSight> {
   const began = Date.now();
-  const answers = assignments(await guest.look(questions(asked)));
+  const answers = assignments(await guest.probe(questions(asked)));
   return sightOf(answers, began, Date.now());
 }
 

@@ -8,7 +8,7 @@ export const installedVersion = (name: string): string =>
 
 /** The version of a Debian package that a guest has; empty when it is not installed. */
 export const versionOn = (guest: Guest, name: string): Promise<string> =>
-  guest.look(`${installedVersion(name)} || true`);
+  guest.probe(`${installedVersion(name)} || true`);
 
 /** A shell command: prints the major version of an installed package, such as `10.11` of `1:10.11.6-0+deb12u1`. */
 export const installedMajor = (name: string): string =>
@@ -41,7 +41,7 @@ export async function majorAmong(guests: Promise<Guest>[], name: string): Promis
 
 /** Those of the packages that are not installed, or only in part. */
 export async function missingPackages(guest: Guest, packages: string[]): Promise<string[]> {
-  const missing = await guest.look(
+  const missing = await guest.probe(
     sh`for name in ${packages}; do dpkg-query -W -f '\${db:Status-Abbrev}' "$name" 2>/dev/null | grep -q '^[hi]i' || echo "$name"; done`,
   );
   return missing.split(/\s+/).filter(Boolean);

@@ -11,7 +11,7 @@ export interface Session {
   former?: string[];
   /** Strings that may appear in no message. */
   secrets: string[];
-  say: (line: string) => void;
+  log: (line: string) => void;
 }
 
 /** The words before a command that make it run as root. */

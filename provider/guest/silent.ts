@@ -8,7 +8,7 @@ import type { Guest } from "./guest";
 export const tookSettings = (guest: Guest, told: Promise<boolean>): Promise<boolean> =>
   told.then(
     (took) => {
-      guest.say(
+      guest.log(
         took
           ? "it answers again, and took its settings: it is not restarted"
           : "it answered for a moment alone, and was told nothing",
@@ -16,7 +16,7 @@ export const tookSettings = (guest: Guest, told: Promise<boolean>): Promise<bool
       return took;
     },
     (error) => {
-      guest.say(`it answers now and then, and did not take its settings: ${reason(error)}`);
+      guest.log(`it answers now and then, and did not take its settings: ${reason(error)}`);
       return false;
     },
   );

@@ -190,13 +190,13 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
   };
   await eventually(
     `SSH to ${target.name} (${target.address})`,
-    { seconds: session.seconds ?? bootSeconds, every: 250, say: session.say },
+    { seconds: session.seconds ?? bootSeconds, every: 250, log: session.log },
     attempt,
   ).catch((error) => {
     if (error instanceof TimedOut) error.message += `. ${hintOf(kind, error)}`;
     throw error;
   });
-  if (target.pins === undefined) session.say(`${target.name} shows the host key ${shown}; trusted on first use`);
+  if (target.pins === undefined) session.log(`${target.name} shows the host key ${shown}; trusted on first use`);
   return { ssh, shown, byFormer: turn > 0 };
 }
 

@@ -11,7 +11,7 @@ const step = 64;
  * loaded, or a log is replayed, whatever the database says of itself. Nothing where the kernel does not tell.
  */
 export async function traffic(guest: Guest): Promise<Progress> {
-  const stat = await guest.look(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);
+  const stat = await guest.probe(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);
   const [, , read = NaN, , , , written = NaN] = stat.trim().split(/\s+/).map(Number);
   // The kernel's sectors have 512 bytes, whatever the disk's have.
   const mib = (read + written) / 2048;

@@ -4,7 +4,7 @@ import { assignments, sh } from "./shell";
 /** What systemd says of a unit: `activating` also while its start waits for its turn. */
 export async function stateOf(guest: Guest, unit: string): Promise<string> {
   const { ActiveState = "unknown", Job } = assignments(
-    await guest.look(sh`systemctl show -p ActiveState -p Job ${unit}`),
+    await guest.probe(sh`systemctl show -p ActiveState -p Job ${unit}`),
   );
   return ActiveState === "inactive" && Job ? "activating" : ActiveState;
 }

@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import { reason, Refused, TimedOut } from "../errors";
-import type { Member, Owner } from "../planning/topology";
+import type { Member, Owner } from "../planning/spec";
 import { findDevice } from "./device";
 import { eventually } from "../eventually";
 import type { Guest } from "./guest";
@@ -66,7 +66,7 @@ export async function lookAtVolume(
   below: string,
 ): Promise<[VolumeSight, string]> {
   const names = sh`root=${mountPoint}; marker=${marker}; ours=${uuidFor(owner, member)}`;
-  const answer = await guest.look(`${findDevice(member.volume)}${names}
+  const answer = await guest.probe(`${findDevice(member.volume)}${names}
 look() {
   # A cut may leave a marker half written, under its other name.
   echo "files=$(ls -A "$root" | grep -cv "^$marker[.]" || true)"
@@ -110,19 +110,19 @@ type Answers = Record<string, string | undefined>;
 
 /** Judges from what was printed of a device whose volume it is, and what its marker says. */
 function volumeSightOf(answers: Answers, owner: Owner, member: Member): VolumeSight {
-  const sight = { mounted: answers.mounted === "yes", hasHadData: false, left: false, ...sizesOf(answers) };
-  if (answers.disk === "absent") return { ...sight, disk: "absent" };
-  if (answers.disk === "blank") return { ...sight, disk: "new" };
+  const status = { mounted: answers.mounted === "yes", hasHadData: false, left: false, ...sizesOf(answers) };
+  if (answers.disk === "absent") return { ...status, disk: "absent" };
+  if (answers.disk === "blank") return { ...status, disk: "new" };
   const content = otherContent(answers);
-  if (content !== undefined) return { ...sight, disk: "foreign", why: content };
+  if (content !== undefined) return { ...status, disk: "foreign", why: content };
   if (answers.marker === undefined) {
     const why = whyUnmarked(answers, owner, member);
-    return why === undefined ? { ...sight, disk: "new" } : { ...sight, disk: "foreign", why };
+    return why === undefined ? { ...status, disk: "new" } : { ...status, disk: "foreign", why };
   }
   const found = readMark(answers.marker, owner, member);
-  if (typeof found === "string") return { ...sight, disk: "foreign", why: found };
+  if (typeof found === "string") return { ...status, disk: "foreign", why: found };
   const { writtenBy: version } = answers;
-  return { ...sight, disk: "ours", uuid: answers.UUID, ...found, ...(version && { writtenBy: version }) };
+  return { ...status, disk: "ours", uuid: answers.UUID, ...found, ...(version && { writtenBy: version }) };
 }
 
 /** The sizes of a mounted volume; the script prints none of another. */
@@ -196,7 +196,7 @@ export async function lookOnceAttached(
   let look!: [VolumeSight, string];
   await eventually(
     `the volume ${member.volume} to appear on ${member.name}`,
-    { seconds: 30, say: guest.say },
+    { seconds: 30, log: guest.log },
     async () => {
       look = await lookAtVolume(guest, owner, member, below);
       return look[0].disk === "absent" ? "no such device" : true;
@@ -212,15 +212,15 @@ export async function lookOnceAttached(
  * the volume, also while a server runs on it.
  */
 export async function mountVolume(guest: Guest, owner: Owner, member: Member, wantedGiB?: number): Promise<void> {
-  const [sight] = await lookAtVolume(guest, owner, member, ":");
-  if (sight.disk === "foreign")
+  const [status] = await lookAtVolume(guest, owner, member, ":");
+  if (status.disk === "foreign")
     throw new Refused(
       "a volume that we did not format is never touched",
-      `the volume ${member.volume} of ${member.name}: ${sight.why}`,
+      `the volume ${member.volume} of ${member.name}: ${status.why}`,
       "mend its marker if that is what is wrong; else empty the volume yourself if its data may go, or give the member another volume",
     );
   // A volume that was restored from a backup of another one is ours by its marker, and keeps the other's UUID.
-  const uuid = sight.uuid ?? uuidFor(owner, member);
+  const uuid = status.uuid ?? uuidFor(owner, member);
   const format = sh`
 dd if="$device" of=/dev/null bs=4096 count=1 status=none
 code=0; blkid -p "$device" >/dev/null || code=$?
@@ -240,11 +240,11 @@ systemctl enable --now ${unit}
 chmod 755 ${mountPoint}`);
   // The first look may not have replayed the file system's log: only a mounted volume shows what it really holds.
   const [mounted] = await lookAtVolume(guest, owner, member, ":");
-  const wasOnlyMarked = sight.disk === "new" && mounted.disk === "ours" && !mounted.hasHadData;
-  if (mounted.disk !== sight.disk && !wasOnlyMarked)
+  const wasOnlyMarked = status.disk === "new" && mounted.disk === "ours" && !mounted.hasHadData;
+  if (mounted.disk !== status.disk && !wasOnlyMarked)
     throw new Refused(
       "a plan holds only while a volume is what it was seen to be",
-      `the volume ${member.volume} of ${member.name} is ${mounted.disk} now, and was ${sight.disk}`,
+      `the volume ${member.volume} of ${member.name} is ${mounted.disk} now, and was ${status.disk}`,
       "run `pulumi up` again: it plans from what it then sees",
     );
   if (mounted.disk === "new") await mark(guest, owner, member, { hasHadData: false, left: false });
@@ -255,9 +255,9 @@ chmod 755 ${mountPoint}`);
 async function growFileSystem(guest: Guest, member: Member, wantedGiB: number): Promise<void> {
   await eventually(
     `the volume of ${member.name} to have ${wantedGiB} GiB`,
-    { seconds: 60, say: guest.say },
+    { seconds: 60, log: guest.log },
     async () => {
-      const bytes = Number(await guest.look(`${findDevice(member.volume)}blockdev --getsize64 "$device"`));
+      const bytes = Number(await guest.probe(`${findDevice(member.volume)}blockdev --getsize64 "$device"`));
       if (bytes >= wantedGiB * 2 ** 30 * usable) return true;
       return `${member.name} sees ${(bytes / 2 ** 30).toFixed(1)} GiB; \`openstack volume show ${member.volume}\` tells what it is`;
     },
@@ -277,29 +277,29 @@ export function mark(guest: Guest, owner: Owner, member: Member, facts: Mark): P
  * that is ours is written to.
  */
 export async function hold(guest: Guest, owner: Owner, member: Member): Promise<void> {
-  const [sight] = await lookAtVolume(guest, owner, member, ":");
-  if (sight.disk !== "ours" || !sight.mounted)
+  const [status] = await lookAtVolume(guest, owner, member, ":");
+  if (status.disk !== "ours" || !status.mounted)
     throw new Refused(
       "only a member whose own volume is mounted is kept stopped",
-      `the volume ${member.volume} of ${member.name} is ${sight.disk}${sight.mounted ? "" : ", and not mounted"}`,
+      `the volume ${member.volume} of ${member.name} is ${status.disk}${status.mounted ? "" : ", and not mounted"}`,
       "run `pulumi up` again: it plans from what it then sees",
     );
-  await mark(guest, owner, member, { ...sight, held: true });
+  await mark(guest, owner, member, { ...status, held: true });
 }
 
 /** Whether a member is marked as stopped. Its volume has to be mounted. */
 export const isHeld = async (guest: Guest): Promise<boolean> =>
-  (await guest.look(`! ${isMarkedHeld} 2>/dev/null || echo held`)) !== "";
+  (await guest.probe(`! ${isMarkedHeld} 2>/dev/null || echo held`)) !== "";
 
 /** Takes the mark of a stopped member away, if it has one: it may start again. */
 export async function release(guest: Guest, owner: Owner, member: Member): Promise<void> {
-  const [{ held, ...sight }] = await lookAtVolume(guest, owner, member, ":");
-  if (held) await mark(guest, owner, member, sight);
+  const [{ held, ...status }] = await lookAtVolume(guest, owner, member, ":");
+  if (held) await mark(guest, owner, member, status);
 }
 
 /** Bytes of the data volume: those in use, and all. Undefined while it is not mounted. */
 export async function usage(guest: Guest): Promise<{ used: number; size: number } | undefined> {
-  const answer = await guest.look(
+  const answer = await guest.probe(
     sh`! mountpoint -q ${mountPoint} || df --block-size=1 --output=used,size ${mountPoint} | tail -n 1`,
   );
   const [used, size] = answer.trim().split(/\s+/).map(Number);

@@ -39,9 +39,14 @@ export interface Reader {
  * settings that none of them knows. A server may know more than another of its version has said: later releases bring
  * settings, and so do plugins.
  */
-export function doubtsAbout(settings: string[], { plain, isMeantBy }: Reader, known: Known, wanted: Software): Doubt[] {
+export function doubtsAbout(
+  settings: string[],
+  { plain, isMeantBy }: Reader,
+  known: Known,
+  desired: Software,
+): Doubt[] {
   const servers = Object.keys(known);
-  const server = servers.find((each) => each.toLowerCase() === `${wanted.vendor} ${wanted.version}`);
+  const server = servers.find((each) => each.toLowerCase() === `${desired.vendor} ${desired.version}`);
   const all = [...new Set(servers.map((each) => each.split(" ")[0]))].join(" or ");
   return settings.flatMap((setting): Doubt[] => {
     const knowing = servers.filter((each) => known[each]!.some(isMeantBy(setting)));

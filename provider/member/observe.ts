@@ -3,11 +3,11 @@ import { guard } from "../guest/guard";
 import type { Guest } from "../guest/guest";
 import { installedVersion, majorOf, unheld } from "../guest/packages";
 import { isReady, lookAtVolume, lookOnceAttached, type Mark } from "../guest/volume";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 import { softwareOf } from "../planning/versions";
-import { only, type Certified } from "../security/authorities";
+import { defaultAuthorities, type Certified } from "../security/authorities";
 import { certified } from "../security/bundle";
-import type { Cluster } from "./cluster";
+import type { RunContext } from "./runContext";
 import { isVersion } from "./versions";
 
 /** A member that is not looked at any further: its volume is not there, or is another's. */
@@ -28,19 +28,19 @@ export interface OwnVolume {
  */
 export async function lookAtOwnVolume(
   guest: Guest,
-  { want, glance }: Cluster,
+  { spec, passive }: RunContext,
   member: Member,
   { below, server }: { below: string; server?: string },
 ): Promise<OwnVolume | Unseen> {
-  const look = glance ? lookAtVolume : lookOnceAttached;
-  const [volume, answer] = await look(guest, want.owner, member, below);
+  const look = passive ? lookAtVolume : lookOnceAttached;
+  const [volume, answer] = await look(guest, spec.owner, member, below);
   const { disk, why, hasHadData, left, chosenOver, held, writtenBy } = volume;
   if (disk === "absent") return { is: "unreachable", why: `its volume ${member.volume} is not attached` };
   if (disk === "foreign" && server === undefined) return { is: "foreign", why: why ?? "unknown" };
   if (disk === "foreign") throw new Error(`${server}, and its volume is not ours: ${why}`);
   const marks = {
     // A cut between mounting and marking is mended by mounting again: what an unmarked volume holds is nobody's.
-    mounted: isReady(volume, want.volumeSizes?.[member.name]),
+    mounted: isReady(volume, spec.volumeSizes?.[member.name]),
     hasHadData,
     left,
     ...(chosenOver && { chosenOver }),
@@ -73,16 +73,16 @@ type Answers = Record<string, string | undefined>;
 export const packagesIn = (
   { version = "", guarded, unheld: loose = "" }: Answers,
   missing: string[],
-  { want }: Cluster,
+  { spec }: RunContext,
 ): { installed: boolean; version?: string; unheld?: true } => ({
-  installed: missing.length === 0 && isVersion(softwareOf(want.options), version) && guarded === "yes",
+  installed: missing.length === 0 && isVersion(softwareOf(spec.options), version) && guarded === "yes",
   ...(version !== "" && { version: majorOf(version) }),
   ...(loose !== "" && { unheld: true as const }),
 });
 
 /** What those commands said of a member's certificates. */
-export const certificatesIn = ({ bundle = "", record, dropped }: Answers, { want, authority }: Cluster): Certified =>
-  certified(want.authorities ?? only, authority, {
+export const certificatesIn = ({ bundle = "", record, dropped }: Answers, { spec, authority }: RunContext): Certified =>
+  certified(spec.authorities ?? defaultAuthorities, authority, {
     bundle: Buffer.from(bundle, "base64").toString(),
     record,
     dropped,

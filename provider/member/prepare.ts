@@ -2,8 +2,8 @@ import type { Guest } from "../guest/guest";
 import { holdPackages, installedVersion, installPackages } from "../guest/packages";
 import { hasEnded, stateOf } from "../guest/unit";
 import { mountVolume } from "../guest/volume";
-import type { Member } from "../planning/topology";
-import type { Cluster } from "./cluster";
+import type { Member } from "../planning/spec";
+import type { RunContext } from "./runContext";
 import { fetchUpgrade, takeSource, type ServerPackages } from "./upgrade";
 import { isVersion, refuseOther, versionToInstall } from "./versions";
 
@@ -23,7 +23,7 @@ export interface Installation extends ServerPackages {
  * due comes with them, unless the server runs.
  */
 export async function installVersion(
-  cluster: Cluster,
+  cluster: RunContext,
   member: Member,
   { packages, prefer, offers, ...own }: Installation,
 ): Promise<void> {
@@ -39,7 +39,7 @@ export async function installVersion(
       refuseOther(server, version, `${name} is offered`, offered.join(", "));
     throw error;
   });
-  refuseOther(server, version, `${name} has`, await guest.look(installedVersion(server.name)));
+  refuseOther(server, version, `${name} has`, await guest.probe(installedVersion(server.name)));
   await holdPackages(guest, families);
   if (!hasEnded(await stateOf(guest, unit))) return;
   const failure = await (await fetchUpgrade(cluster, member, own))();
@@ -47,5 +47,5 @@ export async function installVersion(
 }
 
 /** Mounts a member's volume, with a file system as large as it was asked to be. */
-export const mount = async ({ guest, want }: Cluster, member: Member): Promise<void> =>
-  mountVolume(await guest(member.name), want.owner, member, want.volumeSizes?.[member.name]);
+export const mount = async ({ guest, spec }: RunContext, member: Member): Promise<void> =>
+  mountVolume(await guest(member.name), spec.owner, member, spec.volumeSizes?.[member.name]);

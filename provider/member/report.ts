@@ -1,7 +1,7 @@
 import type { Guest } from "../guest/guest";
 import { isDown } from "../guest/unit";
 import { isHeld } from "../guest/volume";
-import type { State } from "../planning/topology";
+import type { State } from "../planning/spec";
 
 /** What people are told of a member that is kept stopped. */
 interface KeptStopped {
@@ -16,9 +16,9 @@ interface KeptStopped {
  */
 export async function reportIfHeld(
   guest: Guest,
-  { unit, server, wanted }: { unit: string; server: string; wanted: State | undefined },
+  { unit, server, wanted: desired }: { unit: string; server: string; wanted: State | undefined },
 ): Promise<KeptStopped | undefined> {
   if (!isDown(unit) || !(await isHeld(guest))) return undefined;
   const wrong = { what: `${server} on ${guest.name} is kept stopped, and is to run` };
-  return { role: "stopped", state: "held", ...(wanted !== "stopped" && { wrong }) };
+  return { role: "stopped", state: "held", ...(desired !== "stopped" && { wrong }) };
 }

@@ -1,15 +1,15 @@
 import { Refused } from "../errors";
 import { madeAnew } from "../planning/versions";
-import { namesOf, namesWhere, sightsWhere, type MemberSight, type Sights } from "./sight";
-import type { Situation } from "./situation";
+import { namesOf, namesWhere, sightsWhere, type MemberStatus, type Statuses } from "./status";
+import type { Membership } from "./membership";
 
 /** What a plan keeps to: answers what it refuses of a situation, if anything. */
-export type Rule<Situation> = (situation: Situation) => Refused | undefined | false;
+export type Rule<Membership> = (membership: Membership) => Refused | undefined | false;
 
 /** What the first of some rules refuses that forbids anything. */
-export function firstRefusal<Situation>(rules: Rule<Situation>[], situation: Situation): Refused | undefined {
+export function firstRefusal<Membership>(rules: Rule<Membership>[], membership: Membership): Refused | undefined {
   for (const rule of rules) {
-    const refusal = rule(situation);
+    const refusal = rule(membership);
     if (refusal) return refusal;
   }
   return undefined;
@@ -20,24 +20,25 @@ export function firstRefusal<Situation>(rules: Rule<Situation>[], situation: Sit
  * full volume, may be what silenced it, and to take them back must not be refused because of them. With other options it
  * is started anew.
  */
-const isMended = (sight: MemberSight): boolean =>
-  sight.is === "silent" && sight.installed && !(sight.mounted && sight.configured);
+const isMended = (status: MemberStatus): boolean =>
+  status.is === "silent" && status.installed && !(status.mounted && status.configured);
 
 /**
  * Refuses while a member is unseen, and nothing overrides that: the member may run, and a second cluster beside it would
  * lose writes. That it is gone for ever is told by the cloud, or by `forget`. `isLetInAgain` says of a
  * silent member that the plan itself makes it answer: that one forbids nothing.
  */
-export function allAreSeen<Sight extends MemberSight>(
-  { staying, counted }: Pick<Situation<Sight>, "staying" | "counted">,
-  evidenceOf: (sights: Sights<Sight>) => string,
-  isLetInAgain: (sight: Sight) => boolean = () => false,
+export function allAreSeen<Status extends MemberStatus>(
+  { staying, counted }: Pick<Membership<Status>, "staying" | "counted">,
+  evidenceOf: (statuses: Statuses<Status>) => string,
+  isLetInAgain: (status: Status) => boolean = () => false,
 ): Refused | undefined {
-  const wanted = namesOf(staying);
-  const mayAnswer = (sight: Sight, name: string) => isLetInAgain(sight) || (isMended(sight) && wanted.includes(name));
+  const desired = namesOf(staying);
+  const mayAnswer = (status: Status, name: string) =>
+    isLetInAgain(status) || (isMended(status) && desired.includes(name));
   const unseen = sightsWhere(
     counted,
-    (sight, name) => sight.is === "unreachable" || (sight.is === "silent" && !mayAnswer(sight, name)),
+    (status, name) => status.is === "unreachable" || (status.is === "silent" && !mayAnswer(status, name)),
   );
   if (unseen.length === 0) return undefined;
 
@@ -48,7 +49,7 @@ export function allAreSeen<Sight extends MemberSight>(
     ways.push(
       "If a setting keeps a server from answering, take that back in `configuration`: once a `pulumi refresh` has seen it so, that is done",
     );
-  const leavers = namesWhere(unseen, (_, name) => !wanted.includes(name));
+  const leavers = namesWhere(unseen, (_, name) => !desired.includes(name));
   if (leavers.length > 0)
     ways.push(`A leaving member that is gone for ever is named in forget: ${JSON.stringify(leavers)}`);
   return new Refused(
@@ -62,11 +63,11 @@ export function allAreSeen<Sight extends MemberSight>(
  * Refuses while a volume has no marker of ours, and nothing overrides that: whose its data are is not known, so neither
  * is who may decide on them.
  */
-export function noVolumeIsForeign<Sight extends MemberSight>(
-  sights: Sights<Sight>,
-  evidenceOf: (sights: Sights<Sight>) => string,
+export function noVolumeIsForeign<Status extends MemberStatus>(
+  statuses: Statuses<Status>,
+  evidenceOf: (statuses: Statuses<Status>) => string,
 ): Refused | undefined {
-  const foreign = sightsWhere(sights, ({ is }) => is === "foreign");
+  const foreign = sightsWhere(statuses, ({ is }) => is === "foreign");
   if (foreign.length === 0) return undefined;
   return new Refused(
     "a volume that we did not format is never touched",
@@ -79,14 +80,14 @@ export function noVolumeIsForeign<Sight extends MemberSight>(
  * Refuses while data have vanished that a member once had. Started so, it would answer that there are none. `holders`
  * are the members that have all data.
  */
-export function noDataVanished<Sight extends MemberSight & { data?: boolean }>(
-  { counted, leaving }: Pick<Situation<Sight>, "counted" | "leaving">,
-  evidenceOf: (sights: Sights<Sight>) => string,
+export function noDataVanished<Status extends MemberStatus & { data?: boolean }>(
+  { counted, leaving }: Pick<Membership<Status>, "counted" | "leaving">,
+  evidenceOf: (statuses: Statuses<Status>) => string,
   holders: string[],
 ): Refused | undefined {
   const emptied = sightsWhere(
     counted,
-    (sight) => sight.is === "down" && sight.hasHadData && sight.data === false && !sight.left,
+    (status) => status.is === "down" && status.hasHadData && status.data === false && !status.left,
   );
   if (emptied.length === 0) return undefined;
   const leavers = namesOf(emptied).filter((name) => namesOf(leaving).includes(name));

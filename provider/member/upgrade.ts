@@ -5,8 +5,8 @@ import type { Guest } from "../guest/guest";
 import { installedAmong, majorOf, offeredVersion, versionOn } from "../guest/packages";
 import { sh } from "../guest/shell";
 import { addSource, type Source } from "../guest/sources";
-import type { Member } from "../planning/topology";
-import type { Cluster } from "./cluster";
+import type { Member } from "../planning/spec";
+import type { RunContext } from "./runContext";
 import { refuseOther, type ServerPackage } from "./versions";
 
 /** Says which upgrade a member's packages have had. It lies on the system disk, as they do. */
@@ -28,20 +28,20 @@ function wantedUpgrade(options: unknown): string | undefined {
 
 /** The upgrade that a guest's packages have had. */
 const upgradeOn = async (guest: Guest): Promise<string> =>
-  (await guest.look(sh`cat ${upgradedFile} 2>/dev/null || true`)).trim();
+  (await guest.probe(sh`cat ${upgradedFile} 2>/dev/null || true`)).trim();
 
 /** A command that says which upgrade a member's packages have had. */
 export const tellUpgraded = `echo "upgraded=$(cat ${upgradedFile} 2>/dev/null)"`;
 
 /** Whether a member's packages have had the upgrade that is asked for, by what that command said. */
-export function isUpgraded({ upgraded }: Record<string, string | undefined>, { want }: Cluster): boolean {
-  const wanted = wantedUpgrade(want.options);
-  return wanted === undefined || upgraded === wanted;
+export function isUpgraded({ upgraded }: Record<string, string | undefined>, { spec }: RunContext): boolean {
+  const desired = wantedUpgrade(spec.options);
+  return desired === undefined || upgraded === desired;
 }
 
 /** Has apt take the database from the source that is wanted, where one is. */
-export async function takeSource(guest: Guest, { want }: Cluster): Promise<void> {
-  const { packages } = (want.options ?? {}) as { packages?: Source };
+export async function takeSource(guest: Guest, { spec }: RunContext): Promise<void> {
+  const { packages } = (spec.options ?? {}) as { packages?: Source };
   if (packages) await addSource(guest, packages);
 }
 
@@ -52,15 +52,15 @@ type Install = () => Promise<Error | undefined>;
  * Fetches the newest release of a member's packages, where an upgrade is due, while its server still runs: what cannot
  * be had stops no server. Answers what installs them once the server is down.
  */
-export async function fetchUpgrade(cluster: Cluster, member: Member, packages: ServerPackages): Promise<Install> {
-  const wanted = wantedUpgrade(cluster.want.options);
+export async function fetchUpgrade(cluster: RunContext, member: Member, packages: ServerPackages): Promise<Install> {
+  const desired = wantedUpgrade(cluster.spec.options);
   const guest = await cluster.guest(member.name);
-  if (wanted === undefined || (await upgradeOn(guest)) === wanted) return async () => undefined;
+  if (desired === undefined || (await upgradeOn(guest)) === desired) return async () => undefined;
   await takeSource(guest, cluster);
-  const names = (await guest.look(installedAmong(packages.families))).split("\n").filter(Boolean);
-  guest.say(`fetches the newest release of ${packages.server.title ?? packages.server.name}`);
+  const names = (await guest.probe(installedAmong(packages.families))).split("\n").filter(Boolean);
+  guest.log(`fetches the newest release of ${packages.server.title ?? packages.server.name}`);
   await fetchNewest(guest, names, packages.server);
-  return () => installNewest(guest, names, packages.unit, wanted);
+  return () => installNewest(guest, names, packages.unit, desired);
 }
 
 /** Fetches the newest release of packages. Refuses one of another major version, which only `version` may bring. */
@@ -73,9 +73,9 @@ rm -f ${fetched}; mkdir -p ${dirname(fetched)}
 dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --only-upgrade --allow-change-held-packages --download-only ${names} && touch ${fetched}`,
     900,
   );
-  if ((await guest.look(sh`[ ! -e ${fetched} ] || echo yes`)) === "") throw await failure(guest, "upgrade", names);
+  if ((await guest.probe(sh`[ ! -e ${fetched} ] || echo yes`)) === "") throw await failure(guest, "upgrade", names);
   const installed = majorOf(await versionOn(guest, server.name));
-  refuseOther(server, installed, `${guest.name} is offered`, await guest.look(offeredVersion(server.name)));
+  refuseOther(server, installed, `${guest.name} is offered`, await guest.probe(offeredVersion(server.name)));
 }
 
 /** Installs packages that were fetched, of a server that is down and stays so. */

@@ -1,9 +1,9 @@
 import { Refused } from "../errors";
 import { majorAmong, versionOn } from "../guest/packages";
 import { lookAtVolume } from "../guest/volume";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 import { softwareOf } from "../planning/versions";
-import { otherGuests, type Cluster } from "./cluster";
+import { otherGuests, type RunContext } from "./runContext";
 
 /** The package whose version is that of the database. */
 export interface ServerPackage {
@@ -17,39 +17,43 @@ export const isVersion = ({ version }: { version?: string }, debian: string): bo
   version === undefined || debian.replace(/^\d+:/, "").startsWith(`${version}.`);
 
 /** The wanted version, or the one that other members have where `version` names none. */
-const versionOfAll = async (cluster: Cluster, name: string, server: ServerPackage): Promise<string | undefined> =>
-  softwareOf(cluster.want.options).version ?? (await majorAmong(otherGuests(cluster, name), server.name));
+const versionOfAll = async (cluster: RunContext, name: string, server: ServerPackage): Promise<string | undefined> =>
+  softwareOf(cluster.spec.options).version ?? (await majorAmong(otherGuests(cluster, name), server.name));
 
 /**
  * The version that a member is to get: where neither `version` nor another member tells one, that which its data were
  * opened by last.
  */
 export const versionToInstall = async (
-  cluster: Cluster,
+  cluster: RunContext,
   member: Member,
   server: ServerPackage,
 ): Promise<string | undefined> =>
   (await versionOfAll(cluster, member.name, server)) ??
-  (await lookAtVolume(await cluster.guest(member.name), cluster.want.owner, member, ":"))[0].writtenBy;
+  (await lookAtVolume(await cluster.guest(member.name), cluster.spec.owner, member, ":"))[0].writtenBy;
 
 /**
  * Refuses to start a member that has another major version than is wanted, or than the others have where `version` names
  * none. Asked at each start, for its packages may have been installed before the others had a version.
  */
-export async function refuseOtherThanOthers(cluster: Cluster, { name }: Member, server: ServerPackage): Promise<void> {
+export async function refuseOtherThanOthers(
+  cluster: RunContext,
+  { name }: Member,
+  server: ServerPackage,
+): Promise<void> {
   const version = await versionOfAll(cluster, name, server);
   const guest = await cluster.guest(name);
   refuseOther(server, version, `${name} has`, await versionOn(guest, server.name));
 }
 
 /** Refuses a package's version that is of another major version than the wanted one. */
-export function refuseOther(server: ServerPackage, wanted: string | undefined, who: string, debian: string): void {
+export function refuseOther(server: ServerPackage, desired: string | undefined, who: string, debian: string): void {
   const version = debian.trim();
-  if (version === "" || isVersion({ version: wanted }, version)) return;
-  const seen = [who, server.title, version].filter(Boolean).join(" ");
+  if (version === "" || isVersion({ version: desired }, version)) return;
+  const observed = [who, server.title, version].filter(Boolean).join(" ");
   throw new Refused(
     "members run one major version of the database, the one that `version` names",
-    `${seen}, wanted ${wanted}`,
+    `${observed}, wanted ${desired}`,
     "give `image` one whose package sources have that version, or `version` the one that `image` has; before there is a cluster, `version` may be left out",
   );
 }

@@ -1,7 +1,7 @@
 import type { Step } from "./step";
 
 /** Decides whether a run may perform a step that its preview did not list. Every step of every datastore has one. */
-export interface ApprovalRule<Do extends string = string> {
+export interface ApprovalRule<Action extends string = string> {
   /**
    * - `never`: the step takes no serving member away and gives up no data.
    * - `unlessResuming`: the preview must list the step, unless the run resumes interrupted work, whose progress no
@@ -10,12 +10,12 @@ export interface ApprovalRule<Do extends string = string> {
    */
   required: "never" | "unlessResuming" | "always";
   /** Other steps that approve this one for the same member, because they do at least as much to it. */
-  coveredBy?: readonly Do[];
+  coveredBy?: readonly Action[];
   /** The step affects the member that `what` names. It does not matter which member runs it. */
-  affects?: "what";
+  affects?: "argument";
 }
 
-export type ApprovalRules<Do extends string = string> = Record<Do, ApprovalRule<Do>>;
+export type ApprovalRules<Action extends string = string> = Record<Action, ApprovalRule<Action>>;
 
 /** The steps that the preview listed for a run. */
 export interface Approved {
@@ -52,13 +52,13 @@ export const commonRules = {
  * without members stands for the same step on any member, in the plan as well as in the preview.
  */
 export function unapprovedSteps(plan: Step[], approved: Approved, rules: ApprovalRules): Step[] {
-  const affected = ({ do: action, on, what }: Step): string[] =>
-    rules[action]?.affects === "what" && what !== undefined ? [what] : on;
+  const affected = ({ do: action, on, argument: what }: Step): string[] =>
+    rules[action]?.affects === "argument" && what !== undefined ? [what] : on;
   const all = [...approved.steps, ...(approved.implied ?? [])];
   return plan.flatMap((step) => {
     const { required, coveredBy = [] } = rules[step.do]!;
     // An idle server's database is already down, so resizing or rebuilding it disrupts nothing.
-    if (required === "never" || step.what === "idle") return [];
+    if (required === "never" || step.argument === "idle") return [];
     if (required === "unlessResuming" && approved.resuming) return [];
     const listed = all.filter((each) => each.do === step.do || coveredBy.includes(each.do));
     const isForAnyMember = approved.resuming || step.on.length === 0 || listed.some(({ on }) => on.length === 0);

@@ -1,12 +1,12 @@
 import type { Versioned } from "./versions";
 import type { Step } from "./step";
-import { nothingDue, type Due } from "./topology";
+import { noServerChanges, type PendingServerChanges } from "./spec";
 
 /**
  * Steps for which a member that serves is away for a moment. One that is down, or answers nobody, is away already, and
  * all wait for it.
  */
-export const takesAway = ({ do: act, what }: Pick<Step, "do" | "what">): boolean =>
+export const takesAway = ({ do: act, argument: what }: Pick<Step, "do" | "argument">): boolean =>
   ["restart", "resize", "rebuild"].includes(act) && what !== "idle" && what !== "silent";
 
 /** What all datastores tell of a member in the same words. */
@@ -21,17 +21,21 @@ interface Told {
  * Whether a canary can tell anything: all are there and run, and nobody leaves. Else a change goes on to its end, and
  * stops where one member fails.
  */
-export const isWell = (members: string[], seen: Record<string, unknown>): boolean =>
-  members.every((name) => (seen[name] as Told | undefined)?.is === "up") &&
-  Object.keys(seen).every((name) => members.includes(name));
+export const isWell = (members: string[], observed: Record<string, unknown>): boolean =>
+  members.every((name) => (observed[name] as Told | undefined)?.is === "up") &&
+  Object.keys(observed).every((name) => members.includes(name));
 
 /**
  * Pure: whom a canary keeps back, where none of the members has got the new settings, flavor or image yet. The last is
  * the canary: a preview must name it, which does not know whom clients write to, and most clients go to who comes
  * first. Once one has the settings the change goes on; so does one that is taken back.
  */
-export function keptBack(members: string[], seen: Record<string, unknown>, due: Due = nothingDue): string[] {
-  if (!isWell(members, seen) || !members.every((name) => waits(name, seen[name] as Told, due))) return [];
+export function deferredByCanary(
+  members: string[],
+  observed: Record<string, unknown>,
+  pending: PendingServerChanges = noServerChanges,
+): string[] {
+  if (!isWell(members, observed) || !members.every((name) => waits(name, observed[name] as Told, pending))) return [];
   return members.slice(0, -1);
 }
 
@@ -39,25 +43,29 @@ export function keptBack(members: string[], seen: Record<string, unknown>, due: 
  * Like `keptBack`, for a run that resumes an interrupted one. The canary may be down or already changed, and the other
  * members are still kept back if none of them has received the change.
  */
-export function stillKeptBack(members: string[], seen: Record<string, unknown>, due: Due): string[] {
+export function stillKeptBack(
+  members: string[],
+  observed: Record<string, unknown>,
+  pending: PendingServerChanges,
+): string[] {
   const others = members.slice(0, -1);
-  const { [members.at(-1)!]: canary, ...rest } = seen as Record<string, Told>;
-  const isUntouched = isWell(others, rest) && others.every((name) => waits(name, rest[name]!, due));
+  const { [members.at(-1)!]: canary, ...rest } = observed as Record<string, Told>;
+  const isUntouched = isWell(others, rest) && others.every((name) => waits(name, rest[name]!, pending));
   return isUntouched && canary?.hasHadData === true ? others : [];
 }
 
-const waits = (name: string, { configured, current }: Told, { resize, rebuild }: Due): boolean =>
+const waits = (name: string, { configured, current }: Told, { resize, rebuild }: PendingServerChanges): boolean =>
   configured === false || current === false || name in resize || name in rebuild;
 
 /**
  * What is seen of members that are kept back is taken for what is wanted, and their version for as good as any:
  * packages of another were not those that are wanted.
  */
-export const without = <Seen>(keptBack: string[], seen: Record<string, Seen>): Record<string, Seen> =>
+export const without = <Seen>(deferred: string[], observed: Record<string, Seen>): Record<string, Seen> =>
   Object.fromEntries(
-    Object.entries(seen).map(([name, sight]) => {
-      if (!keptBack.includes(name)) return [name, sight];
-      const { version, writtenBy: _, ...rest } = sight as Seen & Told & Versioned;
+    Object.entries(observed).map(([name, status]) => {
+      if (!deferred.includes(name)) return [name, status];
+      const { version, writtenBy: _, ...rest } = status as Seen & Told & Versioned;
       return [
         name,
         {
@@ -71,8 +79,8 @@ export const without = <Seen>(keptBack: string[], seen: Record<string, Seen>): R
   );
 
 /** What is due of those that are not kept back. */
-export function dueWithout(keptBack: string[], { resize, rebuild }: Due): Due {
-  const others = (due: Record<string, string>) =>
-    Object.fromEntries(Object.entries(due).filter(([name]) => !keptBack.includes(name)));
+export function dueWithout(deferred: string[], { resize, rebuild }: PendingServerChanges): PendingServerChanges {
+  const others = (pending: Record<string, string>) =>
+    Object.fromEntries(Object.entries(pending).filter(([name]) => !deferred.includes(name)));
   return { resize: others(resize), rebuild: others(rebuild) };
 }

@@ -1,9 +1,9 @@
 import { Refused } from "../errors";
 import type { Step } from "./step";
-import type { Due } from "./topology";
+import type { PendingServerChanges } from "./spec";
 
 /** Which major versions may open the data of which, and the vendor's document that says so. */
-export interface Hops {
+export interface UpgradePaths {
   document: string;
   to: Record<string, string[]>;
 }
@@ -26,21 +26,21 @@ export function softwareOf(options: unknown): Software {
 }
 
 /** Where no look has shown a member's version yet, takes it to be the one that was asked for. */
-export const withVersion = <Sight extends Versioned & { installed: boolean }>(
-  sight: Sight,
+export const withVersion = <Status extends Versioned & { installed: boolean }>(
+  status: Status,
   was: { version?: string } | undefined,
-): Sight =>
-  !sight.installed || from(sight) !== undefined || was?.version === undefined
-    ? sight
-    : { ...sight, version: was.version };
+): Status =>
+  !status.installed || from(status) !== undefined || was?.version === undefined
+    ? status
+    : { ...status, version: was.version };
 
 /** A change of a member's major version. */
-export interface Hop {
+export interface MajorUpgrade {
   from: string;
   to: string;
 }
 
-const wordsOf = (hop: Hop | undefined): string | undefined => hop && `${hop.from} to ${hop.to}`;
+const wordsOf = (hop: MajorUpgrade | undefined): string | undefined => hop && `${hop.from} to ${hop.to}`;
 
 /** Major versions by number, such as 9.1 before 10.11. */
 export function isOlder(version: string, than: string): boolean {
@@ -57,14 +57,14 @@ const from = ({ version, writtenBy }: Versioned): string | undefined => writtenB
 type Members = [name: string, sight: Versioned][];
 
 /** What was seen of the versions of these members, and which one is wanted, for a refusal. */
-function evidence(members: Members, wanted: string | undefined): string {
-  const sights = members.map(([name, { version, writtenBy }]) => {
+function evidence(members: Members, desired: string | undefined): string {
+  const statuses = members.map(([name, { version, writtenBy }]) => {
     const installed = version === undefined ? "nothing installed" : `${version} installed`;
     const data = writtenBy === undefined ? "" : ` and data of ${writtenBy}`;
     return `${name} has ${installed}${data}`;
   });
-  const wish = wanted === undefined ? "" : `; wanted ${wanted}`;
-  return sights.join("; ") + wish;
+  const wish = desired === undefined ? "" : `; wanted ${desired}`;
+  return statuses.join("; ") + wish;
 }
 
 /**
@@ -73,21 +73,21 @@ function evidence(members: Members, wanted: string | undefined): string {
  * the vendor does not name; and another version comes with another image. Throws `Refused`.
  */
 export function hopsOf(
-  wanted: string | undefined,
+  desired: string | undefined,
   members: Members,
-  { rebuild }: Due,
-  hops: Hops,
-): Record<string, Hop> {
-  const versions = [...new Set(members.flatMap(([, sight]) => from(sight) ?? []))];
-  if (wanted === undefined && versions.length > 1)
+  { rebuild }: PendingServerChanges,
+  hops: UpgradePaths,
+): Record<string, MajorUpgrade> {
+  const versions = [...new Set(members.flatMap(([, status]) => from(status) ?? []))];
+  if (desired === undefined && versions.length > 1)
     throw new Refused(
       "members run one major version of the database, and where they are on their way to another `version` names it",
-      evidence(members, wanted),
+      evidence(members, desired),
       `set \`version\` to ${JSON.stringify(newestOf(versions))}, and \`image\` to one that has it`,
     );
-  const to = wanted ?? versions[0];
+  const to = desired ?? versions[0];
   if (to === undefined) return {};
-  const withVersions = members.filter(([, sight]) => from(sight) !== undefined);
+  const withVersions = members.filter(([, status]) => from(status) !== undefined);
   refuseOlder(to, withVersions, members, rebuild);
   refuseUntried(to, withVersions, hops);
   const withoutImage = withVersions.filter(
@@ -99,22 +99,27 @@ export function hopsOf(
       evidence(withoutImage, to),
       "set `image` to one that has it, in the same change, or set `version` back",
     );
-  const changing = withVersions.filter(([, sight]) => from(sight) !== to);
-  return Object.fromEntries(changing.map(([name, sight]) => [name, { from: from(sight)!, to }]));
+  const changing = withVersions.filter(([, status]) => from(status) !== to);
+  return Object.fromEntries(changing.map(([name, status]) => [name, { from: from(status)!, to }]));
 }
 
 /**
  * Refuses to have data opened by an older version than before. A member whose server gets another image is judged by
  * its data alone, for the version that is installed now goes with the old image.
  */
-function refuseOlder(to: string, withVersions: Members, members: Members, rebuild: Due["rebuild"]): void {
-  const older = withVersions.filter(([name, sight]) => {
-    const { version } = sight;
-    const was = from(sight)!;
+function refuseOlder(
+  to: string,
+  withVersions: Members,
+  members: Members,
+  rebuild: PendingServerChanges["rebuild"],
+): void {
+  const older = withVersions.filter(([name, status]) => {
+    const { version } = status;
+    const was = from(status)!;
     return isOlder(to, was) || (version !== undefined && isOlder(version, was) && !(name in rebuild));
   });
   if (older.length === 0) return;
-  const newest = newestOf(older.map(([, sight]) => from(sight)!));
+  const newest = newestOf(older.map(([, status]) => from(status)!));
   const names = older.map(([name]) => name).join(", ");
   const otherWay =
     older.length < members.length ? `. Or, where others that run hold all that ${names} holds: ${madeAnew}` : "";
@@ -126,8 +131,8 @@ function refuseOlder(to: string, withVersions: Members, members: Members, rebuil
 }
 
 /** Refuses a change of version that the vendor's document does not name. */
-function refuseUntried(to: string, withVersions: Members, hops: Hops): void {
-  const untried = withVersions.filter(([, sight]) => from(sight) !== to && !hops.to[from(sight)!]?.includes(to));
+function refuseUntried(to: string, withVersions: Members, hops: UpgradePaths): void {
+  const untried = withVersions.filter(([, status]) => from(status) !== to && !hops.to[from(status)!]?.includes(to));
   if (untried.length === 0) return;
   const known = hops.to[from(untried[0]![1])!] ?? [];
   const versions = known.map((each) => JSON.stringify(each)).join(" or ");
@@ -145,10 +150,10 @@ export const madeAnew =
 const newestOf = (versions: string[]): string => versions.reduce((best, each) => (isOlder(best, each) ? each : best));
 
 /** Adds to the words of each rebuild which major version comes with it. */
-export const withHops = (due: Due, hops: Record<string, Hop>): Due => ({
-  ...due,
+export const withHops = (pending: PendingServerChanges, hops: Record<string, MajorUpgrade>): PendingServerChanges => ({
+  ...pending,
   rebuild: Object.fromEntries(
-    Object.entries(due.rebuild).map(([name, image]) => [
+    Object.entries(pending.rebuild).map(([name, image]) => [
       name,
       hops[name] === undefined ? image : `${image}, ${wordsOf(hops[name])}`,
     ]),
@@ -156,9 +161,9 @@ export const withHops = (due: Due, hops: Record<string, Hop>): Due => ({
 });
 
 /** Installs packages side by side. The words name another major version where members get one. */
-export const installs = (on: string[], hop: Record<string, Hop>): Step<"install">[] =>
-  [...new Set(on.map((name) => wordsOf(hop[name])))].map((words) => ({
+export const installs = (on: string[], hop: Record<string, MajorUpgrade>): Step<"install">[] =>
+  [...new Set(on.map((name) => wordsOf(hop[name])))].map((note) => ({
     do: "install",
-    on: on.filter((name) => wordsOf(hop[name]) === words),
-    ...(words !== undefined && { words }),
+    on: on.filter((name) => wordsOf(hop[name]) === note),
+    ...(note !== undefined && { note }),
   }));

@@ -6,10 +6,10 @@ import { interruptedRuns, withArguments } from "../document/journal";
 import { moves, oneByOne, type Placed } from "../document/moves";
 import { failure, isUnknown, plain, secretsOf } from "../document/unknowns";
 import { describe } from "../planning/step";
-import { only } from "../security/authorities";
+import { defaultAuthorities } from "../security/authorities";
 import { each, ofThese } from "../security/bundle";
 import { newAuthority } from "../security/certificates";
-import { doubtful } from "./doubts";
+import { doubtful } from "./unknownSettings";
 import { inputsFromJournal, unrecordedChange, type JournalView } from "./journal";
 import { tooEarly, unmoved, wrongBefore, wrongChange } from "./refusals";
 import { planFromState, stepsOfCreation } from "./storedPlan";
@@ -35,16 +35,16 @@ async function completeDocument(
 ): Promise<dynamic.CheckResult> {
   const before = formerOf(olds);
   const news = before ? { ...asked, owner: ownerOf(before as Document, asked as Document) } : asked;
-  const say = (lines: string[]) => print(news as Document, lines);
+  const log = (lines: string[]) => print(news as Document, lines);
   for (const { property, reason } of wrongBefore(before, news))
-    say([`${argument(news, property)} ${reason}; this cluster has it already and goes on`]);
+    log([`${argument(news, property)} ${reason}; this cluster has it already and goes on`]);
 
   const rootPassword = news.rootPassword ?? before?.rootPassword ?? randomBytes(18).toString("base64url");
   const { revision, unfinished } = inputsFromJournal(before, journal);
   const wanted = { ...news, rootPassword, ...plain({ revision, unfinished }) };
-  const due = dueMoves(places);
+  const pending = dueMoves(places);
   const problems = await wrongChange(before, wanted);
-  problems.push(...(before ? unmoved(before, news, due) : tooEarly(news)), ...unrecordedChange(journal, news));
+  problems.push(...(before ? unmoved(before, news, pending) : tooEarly(news)), ...unrecordedChange(journal, news));
   const complete = (authority: unknown, plan: Inputs["plan"]) => ({
     inputs: { ...wanted, ...secretsOf({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
     failures: problems.map(failure),
@@ -55,8 +55,8 @@ async function completeDocument(
   if (problems.length > 0) return complete(authority, {});
 
   const plan = planOf(before, wanted);
-  say(Object.entries(due).map(([name, what]) => `${name} is still to move (${what}): ${oneByOne}`));
-  if (!before) say([...doubtful(news), ...Object.values(plan).flat()]);
+  log(Object.entries(pending).map(([name, what]) => `${name} is still to move (${what}): ${oneByOne}`));
+  if (!before) log([...doubtful(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
 
@@ -90,10 +90,10 @@ const ownerOf = ({ owner: before }: Document, { owner }: Document): Document["ow
 /** Keeps the authorities whose names stay, takes new ones from the journal or creates them, and drops the others. */
 async function authorityOf(
   before: Raw | undefined,
-  { owner, authorities = only }: Document,
+  { owner, authorities = defaultAuthorities }: Document,
   journal: JournalView,
 ): Promise<Authority> {
-  const { authorities: formerNames = only, authority } = (before ?? {}) as Partial<Inputs>;
+  const { authorities: formerNames = defaultAuthorities, authority } = (before ?? {}) as Partial<Inputs>;
   const known = new Map(Object.entries(journal.authorities ?? {}));
   if (authority) each(authority).forEach((one, index) => known.set(formerNames[index]!, one));
   return ofThese(await Promise.all(authorities.map((name) => known.get(name) ?? newAuthority(owner.cluster, name))));

@@ -3,7 +3,7 @@ import type { dynamic } from "@pulumi/pulumi";
 import { changed, unknownMembers, type Document, type Raw } from "../document/changes";
 import { argument, argumentsOf, print } from "./words";
 import { byName } from "../datastores";
-import { doubtful } from "./doubts";
+import { doubtful } from "./unknownSettings";
 import type { Refused } from "../errors";
 import { forecast } from "./forecast";
 import { optionsOf, type Outputs } from "../document/inputs";

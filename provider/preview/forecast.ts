@@ -1,7 +1,7 @@
 import type { Document } from "../document/changes";
 import { interruptedRuns, possibleMembers, withArguments, type RunArguments } from "../document/journal";
-import { sightsIn } from "../member/memory";
-import { namesWhere } from "../member/sight";
+import { sightsIn } from "../member/model";
+import { namesWhere } from "../member/status";
 import { madeAgain, planFromState, type Forecast, type Last } from "./storedPlan";
 
 /** Predicts the steps of a run without connecting to any member. */
@@ -17,14 +17,14 @@ export function forecast(olds: Last, news: Document): Forecast {
  * still do not. Returns undefined if there are none, or if Pulumi would delete a server before that observation.
  */
 function assumingAnswers(olds: Last, news: Document): Forecast | undefined {
-  const sights = Object.entries(sightsIn(olds));
-  const silent = namesWhere(sights, ({ is }) => is === "silent");
+  const statuses = Object.entries(sightsIn(olds));
+  const silent = namesWhere(statuses, ({ is }) => is === "silent");
   if (silent.length === 0 || replacesServer(olds, news)) return undefined;
   // A member that starts beside a running one counts as healthy, and so does one of which nothing is known.
-  const isAnyUp = sights.some(([, { is }]) => is === "up");
-  const assumed = sights.flatMap(([name, sight]) => {
-    if (!silent.includes(name)) return [[name, sight]];
-    return isAnyUp ? [[name, { ...sight, is: "starting" }]] : [];
+  const isAnyUp = statuses.some(([, { is }]) => is === "up");
+  const assumed = statuses.flatMap(([name, status]) => {
+    if (!silent.includes(name)) return [[name, status]];
+    return isAnyUp ? [[name, { ...status, is: "starting" }]] : [];
   });
   const plan = planFromState({ ...olds, seen: Object.fromEntries(assumed) as Last["seen"] }, news);
   const warning = `warning: ${silent.join(", ")} did not answer when last observed; the run checks again and refuses if that is still so`;

@@ -1,5 +1,5 @@
 import type { Outputs } from "../document/inputs";
-import { sightsIn } from "../member/memory";
+import { sightsIn } from "../member/model";
 import { takesAway } from "../planning/rollout";
 import { planFromState } from "./storedPlan";
 

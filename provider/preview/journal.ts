@@ -5,7 +5,7 @@ import type { Inputs, Outputs } from "../document/inputs";
 import { entriesAfter, entriesOf, runArgumentsOf, type Journal } from "../document/journal";
 import { hasUnknown, secretsOf } from "../document/unknowns";
 import type { Before } from "../index";
-import { only } from "../security/authorities";
+import { defaultAuthorities } from "../security/authorities";
 import { newAuthority } from "../security/certificates";
 import { needsRun } from "./diff";
 import { forecast } from "./forecast";
@@ -41,9 +41,9 @@ async function newAuthorities(
   document: Raw,
   before: Before,
 ): Promise<Journal["authorities"]> {
-  const { owner, authorities: wanted = only } = document as Inputs;
+  const { owner, authorities: wanted = defaultAuthorities } = document as Inputs;
   const saved = new Map(Object.entries(stored?.authorities ?? {}));
-  const existing = before.cluster ? ((before.cluster as Outputs).authorities ?? only) : [];
+  const existing = before.cluster ? ((before.cluster as Outputs).authorities ?? defaultAuthorities) : [];
   const names = wanted.filter((name) => saved.has(name) || !existing.includes(name));
   const entries = names.map(
     async (name) => [name, saved.get(name) ?? (await newAuthority(owner.cluster, name))] as const,

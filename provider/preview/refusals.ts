@@ -10,10 +10,10 @@ import { movedArguments, oneByOne } from "../document/moves";
 import { changedServers, rebuilt, resized } from "../document/servers";
 import { hasUnknown } from "../document/unknowns";
 import { reason } from "../errors";
-import { names } from "../planning/topology";
-import { only, wrongStep } from "../security/authorities";
+import { names } from "../planning/spec";
+import { defaultAuthorities, wrongStep } from "../security/authorities";
 import { changesKey } from "../security/keys";
-import { misspelt } from "./doubts";
+import { misspelt } from "./unknownSettings";
 import { argument, byArgument } from "./words";
 
 type Wrong = dynamic.CheckFailure[];
@@ -92,7 +92,7 @@ function tooManyAway(news: Document): Wrong {
 async function impossibleChanges(olds: Raw, news: Raw): Promise<Wrong> {
   const [was, wanted] = [olds, news] as unknown as [Document, Document];
   const staying = names(was).filter((name) => unknownMembers(news) || names(wanted).includes(name));
-  const wrongAuthorities = wrongStep(was.authorities ?? only, wanted.authorities ?? only);
+  const wrongAuthorities = wrongStep(was.authorities ?? defaultAuthorities, wanted.authorities ?? defaultAuthorities);
   const wrong: Wrong = [];
   if (wrongAuthorities !== undefined) wrong.push({ property: "authorities", reason: wrongAuthorities });
   for (const { argument: property, why } of changedServers(was.servers as Raw, wanted.servers as Raw, staying))
@@ -112,14 +112,14 @@ async function impossibleChanges(olds: Raw, news: Raw): Promise<Wrong> {
  * Other zones or volume types that would move nobody: members get them when they are made again, which is done to one
  * after another.
  */
-export function unmoved(olds: Raw, news: Raw, due: Record<string, string>): Wrong {
+export function unmoved(olds: Raw, news: Raw, pending: Record<string, string>): Wrong {
   if (unknownMembers(news)) return [];
   const [was, wanted] = [olds, news] as unknown as [Document, Document];
   const staying = names(wanted).filter((name) => names(was).includes(name));
   const [property] = movedArguments(was.servers, wanted.servers, staying);
   const replacesOne = wanted.replace?.some((name) => !was.replace?.includes(name));
-  if (property === undefined || Object.keys(due).length === 0 || replacesOne) return [];
-  const list = Object.entries(due)
+  if (property === undefined || Object.keys(pending).length === 0 || replacesOne) return [];
+  const list = Object.entries(pending)
     .map(([name, what]) => `${name} (${what})`)
     .join(", ");
   const reason = `moves no member by itself, for none may be away while another is: ${list} would be made again. With this change, ${oneByOne}; or set it back`;

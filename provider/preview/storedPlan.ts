@@ -1,4 +1,4 @@
-import { only, recalled } from "../security/authorities";
+import { defaultAuthorities, recalled } from "../security/authorities";
 import type { Document } from "../document/changes";
 import { desiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
@@ -12,9 +12,9 @@ import { dueOf, givenBefore } from "../cloud/machines";
 import type { Passwords } from "../security/passwords";
 import { describe, type Step } from "../planning/step";
 import { isWell, takesAway } from "../planning/rollout";
-import { names } from "../planning/topology";
-import { sightsIn, unreachable } from "../member/memory";
-import type { MemberSight, Sights } from "../member/sight";
+import { names } from "../planning/spec";
+import { sightsIn, unreachable } from "../member/model";
+import type { MemberStatus, Statuses } from "../member/status";
 import { hasUnknown } from "../document/unknowns";
 import { withSwappedVolume } from "../document/volumes";
 
@@ -104,10 +104,10 @@ function withForgotten(change: Change): Forecast {
 /** The steps, where those of `gone` are never seen again. */
 function planned(change: Change, gone: string[]): Forecast {
   const last = lastSeen(change, gone);
-  const seen = expected(change, gone, last);
+  const observed = expected(change, gone, last);
   try {
     refuseLostVolumes(change);
-    return stepsOf(change, afterLoss(change, last, seen));
+    return stepsOf(change, afterLoss(change, last, observed));
   } catch (error) {
     if (error instanceof Refused) return { steps: [], lines: [error.message], refused: error };
     throw error;
@@ -115,17 +115,17 @@ function planned(change: Change, gone: string[]): Forecast {
 }
 
 /** How the members are taken to be by what is remembered of them, but those of `gone`. */
-function lastSeen({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberSight> {
+function lastSeen({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberStatus> {
   const { model } = byName(news.datastore);
   const there = was.filter((name) => !gone.includes(name));
   const leaving = there.filter((name) => !wanted.includes(name));
-  const seen = sightsIn(olds);
-  const remembered = { ...(olds.state === "stopped" && stoppedStatuses(model, there)), ...seen };
-  const sights = Object.entries(assumeStatuses(model, there, remembered, leaving)).map(([name, sight]) => [
+  const observed = sightsIn(olds);
+  const remembered = { ...(olds.state === "stopped" && stoppedStatuses(model, there)), ...observed };
+  const statuses = Object.entries(assumeStatuses(model, there, remembered, leaving)).map(([name, status]) => [
     name,
-    recalled(sight, seen[name], olds.authorities ?? only),
+    recalled(status, observed[name], olds.authorities ?? defaultAuthorities),
   ]);
-  return Object.fromEntries(sights) as Record<string, MemberSight>;
+  return Object.fromEntries(statuses) as Record<string, MemberStatus>;
 }
 
 const volumeOf = (members: Inputs["members"], name: string) => members.find((each) => each.name === name)?.volume;
@@ -133,7 +133,7 @@ const keepsVolume = ({ olds, news }: Change, name: string) =>
   volumeOf(olds.known, name) === volumeOf(news.members, name);
 
 /** What the run will see of all members, wanted or leaving, once Pulumi has made their servers and volumes. */
-function expected(change: Change, gone: string[], last: Record<string, MemberSight>): Sights<MemberSight> {
+function expected(change: Change, gone: string[], last: Record<string, MemberStatus>): Statuses<MemberStatus> {
   const { olds, news, was, wanted, again, replace } = change;
   const { newServer, afterServerReplaced } = byName(news.datastore).model;
   const sightOf = (name: string) => {
@@ -173,9 +173,9 @@ function refuseLostVolumes(change: Change): void {
 /** What will be seen once the volumes that are made again are gone: the others may take over from their members. */
 function afterLoss(
   change: Change,
-  last: Record<string, MemberSight>,
-  expectedSights: Sights<MemberSight>,
-): Record<string, MemberSight> {
+  last: Record<string, MemberStatus>,
+  expectedSights: Statuses<MemberStatus>,
+): Record<string, MemberStatus> {
   const isLost = (name: string) => change.again.includes(name) && !keepsVolume(change, name);
   const { model } = byName(change.news.datastore);
   const lost = Object.fromEntries(Object.entries(last).filter(([name]) => isLost(name)));
@@ -184,16 +184,16 @@ function afterLoss(
 }
 
 /** Plans the change. If a canary goes first, returns only its steps and names the members that follow. */
-function stepsOf({ olds, news, wanted, replace }: Change, seen: Record<string, MemberSight>): Forecast {
+function stepsOf({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): Forecast {
   const datastore = byName(news.datastore);
-  const due = dueOf(wanted, givenBefore(news.members, olds), news.servers);
-  const desired = desiredState({ ...news, options: knownOptions(news) }, { due, replace });
+  const pending = dueOf(wanted, givenBefore(news.members, olds), news.servers);
+  const desired = desiredState({ ...news, options: knownOptions(news) }, { pending, replace });
   // A change that would be refused after its canary is refused before it.
-  if (desired.canary) planCluster(datastore, { ...desired, canary: false }, seen);
-  const { steps, deferred } = planCluster(datastore, desired, seen);
+  if (desired.canary) planCluster(datastore, { ...desired, canary: false }, observed);
+  const { steps, deferred } = planCluster(datastore, desired, observed);
   if (deferred.length > 0)
     return { steps, lines: [...describe(steps), `canary: the next run changes ${deferred.join(" ")}`] };
-  const isImpossible = desired.canary === true && steps.some(takesAway) && !isWell(wanted, seen);
+  const isImpossible = desired.canary === true && steps.some(takesAway) && !isWell(wanted, observed);
   const remark = isImpossible && "canary: none, for members come, go or are not well";
   return { steps, lines: [...describe(steps), remark].filter((line) => line !== false) };
 }

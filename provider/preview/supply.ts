@@ -7,7 +7,7 @@ import { thing, type Asked, type Wrong } from "./asked";
 type Servers = Asked["servers"];
 
 /** What a change asks of the cloud. */
-export interface Demand {
+export interface ResourceRequest {
   servers: Servers;
   /** The servers as they were asked for before; left out for a new cluster. */
   was?: Servers;
@@ -21,7 +21,7 @@ export interface Demand {
 }
 
 /** What is asked for and the cloud has not, or would refuse. Of each argument only the first fault is said. */
-export function missing(demand: Demand): Wrong {
+export function missing(demand: ResourceRequest): Wrong {
   const { come, others } = demand;
   const members = [...new Set([...come, ...others])];
   const wrong = members.flatMap((member) => [...wrongFlavor(demand, member), ...wrongPlace(demand, member)]);
@@ -30,7 +30,7 @@ export function missing(demand: Demand): Wrong {
   return wrong.filter(({ property }, index) => wrong.findIndex((each) => each.property === property) === index);
 }
 
-const wrongImage = ({ servers: { image }, facts }: Demand): Wrong =>
+const wrongImage = ({ servers: { image }, facts }: ResourceRequest): Wrong =>
   notFound("image", { what: "image", name: image }, facts.images[image]);
 
 /** Says that a name stands for nothing in the cloud, or for several things, or that the cloud could not be asked. */
@@ -56,7 +56,7 @@ function notFound<T extends object>(
 const argumentOf = ({ memberOverrides }: Servers, member: string, key: string): string =>
   key in (memberOverrides?.[member] ?? {}) ? `memberOverrides.${member}.${key}` : key;
 
-function wrongFlavor(demand: Demand, member: string): Wrong {
+function wrongFlavor(demand: ResourceRequest, member: string): Wrong {
   const { servers, facts } = demand;
   const name = flavorOf(servers, member)!;
   const property = argumentOf(servers, member, "flavor");
@@ -68,7 +68,7 @@ function wrongFlavor(demand: Demand, member: string): Wrong {
 }
 
 /** Why a server of this flavor could not be made, or would not hold the database. */
-function tooSmall({ servers, facts, memory }: Demand, name: string): string | undefined {
+function tooSmall({ servers, facts, memory }: ResourceRequest, name: string): string | undefined {
   const flavor = thing(facts.flavors[name]);
   const image = thing(facts.images[servers.image]);
   if (!flavor) return undefined;
@@ -83,7 +83,7 @@ function tooSmall({ servers, facts, memory }: Demand, name: string): string | un
 }
 
 /** Why a server that is there cannot get this flavor: its disk would have to become smaller. */
-function smallerDisk({ was, come, facts }: Demand, member: string, name: string): string | undefined {
+function smallerDisk({ was, come, facts }: ResourceRequest, member: string, name: string): string | undefined {
   const formerName = was && !come.includes(member) ? flavorOf(was, member) : undefined;
   const former = thing(formerName === undefined ? undefined : facts.flavors[formerName]);
   const flavor = thing(facts.flavors[name]);
@@ -95,7 +95,7 @@ function smallerDisk({ was, come, facts }: Demand, member: string, name: string)
 }
 
 /** What is wrong with the networks and the zone of a server, if it is made. */
-function wrongPlace({ servers, come, facts }: Demand, member: string): Wrong {
+function wrongPlace({ servers, come, facts }: ResourceRequest, member: string): Wrong {
   if (!come.includes(member)) return [];
   const { networks = [], zone } = servers.memberOverrides?.[member] ?? {};
   const wrong = wrongNetwork("network", servers.network, facts);
@@ -113,7 +113,7 @@ function wrongNetwork(property: string, name: string, { networks }: Facts): Wron
   return [{ property, reason: `the network ${name} has no ${missingSubnet}: members talk to each other over IPv4` }];
 }
 
-function wrongVolumeType({ servers, facts: { volumeTypes } }: Demand, member: string): Wrong {
+function wrongVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, member: string): Wrong {
   const { type: volumeType } = volumeOf(servers, member);
   // Cinder takes an id, too.
   const isId = volumeType !== undefined && /^[0-9a-f-]{32,36}$/.test(volumeType);
@@ -122,7 +122,7 @@ function wrongVolumeType({ servers, facts: { volumeTypes } }: Demand, member: st
   return [{ property: volumeArgument(servers, member, "type"), reason }];
 }
 
-function wrongZones({ servers, facts: { zones: there } }: Demand): Wrong {
+function wrongZones({ servers, facts: { zones: there } }: ResourceRequest): Wrong {
   const zones = servers.availabilityZones?.filter((zone) => there && !there.includes(zone)) ?? [];
   return zones.length > 0 ? [{ property: "availabilityZones", reason: noZone(zones, there!) }] : [];
 }

@@ -2,7 +2,7 @@ import type { Document } from "../document/changes";
 import { movedArguments } from "../document/moves";
 import { flavorOf, imageOf, rebuilt, resized } from "../document/servers";
 import { newSizeOf } from "../document/volumes";
-import { names } from "../planning/topology";
+import { names } from "../planning/spec";
 import { changesKey } from "../security/keys";
 import { madeAgain } from "./storedPlan";
 import { argumentsOf } from "./words";

@@ -6,7 +6,7 @@ import { publicHalf } from "../guest/ssh";
 import type { Inputs } from "../document/inputs";
 import { admission, dismissal, isSameKey } from "../security/keys";
 import type { Machines } from "../cloud/machines";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 
 /** What an admission works with: connections to the guests, the lease on them, and their servers in the cloud. */
 interface Tools {
@@ -82,11 +82,11 @@ export class Admission {
   }
 
   private async step(number: number, line: string, act: () => Promise<void>): Promise<void> {
-    const say = (text: string) => console.log(`[${this.cluster.owner.cluster}] access step ${number}/2 ${text}`);
+    const log = (text: string) => console.log(`[${this.cluster.owner.cluster}] access step ${number}/2 ${text}`);
     const began = Date.now();
-    say(line);
+    log(line);
     await act();
-    say(`${line}: done in ${((Date.now() - began) / 1000).toFixed(1)} s`);
+    log(`${line}: done in ${((Date.now() - began) / 1000).toFixed(1)} s`);
   }
 }
 

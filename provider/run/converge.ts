@@ -6,7 +6,7 @@ import { imageOf } from "../document/servers";
 import type { Guest } from "../guest/guest";
 import { lease, type Held } from "../guest/lease";
 import type { Approved } from "../planning/approval";
-import { names, type Member } from "../planning/topology";
+import { names, type Member } from "../planning/spec";
 import { Admission } from "./admission";
 import { endWithEngine } from "./engine";
 import { failureOf } from "./failure";
@@ -72,22 +72,22 @@ async function change(run: Run, { approved, held, reconnection }: Hold): Promise
    * Has Nova do something with a member's server. Its guest ends, and another comes, which shows the host keys of the
    * one before or those that `act` returns.
    */
-  const through = async (member: Member, act: (say: Guest["say"]) => Promise<string[] | void>) => {
+  const through = async (member: Member, act: (log: Guest["log"]) => Promise<string[] | void>) => {
     const guest = await guests.reach(member.name);
     await held.through(guest, () =>
-      reconnection.rebooting(async () => guests.again(member.name, await act(guest.say))),
+      reconnection.rebooting(async () => guests.again(member.name, await act(guest.log))),
     );
   };
   const acts = {
-    due: () => machines.due(names(news).filter((name) => !guests.isReached(name))),
-    resize: (member: Member) => through(member, (say) => machines.resize(member, say)),
-    rebuild: (member: Member) => through(member, (say) => machines.rebuild(member, say)),
+    pendingServerChanges: () => machines.pending(names(news).filter((name) => !guests.isReached(name))),
+    resize: (member: Member) => through(member, (log) => machines.resize(member, log)),
+    rebuild: (member: Member) => through(member, (log) => machines.rebuild(member, log)),
   };
   const keys = new Admission(news, former, { guests, held, machines });
   const isReached = ({ name }: Member) => guests.isReached(name);
   await reconnection.retry(() => keys.admit([...news.members, ...leaving].filter(isReached)), held);
-  const seen = await reconnection.reconcile(datastore, { ...cluster, ...acts }, approved, held);
+  const observed = await reconnection.reconcile(datastore, { ...cluster, ...acts }, approved, held);
   await reconnection.retry(() => keys.dismiss(news.members), held);
   tellOfKeptVolumes(news.owner.cluster, leaving);
-  return outputsOf(run, "ready", news.members, { seen: toStored(datastore.model, seen), unreached: [] });
+  return outputsOf(run, "ready", news.members, { seen: toStored(datastore.model, observed), unreached: [] });
 }

@@ -4,10 +4,10 @@ import { outdatedBy } from "../core/pending";
 import { optionsOf, type Inputs, type Outputs } from "../document/inputs";
 import { reason } from "../errors";
 import { isAskedToEnd } from "../interruption";
-import type { Cluster } from "../member/cluster";
-import { sightsIn } from "../member/memory";
-import type { MemberSight } from "../member/sight";
-import { names, type Member } from "../planning/topology";
+import type { RunContext } from "../member/runContext";
+import { sightsIn } from "../member/model";
+import type { MemberStatus } from "../member/status";
+import { names, type Member } from "../planning/spec";
 import { outputsOf, remembering } from "./outputs";
 import { observe } from "./reconcile";
 import type { Run } from "./run";
@@ -21,10 +21,10 @@ export async function failureOf(run: Run, error: unknown): Promise<Error> {
   const reasons = error instanceof AggregateError ? error.errors.map(reason) : [reason(error)];
   const before = olds ? sightsBefore(run, olds) : {};
   const still = olds && (await withFormerOptions(datastore, cluster, olds.options));
-  const seen = still?.seen ?? (await observe(datastore, { ...cluster, ...(isAskedToEnd() && { glance: true }) }));
+  const observed = still?.seen ?? (await observe(datastore, { ...cluster, ...(isAskedToEnd() && { passive: true }) }));
   const known = [...news.members, ...leaving];
   const properties = {
-    ...(await outputsOf(run, "failed", known, remembering(datastore, before, seen))),
+    ...(await outputsOf(run, "failed", known, remembering(datastore, before, observed))),
     ...(still && { options: still.options }),
     failure: reasons,
   };
@@ -36,16 +36,16 @@ export async function failureOf(run: Run, error: unknown): Promise<Error> {
 }
 
 /** What the state has of each member's server, as far as it still holds after a run that failed. */
-function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, MemberSight> {
-  const seen = sightsIn(olds);
+function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, MemberStatus> {
+  const observed = sightsIn(olds);
   // What was seen of another server under the same name is nothing to remember.
   const isSame = ({ name, server }: Member) =>
-    seen[name] !== undefined && olds.known.some((old) => old.name === name && old.server === server);
+    observed[name] !== undefined && olds.known.some((old) => old.name === name && old.server === server);
   // Of a member that is not reached now it is not known whether it has got what this run brought.
   const outdated = outdatedBy(olds, news);
   return Object.fromEntries([
-    ...names({ members: news.members.filter(isSame) }).map((name) => [name, outdated(name, seen[name]!)]),
-    ...names({ members: leaving.filter(isSame) }).map((name) => [name, seen[name]!]),
+    ...names({ members: news.members.filter(isSame) }).map((name) => [name, outdated(name, observed[name]!)]),
+    ...names({ members: leaving.filter(isSame) }).map((name) => [name, observed[name]!]),
   ]);
 }
 
@@ -55,12 +55,12 @@ function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, Mem
  */
 async function withFormerOptions(
   datastore: AnyDatastore,
-  cluster: Cluster<unknown>,
+  cluster: RunContext<unknown>,
   former: Inputs["options"],
-): Promise<{ options: Inputs["options"]; seen: Record<string, MemberSight> } | undefined> {
+): Promise<{ options: Inputs["options"]; seen: Record<string, MemberStatus> } | undefined> {
   const options = optionsOf(datastore.options.schema, former);
-  if (isDeepStrictEqual(options, cluster.want.options)) return undefined;
-  const seen = await observe(datastore, { ...cluster, want: { ...cluster.want, options }, glance: true });
-  const runsByThem = (sight: MemberSight) => sight.is === "up" && sight.configured && sight.current;
-  return Object.values(seen).every(runsByThem) ? { options: former, seen } : undefined;
+  if (isDeepStrictEqual(options, cluster.spec.options)) return undefined;
+  const observed = await observe(datastore, { ...cluster, spec: { ...cluster.spec, options }, passive: true });
+  const runsByThem = (status: MemberStatus) => status.is === "up" && status.configured && status.current;
+  return Object.values(observed).every(runsByThem) ? { options: former, seen: observed } : undefined;
 }

@@ -1,4 +1,4 @@
-import { ofAll, ofNewcomers, type Complaint, type Machine, type Severity } from "../member/demands";
+import { ofAll, ofNewcomers, type Complaint, type Machine, type Severity } from "../member/preflight";
 
 export interface Finding extends Omit<Complaint, "grave"> {
   severity: Severity;
@@ -34,4 +34,4 @@ export function findings(machines: Machine[]): Finding[] {
 }
 
 /** What we began to change is gone on with: the step that fails says why. */
-const mayHold = ({ newcomer, sight }: Machine): boolean => newcomer === "error" && !sight.begun;
+const mayHold = ({ newcomer, sight: status }: Machine): boolean => newcomer === "error" && !status.begun;

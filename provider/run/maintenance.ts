@@ -2,7 +2,7 @@ import { byName } from "../datastores";
 import type { Outputs } from "../document/inputs";
 import { reason } from "../errors";
 import { lease } from "../guest/lease";
-import { leavers } from "../planning/topology";
+import { leavers } from "../planning/spec";
 import { loginSeconds, reach } from "./reach";
 
 /**
@@ -14,7 +14,7 @@ export async function pauseRecovery(state: Outputs): Promise<void> {
   if (!pause) return;
   const { pins, formerKeys: former, owner } = state;
   const leaving = leavers(state, state.known);
-  const { guests, cluster } = reach(state, { leaving, pins, former, seconds: loginSeconds, say: console.log });
+  const { guests, cluster } = reach(state, { leaving, pins, former, seconds: loginSeconds, log: console.log });
   const warn = (text: string) => console.log(`[${owner.cluster}] warning: ${text}`);
   try {
     // Every run takes the leases in the order of the members' names.

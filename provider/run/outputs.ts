@@ -3,9 +3,9 @@ import type { AnyDatastore } from "../datastores/datastore";
 import type { Raw } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { plain } from "../document/unknowns";
-import { unseen } from "../member/memory";
-import type { MemberSight } from "../member/sight";
-import { names, type Member } from "../planning/topology";
+import { unseen } from "../member/model";
+import type { MemberStatus } from "../member/status";
+import { names, type Member } from "../planning/spec";
 import type { Run } from "./run";
 import { warningsOf } from "./warnings";
 
@@ -15,14 +15,14 @@ export type Look = Pick<Outputs, "seen" | "unreached">;
 export function remembering(
   datastore: AnyDatastore,
   before: Record<string, unknown>,
-  now: Record<string, MemberSight>,
+  now: Record<string, MemberStatus>,
 ): Look {
   const unreached = Object.keys(now).filter((name) => unseen(now[name]!) !== undefined);
   return {
     seen: Object.fromEntries(
-      Object.entries(toStored(datastore.model, now)).map(([name, sight]) => [
+      Object.entries(toStored(datastore.model, now)).map(([name, status]) => [
         name,
-        unreached.includes(name) ? (before[name] ?? sight) : sight,
+        unreached.includes(name) ? (before[name] ?? status) : status,
       ]),
     ),
     unreached,

@@ -4,12 +4,12 @@ import type { Cloud } from "../cloud/nova";
 import { keysAfterRebuild, type Change, type Recorded } from "../cloud/rebuilds";
 import { each } from "../security/bundle";
 import { byName } from "../datastores";
-import type { Cluster } from "../member/cluster";
+import type { RunContext } from "../member/runContext";
 import { Guests } from "../guest/guests";
 import { optionsOf, type Inputs, type Outputs } from "../document/inputs";
 import { volumeOf } from "../document/volumes";
 import { passwordsOf } from "../security/passwords";
-import type { Member } from "../planning/topology";
+import type { Member } from "../planning/spec";
 
 /** Seconds a server may take to let a refresh in, which waits for no boot. */
 export const loginSeconds = 20;
@@ -24,7 +24,7 @@ export interface Reach {
   /** How long a server may take to let us in, when not as long as it may take to boot. */
   seconds?: number;
   /** Told what happens on the guests. */
-  say(line: string): void;
+  log(line: string): void;
 }
 
 /** Makes `guests` accept the new host key of a member that was rebuilt after `state` was stored. */
@@ -41,7 +41,7 @@ export function acceptRebuilt(
  * A cluster whose guests can be reached: dialled at the first call for each, and to be closed at the end. A refresh and
  * the command line pass the stored state; a run passes its inputs, and calls `acceptRebuilt` itself.
  */
-export function reach(of: Inputs | Outputs, { leaving, pins, former = [], seconds, say }: Reach) {
+export function reach(of: Inputs | Outputs, { leaving, pins, former = [], seconds, log }: Reach) {
   const run = randomUUID();
   const guests = new Guests([...of.members, ...leaving], pins, {
     run,
@@ -50,14 +50,14 @@ export function reach(of: Inputs | Outputs, { leaving, pins, former = [], second
     access: of.access,
     former,
     secrets: [...passwordsOf(of), of.access.privateKey, ...former, ...each(of.authority).map(({ key }) => key)],
-    say: (name, line) => say(`[${of.owner.cluster}/${name}] ${line}`),
+    log: (name, line) => log(`[${of.owner.cluster}/${name}] ${line}`),
   });
   if ("known" in of) acceptRebuilt(guests, of, cloudWhenAsked(of));
   const options = optionsOf(byName(of.datastore).options.schema, of.options);
-  const cluster: Cluster<unknown> & { run: string } = {
+  const cluster: RunContext<unknown> & { run: string } = {
     run,
     leaving,
-    want: {
+    spec: {
       owner: of.owner,
       members: of.members,
       options,

@@ -2,16 +2,16 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { desiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
 import type { Datastore } from "../datastores/datastore";
-import type { Cluster, RolloutProgress } from "../member/cluster";
-import { unreachable } from "../member/memory";
-import { namesWhere, type MemberSight } from "../member/sight";
+import type { RunContext, RolloutProgress } from "../member/runContext";
+import { unreachable } from "../member/model";
+import { namesWhere, type MemberStatus } from "../member/status";
 import { reason, Refused, StepFailed } from "../errors";
 import { isAskedToEnd } from "../interruption";
 import { unapprovedSteps, type ApprovalRules, type Approved } from "../planning/approval";
 import { describe, together, type Step } from "../planning/step";
 import { preflight } from "./preflight";
 import { takesAway } from "../planning/rollout";
-import type { Member, Topology } from "../planning/topology";
+import type { Member, ClusterSpec } from "../planning/spec";
 
 type Say = (line: string) => void;
 
@@ -19,9 +19,9 @@ type Say = (line: string) => void;
 const rounds = 3;
 
 /** Looks at every member, also at those that are to leave, side by side. One that cannot be reached is seen as such. */
-export async function observe<O, S extends MemberSight, Do extends string>(
-  datastore: Datastore<O, S, Do>,
-  cluster: Cluster<O>,
+export async function observe<O, S extends MemberStatus, Action extends string>(
+  datastore: Datastore<O, S, Action>,
+  cluster: RunContext<O>,
 ): Promise<Record<string, S>> {
   // Every datastore plans for members that cannot be reached.
   const look = async (member: Member) =>
@@ -29,42 +29,47 @@ export async function observe<O, S extends MemberSight, Do extends string>(
   return Object.fromEntries(await Promise.all(everyone(cluster).map(look)));
 }
 
-const everyone = ({ want, leaving }: Cluster<unknown>): Member[] => [...want.members, ...leaving];
+const everyone = ({ spec, leaving }: RunContext<unknown>): Member[] => [...spec.members, ...leaving];
 
 /**
  * Looks, plans, acts, until there is nothing left to do: the only loop. Some plans end where more can be seen than
  * before. New machines are looked at before the first act. `approved` holds the steps that the preview listed.
  */
-export async function reconcile<O, S extends MemberSight, Do extends string>(
-  datastore: Datastore<O, S, Do>,
-  cluster: Cluster<O>,
+export async function reconcile<O, S extends MemberStatus, Action extends string>(
+  datastore: Datastore<O, S, Action>,
+  cluster: RunContext<O>,
   approved: Approved,
-  say: Say,
+  log: Say,
 ): Promise<Record<string, S>> {
   const { rollout = {} } = cluster;
-  const pause = pauseBetween(cluster.want, rollout);
+  const pause = pauseBetween(cluster.spec, rollout);
   let isLookedAt = false;
   for (let round = 1; ; round++) {
-    const [seen, due] = await Promise.all([observe(datastore, cluster), cluster.due?.()]);
-    const progress = { deferred: rollout.keptBack, resuming: approved.resuming };
-    const { steps: plan, deferred: back } = planCluster(datastore, desiredState(cluster.want, { due }), seen, progress);
-    rollout.keptBack = back;
-    refuseUnapproved(plan, withReturningMembers(approved, seen), datastore.actions.approval);
+    const [observed, pending] = await Promise.all([observe(datastore, cluster), cluster.pendingServerChanges?.()]);
+    const progress = { deferred: rollout.deferred, resuming: approved.resuming };
+    const { steps: plan, deferred: back } = planCluster(
+      datastore,
+      desiredState(cluster.spec, { pending }),
+      observed,
+      progress,
+    );
+    rollout.deferred = back;
+    refuseUnapproved(plan, withReturningMembers(approved, observed), datastore.actions.approval);
     if (plan.length === 0) {
-      if (back.length > 0) say(`the canary is well; the next \`pulumi up\` changes ${back.join(", ")}`);
-      return seen;
+      if (back.length > 0) log(`the canary is well; the next \`pulumi up\` changes ${back.join(", ")}`);
+      return observed;
     }
     if (round > rounds)
       throw new Error(
         `after ${rounds} plans there is still to do: ${describe(plan).join("; ")}. Run \`pulumi up\` again`,
       );
-    say(`plan: ${describe(plan).join("; ")}`);
+    log(`plan: ${describe(plan).join("; ")}`);
     // Machines whose image started a server of its own are known as new once that is stopped.
-    isLookedAt ||= await preflight(datastore, cluster, seen, say);
+    isLookedAt ||= await preflight(datastore, cluster, observed, log);
     const steps = plan.filter(({ on }) => on.length > 0);
     for (const [index, step] of steps.entries()) {
       refuseToGoOn(steps.slice(index));
-      const sayOfStep = (line: string) => say(`step ${index + 1}/${steps.length} ${line}`);
+      const sayOfStep = (line: string) => log(`step ${index + 1}/${steps.length} ${line}`);
       await pause(step, sayOfStep);
       await perform(datastore, cluster, step, sayOfStep);
     }
@@ -75,8 +80,8 @@ export async function reconcile<O, S extends MemberSight, Do extends string>(
  * Approves `clean` for the volumes of members that have left. The cluster has released their data, and a preview cannot
  * know that a new member gets such a volume, as it does after a run that was killed between two deletions.
  */
-function withReturningMembers(approved: Approved, seen: Record<string, MemberSight>): Approved {
-  const left = namesWhere(Object.entries(seen), (sight) => sight.is === "down" && sight.left);
+function withReturningMembers(approved: Approved, observed: Record<string, MemberStatus>): Approved {
+  const left = namesWhere(Object.entries(observed), (status) => status.is === "down" && status.left);
   return { ...approved, implied: together("clean", left) };
 }
 
@@ -101,27 +106,27 @@ function refuseToGoOn(left: Step<string>[]): void {
 }
 
 /** Makes a function that waits before each step that takes members away, but for the first of a run. */
-function pauseBetween(want: Topology<unknown>, rollout: RolloutProgress) {
-  const seconds = want.rollout?.pauseSeconds ?? 0;
-  return async (step: Step<string>, say: Say): Promise<void> => {
+function pauseBetween(spec: ClusterSpec<unknown>, rollout: RolloutProgress) {
+  const seconds = spec.rollout?.pauseSeconds ?? 0;
+  return async (step: Step<string>, log: Say): Promise<void> => {
     if (!takesAway(step)) return;
     if (rollout.hasBegun && seconds > 0) {
-      say(`waits ${seconds} s, as rollout.pauseSeconds says`);
+      log(`waits ${seconds} s, as rollout.pauseSeconds says`);
       await sleep(seconds * 1000);
     }
     rollout.hasBegun = true;
   };
 }
 
-async function perform<O, S extends MemberSight, Do extends string>(
-  datastore: Datastore<O, S, Do>,
-  cluster: Cluster<O>,
-  step: Step<Do>,
-  say: Say,
+async function perform<O, S extends MemberStatus, Action extends string>(
+  datastore: Datastore<O, S, Action>,
+  cluster: RunContext<O>,
+  step: Step<Action>,
+  log: Say,
 ) {
   const [line] = describe([step]);
   const began = Date.now();
-  say(`${line}`);
+  log(`${line}`);
   const done = await Promise.allSettled(
     step.on.map(async (name) => {
       const member = everyone(cluster).find((each) => each.name === name)!;
@@ -132,5 +137,5 @@ async function perform<O, S extends MemberSight, Do extends string>(
   );
   const failed = done.filter((each) => each.status === "rejected").map((each) => each.reason as StepFailed);
   if (failed.length > 0) throw new AggregateError(failed, failed.map(reason).join("\n"));
-  say(`${line}: done in ${((Date.now() - began) / 1000).toFixed(1)} s`);
+  log(`${line}: done in ${((Date.now() - began) / 1000).toFixed(1)} s`);
 }

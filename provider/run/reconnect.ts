@@ -3,8 +3,8 @@ import { reason } from "../errors";
 import type { Guests } from "../guest/guests";
 import type { Held } from "../guest/lease";
 import { isAskedToEnd } from "../interruption";
-import type { Cluster } from "../member/cluster";
-import type { MemberSight } from "../member/sight";
+import type { RunContext } from "../member/runContext";
+import type { MemberStatus } from "../member/status";
 import type { Approved } from "../planning/approval";
 import { reconcile } from "./reconcile";
 
@@ -23,7 +23,7 @@ export class Reconnection {
   constructor(
     private readonly guests: Guests,
     private readonly dispensable: string[],
-    private readonly say: (line: string) => void,
+    private readonly log: (line: string) => void,
   ) {}
 
   /**
@@ -43,7 +43,7 @@ export class Reconnection {
   /** Reconnects after `failure`. Throws it, with the reason to give up, if the run cannot continue. */
   private async recover(failure: unknown, held?: Held): Promise<void> {
     if (!this.canReconnect()) throw failure;
-    this.say(`interrupted: ${reason(failure).replaceAll("\n", "; ")}`);
+    this.log(`interrupted: ${reason(failure).replaceAll("\n", "; ")}`);
     while (this.count++ < limits.reconnections) {
       try {
         return await this.reconnect(held);
@@ -71,10 +71,10 @@ export class Reconnection {
   /** Calls `reconcile`, and again after each dropped connection. */
   reconcile(
     datastore: AnyDatastore,
-    cluster: Cluster<unknown>,
+    cluster: RunContext<unknown>,
     approved: Approved,
     held: Held,
-  ): Promise<Record<string, MemberSight>> {
+  ): Promise<Record<string, MemberStatus>> {
     let hasActed = false;
     let { rollout } = cluster;
     const guarded = this.guarded(datastore, () => (hasActed = true));
@@ -83,11 +83,11 @@ export class Reconnection {
       if (!hasActed) rollout = {};
       let hasEnded = false;
       // A failed step can leave work of its own running, which must not get the new connections.
-      const guest: Cluster["guest"] = (name) =>
+      const guest: RunContext["guest"] = (name) =>
         hasEnded ? Promise.reject(new Error("this attempt of the run has ended")) : cluster.guest(name);
       const resuming = approved.resuming || hasActed;
       try {
-        return await reconcile(guarded, { ...cluster, rollout, guest }, { ...approved, resuming }, this.say);
+        return await reconcile(guarded, { ...cluster, rollout, guest }, { ...approved, resuming }, this.log);
       } finally {
         hasEnded = true;
       }
@@ -113,9 +113,9 @@ export class Reconnection {
     ]);
     return {
       ...datastore,
-      plan: (wanted, seen) => {
+      plan: (wanted, observed) => {
         requireConnections();
-        return datastore.plan(wanted, seen);
+        return datastore.plan(wanted, observed);
       },
       actions: { ...datastore.actions, handlers: Object.fromEntries(steps) },
     };
@@ -123,14 +123,14 @@ export class Reconnection {
 
   private async reconnect(held?: Held): Promise<void> {
     const dropped = this.guests.dropped().join(", ");
-    this.say(`lost the SSH connection to ${dropped}; reconnecting (${this.count} of ${limits.reconnections})`);
+    this.log(`lost the SSH connection to ${dropped}; reconnecting (${this.count} of ${limits.reconnections})`);
     const names = this.guests.reconnect(limits.seconds, held?.suspend());
     // Each lease is renewed as soon as its member answers, because another member may take minutes.
     const results = await Promise.allSettled(names.map((name) => this.resume(name, held)));
     const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason as unknown] : []));
     if (errors.length > 0) throw combined(errors);
     await held?.awaitCommands();
-    this.say("reconnected; continuing from the current state of the members");
+    this.log("reconnected; continuing from the current state of the members");
   }
 
   private async resume(name: string, held?: Held): Promise<void> {

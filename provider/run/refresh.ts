@@ -3,8 +3,8 @@ import { byName } from "../datastores";
 import type { Raw } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { plain } from "../document/unknowns";
-import { unseen } from "../member/memory";
-import { leavers } from "../planning/topology";
+import { unseen } from "../member/model";
+import { leavers } from "../planning/spec";
 import { remembering } from "./outputs";
 import { loginSeconds, reach } from "./reach";
 import { observe } from "./reconcile";
@@ -18,18 +18,18 @@ export async function look(olds: Outputs, props: Outputs): Promise<Raw> {
     pins: olds.pins,
     former: olds.formerKeys,
     seconds: loginSeconds,
-    say: console.log,
+    log: console.log,
   });
   try {
-    const now = await observe(datastore, { ...cluster, glance: olds.maintenance });
-    const { seen, unreached } = remembering(datastore, olds.seen, now);
+    const now = await observe(datastore, { ...cluster, passive: olds.maintenance });
+    const { seen: observed, unreached } = remembering(datastore, olds.seen, now);
     for (const name of unreached)
       console.log(
         `[${olds.owner.cluster}] ${name} cannot be seen (${unseen(now[name]!)}); what was seen of it before is kept`,
       );
     return plain({
       ...props,
-      seen,
+      seen: observed,
       unreached,
       warnings: await warningsOf(olds, cloudWhenAsked(olds), olds.warnings),
       pins: await guests.shown(olds.known),

@@ -7,8 +7,8 @@ import type { Raw } from "../document/changes";
 import { inputs, parse, type Inputs, type Outputs } from "../document/inputs";
 import { afterInterruption, interruptedRuns, possibleMembers } from "../document/journal";
 import type { Guests } from "../guest/guests";
-import type { Cluster } from "../member/cluster";
-import { leavers, type Member } from "../planning/topology";
+import type { RunContext } from "../member/runContext";
+import { leavers, type Member } from "../planning/spec";
 import { formerKeys } from "../security/keys";
 import { reach } from "./reach";
 
@@ -24,7 +24,7 @@ export interface Run {
   /** Private keys that members may still let in. */
   former: string[];
   guests: Guests;
-  cluster: Cluster<unknown> & { run: string };
+  cluster: RunContext<unknown> & { run: string };
   cloud: () => Promise<Cloud | undefined>;
   machines: Machines;
 }
@@ -38,7 +38,7 @@ export function runOf(raw: Raw, stored?: Outputs): Run {
   const keysOfRuns = { access: news.access, formerKeys: runs.map(({ privateKey }) => privateKey) };
   const former = formerKeys(news.access.privateKey, olds ?? keysOfRuns);
   const cloud = cloudWhenAsked(news);
-  const { guests, cluster } = reach(news, { leaving, pins: olds?.pins ?? {}, former, say: console.log });
+  const { guests, cluster } = reach(news, { leaving, pins: olds?.pins ?? {}, former, log: console.log });
   const machines = new Machines(news.members, news.servers, givenBefore(news.members, olds), cloud);
   return {
     raw,

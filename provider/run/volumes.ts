@@ -1,4 +1,4 @@
-import { names, type Member } from "../planning/topology";
+import { names, type Member } from "../planning/spec";
 
 /** Says where the data of members are that go: who does not know that pays for them for ever. */
 export function tellOfKeptVolumes(cluster: string, leavers: Member[]): void {

@@ -1,7 +1,7 @@
 import type { Cloud } from "../cloud/nova";
 import { broken, placesOf } from "../cloud/placement";
 import type { Inputs } from "../document/inputs";
-import { names } from "../planning/topology";
+import { names } from "../planning/spec";
 
 /** What the cloud has not kept, said where that is news; as before where it does not tell. */
 export async function warningsOf(

@@ -2,7 +2,7 @@ import { Refused } from "../errors";
 import { together, type Step } from "../planning/step";
 
 /** The authorities of a cluster that names none. */
-export const only = ["1"];
+export const defaultAuthorities = ["1"];
 
 /**
  * Why a cluster that exists cannot go from some authorities to others in one step: each step leaves members and clients
@@ -28,7 +28,7 @@ export interface Certified {
   remembers?: true;
 }
 
-type Sights = [name: string, sight: object & Certified & { is: string; hasHadData?: boolean }][];
+type Statuses = [name: string, sight: object & Certified & { is: string; hasHadData?: boolean }][];
 
 /**
  * What an authority is called that a run made and lost, for it was cut before the state had it. Its key is gone, and it
@@ -45,8 +45,8 @@ const isSettled = (wanted: string[], { authorities, unloaded }: Certified): bool
   authorities === undefined || (!unloaded && authorities.join() === wanted.join());
 
 /** Whether certificates of any member are to change. */
-export const rotates = (wanted: string[], seen: Record<string, unknown>): boolean =>
-  Object.values(seen).some((sight) => !isSettled(wanted, sight as Certified));
+export const rotates = (wanted: string[], observed: Record<string, unknown>): boolean =>
+  Object.values(observed).some((status) => !isSettled(wanted, status as Certified));
 
 /** A member that has certificates. */
 type CertifiedMember = Certified & { name: string; authorities: string[] };
@@ -60,33 +60,33 @@ type CertifiedMember = Certified & { name: string; authorities: string[] };
  */
 export function configures(
   wanted: string[],
-  sights: Sights,
-  on: (holds: (sight: { configured: boolean } & Certified) => boolean) => string[],
+  statuses: Statuses,
+  on: (holds: (status: { configured: boolean } & Certified) => boolean) => string[],
   { settings, evidence }: { settings: string | undefined; evidence: string },
 ): Step<"configure">[] {
-  const members = sights.some(([, { hasHadData }]) => hasHadData) ? certifiedMembers(sights) : [];
+  const members = statuses.some(([, { hasHadData }]) => hasHadData) ? certifiedMembers(statuses) : [];
   const isChanging = members.some((member) => !isSettled(wanted, member));
-  if (isChanging && sights.some(([, { is }]) => is === "silent" || is === "starting"))
+  if (isChanging && statuses.some(([, { is }]) => is === "silent" || is === "starting"))
     throw new Refused(
       "certificates change only while every server that runs answers",
       evidence,
       "wait for those that start; mend or restart the server of one that runs and does not answer; then run `pulumi up` again",
     );
   const { trusting, signing, dropped, last } = stagesOf(wanted, members);
-  const words = [settings, ...last].filter((each) => each !== undefined);
+  const note = [settings, ...last].filter((each) => each !== undefined);
   const lastStep = together(
     "configure" as const,
-    on((sight) => !sight.configured || !isSettled(wanted, sight)),
+    on((status) => !status.configured || !isSettled(wanted, status)),
   ).map((step) => ({
     ...step,
-    ...(dropped.length > 0 && { what: "drop" }),
-    ...(words.length > 0 && { words: words.join(", ") }),
+    ...(dropped.length > 0 && { argument: "drop" }),
+    ...(note.length > 0 && { note: note.join(", ") }),
   }));
   return [...stage("trust", trusting, trusts(wanted)), ...stage("sign", signing, signs(wanted[0] ?? "")), ...lastStep];
 }
 
-const certifiedMembers = (sights: Sights): CertifiedMember[] =>
-  sights.flatMap(([name, { authorities, unloaded }]) => (authorities ? [{ name, authorities, unloaded }] : []));
+const certifiedMembers = (statuses: Statuses): CertifiedMember[] =>
+  statuses.flatMap(([name, { authorities, unloaded }]) => (authorities ? [{ name, authorities, unloaded }] : []));
 
 /**
  * Which members first come to trust all wanted authorities, and which then get a certificate of the first of these.
@@ -110,8 +110,8 @@ function stagesOf(wanted: string[], members: CertifiedMember[]) {
   return { trusting: namesOf(trusting), signing: namesOf(signing), dropped, last };
 }
 
-const stage = (what: string, on: string[], words: string): Step<"configure">[] =>
-  together("configure" as const, on).map((step) => ({ ...step, what, words }));
+const stage = (argument: string, on: string[], note: string): Step<"configure">[] =>
+  together("configure" as const, on).map((step) => ({ ...step, argument, note }));
 const trusts = (wanted: string[]) =>
   wanted.length === 1 ? `trusts authority ${wanted[0]}` : `trusts authorities ${wanted.join(", ")}`;
 const signs = (signer: string) => `certificates by authority ${signer}`;
@@ -120,18 +120,19 @@ const signs = (signer: string) => `certificates by authority ${signer}`;
  * What the state keeps of a member's sight. Where a cluster names no authorities, theirs are left out: states that were
  * stored before authorities had names have none either.
  */
-export function kept<Sight extends object>(sight: Sight): Sight {
-  const { authorities, unloaded, configured } = sight as Certified & { configured?: boolean };
-  if (!configured || unloaded || authorities?.join() !== only.join()) return sight;
-  const { authorities: _, ...rest } = sight as Certified;
-  return rest as Sight;
+export function kept<Status extends object>(status: Status): Status {
+  const { authorities, unloaded, configured } = status as Certified & { configured?: boolean };
+  if (!configured || unloaded || authorities?.join() !== defaultAuthorities.join()) return status;
+  const { authorities: _, ...rest } = status as Certified;
+  return rest as Status;
 }
 
 /**
  * Adds the authorities that `kept` left out. Where nothing is remembered of a member, it is taken to have those that
  * were wanted then.
  */
-export function recalled<Sight extends object>(sight: Sight, memory: object | undefined, was: string[]): Sight {
-  if ((sight as Certified).authorities !== undefined || !(sight as { configured?: boolean }).configured) return sight;
-  return { ...sight, authorities: memory !== undefined && "configured" in memory ? only : was };
+export function recalled<Status extends object>(status: Status, memory: object | undefined, was: string[]): Status {
+  if ((status as Certified).authorities !== undefined || !(status as { configured?: boolean }).configured)
+    return status;
+  return { ...status, authorities: memory !== undefined && "configured" in memory ? defaultAuthorities : was };
 }

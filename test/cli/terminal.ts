@@ -4,8 +4,8 @@ import { delimiter, join } from "node:path";
 import { Readable, Writable } from "node:stream";
 import { run } from "../../cli/program";
 import type { Outputs } from "../../provider/document/inputs";
-import type { Sight } from "../../provider/datastores/galera/sight";
-import { names } from "../../provider/planning/topology";
+import type { Status } from "../../provider/datastores/galera/status";
+import { names } from "../../provider/planning/spec";
 import { accountsWith } from "../provider/datastores/galera/look";
 import { sight } from "../provider/datastores/galera/model";
 import { known } from "../support/document";
@@ -100,8 +100,8 @@ export class Terminal {
     process.env.PATH = "";
   }
 
-  see(seen: Record<string, string>, members = 3): void {
-    for (const [name, words] of Object.entries(seen)) this.fleet.seen[name] = sight(words, members);
+  see(observed: Record<string, string>, members = 3): void {
+    for (const [name, words] of Object.entries(observed)) this.fleet.seen[name] = sight(words, members);
   }
 
   async run(
@@ -149,16 +149,16 @@ export class Terminal {
   }
 
   private answer(member: string, command: string): string {
-    const seen = this.fleet.seen[member]!;
+    const observed = this.fleet.seen[member]!;
     if (command.includes("-ef busy")) return this.grip(member, command.includes("rm -f lease"));
     if (command.includes("/lease")) return this.leases[member] ?? "";
-    if (command.includes("echo held")) return "held" in seen ? "held\n" : "";
+    if (command.includes("echo held")) return "held" in observed ? "held\n" : "";
     if (command.includes("FROM mysql.global_priv")) return accountsWith(known.rootPassword);
     if (command.includes("journalctl")) return `${member} told this\n`;
-    if (command.includes("-p ActiveState")) return `ActiveState=${unit(seen)}\nJob=\n`;
+    if (command.includes("-p ActiveState")) return `ActiveState=${unit(observed)}\nJob=\n`;
     if (command.includes("SHOW GLOBAL STATUS"))
-      return seen.is === "up"
-        ? [view(seen, this.vitals[member]), view(seen, this.vitals[member])].join("---\n")
+      return observed.is === "up"
+        ? [view(observed, this.vitals[member]), view(observed, this.vitals[member])].join("---\n")
         : "ERROR 2002 (HY000): Can't connect\n";
     if (command.includes("sst_in_progress")) return "";
     if (command.includes("dpkg-query")) return "1:10.11.19-0+deb12u1\n";
@@ -167,10 +167,16 @@ export class Terminal {
   }
 }
 
-const unit = (seen: Sight): string =>
-  seen.is === "up" ? "active" : seen.is === "starting" ? "activating" : "held" in seen ? "inactive" : "failed";
+const unit = (observed: Status): string =>
+  observed.is === "up"
+    ? "active"
+    : observed.is === "starting"
+      ? "activating"
+      : "held" in observed
+        ? "inactive"
+        : "failed";
 
-const view = ({ primary, state, size, uuid }: Sight & { is: "up" }, more: Record<string, number> = {}): string =>
+const view = ({ primary, state, size, uuid }: Status & { is: "up" }, more: Record<string, number> = {}): string =>
   `${Object.entries({
     cluster_status: primary ? "Primary" : "non-Primary",
     cluster_size: size,

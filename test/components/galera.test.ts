@@ -9,7 +9,7 @@ import { golden } from "../support/goldens";
 import type { GaleraCluster } from "../../components";
 import { connectionStrings } from "../../components/galera";
 import { publicKeyOf } from "../../components/keys";
-import { trustedBy } from "../../components/outputs";
+import { caBundleOf } from "../../components/outputs";
 import * as sshpk from "sshpk";
 import { answerOf, galera, privateKey, program, settled, type Registered } from "./program";
 
@@ -429,7 +429,7 @@ describe("GaleraCluster", () => {
     deepEqual(of(registered, "Cluster")[0]!.inputs.authorities, ["2", "1"]);
     deepEqual(await settled<unknown>(result.caCertificate), { value: "the authority", secret: false });
     const authority = { certificate: "first", key: "its key", trusted: [{ certificate: "second", key: "its key" }] };
-    deepEqual(await settled(trustedBy({ authority: pulumi.secret(authority) } as never)), {
+    deepEqual(await settled(caBundleOf({ authority: pulumi.secret(authority) } as never)), {
       value: "first\nsecond",
       secret: false,
     });

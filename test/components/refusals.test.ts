@@ -2,8 +2,8 @@ import { deepEqual, rejects } from "node:assert/strict";
 import { inspect } from "node:util";
 import * as pulumi from "@pulumi/pulumi";
 import type { GaleraClusterArgs } from "../../components";
-import { refuseWrong } from "../../components/galera";
-import { refuse } from "../../components/rules";
+import { validateGaleraArguments } from "../../components/galera";
+import { validateEachArgument } from "../../components/rules";
 import { galera, least, privateKey, program, settled } from "./program";
 
 const { access } = least;
@@ -141,7 +141,7 @@ describe("arguments that are wrong", () => {
 
   it("are looked at when they are known, and then shown nowhere: they may be secret", async () => {
     const later = (change: object) =>
-      settled(pulumi.all(refuse("orders", { ...least, ...change }, ["members"], ["vendor"])));
+      settled(pulumi.all(validateEachArgument("orders", { ...least, ...change }, ["members"], ["vendor"])));
     for (const [change, text] of [
       [{ flavor: pulumi.secret("") }, "flavor must be the name of a flavor"],
       [{ volume: { size: Promise.resolve(0) } }, "volume.size must be a whole number of GiB, at least 1"],
@@ -160,7 +160,7 @@ describe("arguments that are wrong", () => {
 
   it("are looked at together once all of them are known", async () => {
     const later = (change: Partial<GaleraClusterArgs>) =>
-      settled(pulumi.all(refuseWrong("orders", { ...least, ...change })));
+      settled(pulumi.all(validateGaleraArguments("orders", { ...least, ...change })));
     for (const change of [
       { gcacheSize: pulumi.secret("6G") },
       { volume: { size: pulumi.output(10) }, gcacheSize: "6G" },

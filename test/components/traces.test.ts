@@ -1,5 +1,5 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
-import { withShortTraces } from "../../components/traces";
+import { withShortTraces } from "../../components/stackTraces";
 
 describe("stack traces, while resources are registered", () => {
   const linesOf = ({ stack = "" }: Error) => stack.split("\n").filter((line) => line.startsWith("    at ")).length;

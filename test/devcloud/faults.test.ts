@@ -2,12 +2,12 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { existsSync, statSync } from "node:fs";
 import type { ExecaError } from "execa";
 import {
-  cutNetwork,
+  blockTraffic,
   fillDisk,
   freeze,
-  front,
-  hinderBoots,
-  mendNetwork,
+  startApiProxy,
+  delayBoots,
+  unblockTraffic,
   powerCut,
   powerOn,
   startService,
@@ -137,18 +137,18 @@ describe("faults", function () {
     };
     await servers.open({ protocol: "udp", port_range_min: 7777, port_range_max: 7777 });
     await until("the rule to hold", async () => (await heard("left", "right")) === "word");
-    await cutNetwork(["right"], ["left"]);
+    await blockTraffic(["right"], ["left"]);
     deepEqual([await heard("left", "right"), await heard("right", "left")], ["nothing", "word"]);
-    await mendNetwork(["right"], ["left"]);
+    await unblockTraffic(["right"], ["left"]);
     equal(await heard("left", "right"), "word");
   });
 
   it("makes a boot slow, or endless", async () => {
-    await hinderBoots("never");
+    await delayBoots("never");
     await servers.act("right", { reboot: { type: "HARD" } });
     await servers.settled("right", "ACTIVE");
     await rejects(until("SSH", () => servers.ssh("right", "hostname"), 15));
-    await hinderBoots(8);
+    await delayBoots(8);
     await servers.act("right", { reboot: { type: "HARD" } });
     await until("SSH", () => servers.ssh("right", "hostname"), 40);
     ok(
@@ -156,11 +156,11 @@ describe("faults", function () {
         Number(await servers.ssh("right", "systemctl show -P UserspaceTimestampMonotonic")) >
         8e6,
     );
-    await hinderBoots(0);
+    await delayBoots(0);
   });
 
   it("stops a service and starts it again; no other is touched", async () => {
-    const proxy = await front();
+    const proxy = await startApiProxy();
     const through = await Cloud.connect("devcloud", proxy.cloudsYaml);
     await stopService("cinder-api");
     await rejects(servers.cloud.get("block-storage", "/volumes"));
@@ -172,19 +172,19 @@ describe("faults", function () {
   });
 
   it("fails and delays requests by method, path and count", async () => {
-    const proxy = await front();
+    const proxy = await startApiProxy();
     try {
       const cloud = await Cloud.connect("devcloud", proxy.cloudsYaml);
       const list = () => cloud.get<{ servers: unknown[] }>("compute", "/servers");
-      proxy.interfere({ method: "GET", path: /^\/v2\.1\/servers$/, times: 2, answer: 503 });
+      proxy.injectFault({ method: "GET", path: /^\/v2\.1\/servers$/, times: 2, answer: 503 });
       await rejects(list(), /503/);
       await rejects(list(), /503/);
       equal((await list()).servers.length, 2);
-      proxy.interfere({ method: "GET", path: /servers/, times: 1, seconds: 2 });
+      proxy.injectFault({ method: "GET", path: /servers/, times: 1, seconds: 2 });
       const began = Date.now();
       await list();
       ok(Date.now() - began >= 2000);
-      proxy.interfere({ method: "GET", path: /servers/, times: 1, answer: "none" });
+      proxy.injectFault({ method: "GET", path: /servers/, times: 1, answer: "none" });
       await rejects(list(), /fetch failed/);
       ok(proxy.requests.includes("POST /v3/auth/tokens"));
       equal(statSync(proxy.cloudsYaml).mode & 0o077, 0);

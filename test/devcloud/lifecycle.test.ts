@@ -82,7 +82,7 @@ describe("devcloud's life", function () {
     await servers.create("one");
     const boot = () => servers.ssh("one", "systemctl show -P UserspaceTimestampMonotonic");
     const before = await boot();
-    const pids = (await status())!.services.flatMap(({ says }) => /pid (\d+)/.exec(says)?.[1] ?? []);
+    const pids = (await status())!.services.flatMap(({ description: says }) => /pid (\d+)/.exec(says)?.[1] ?? []);
     ok(pids.length > 15, `${pids.length}`);
     await exec(["kill", "-9", ...pids]);
     await up(quiet);

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import execa from "execa";
-import { cutNetwork, up } from "../../devcloud";
+import { blockTraffic, up } from "../../devcloud";
 import { inOrder } from "../support/inOrder";
 import { rootOnly, until } from "./cloud";
 import { Servers } from "./servers";
@@ -120,7 +120,7 @@ describe("networks", function () {
     };
     servers.ids["far"] = (await servers.cloud.post<{ server: Made }>("compute", "/servers", { server: far })).server.id;
     await servers.settled("far", "ACTIVE");
-    await rejects(cutNetwork(["inner"], ["far"]), /inner and far share no network/);
+    await rejects(blockTraffic(["inner"], ["far"]), /inner and far share no network/);
   });
 
   const make = async (what: string, wanted: object): Promise<string> =>

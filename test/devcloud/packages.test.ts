@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readFileSync, rmSync, statSync, writeFileSync }
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { serveCassandra, up } from "../../devcloud";
-import { serve, served } from "../../devcloud/packages";
+import { publishRepository, packageServer } from "../../devcloud/packages";
 import { releases } from "../../tools/cassandra";
 import { mavenOnly } from "../support/maven";
 import { rootOnly } from "./cloud";
@@ -20,10 +20,10 @@ describe("what a devcloud serves", () => {
     const folder = join(scratch, "repository");
     mkdirSync(join(folder, "dists/50x"), { recursive: true });
     const signed = "dists/50x/InRelease";
-    const copy = join(scratch, "state", served.folder, "thing", signed);
+    const copy = join(scratch, "state", packageServer.folder, "thing", signed);
     const laid = async (text: string) => {
       writeFileSync(join(folder, signed), text);
-      const { address } = await serve(join(scratch, "state"), "thing", { folder, key: "" });
+      const { address } = await publishRepository(join(scratch, "state"), "thing", { folder, key: "" });
       equal(address, "http://packages.devcloud.internal/thing");
       equal(readFileSync(copy, "utf8"), text);
       return statSync(copy).ino;

@@ -1,6 +1,6 @@
 import { deepEqual } from "node:assert/strict";
-import { lacking, requireKernel } from "../../devcloud/requirements";
-import { controlPlaneTree } from "../../devcloud/tree";
+import { findMissingFeatures, requireKernelFeatures } from "../../devcloud/requirements";
+import { buildControlPlaneRootfs } from "../../devcloud/rootfs";
 import { rootOnly } from "./cloud";
 
 describe("what a devcloud requires", function () {
@@ -10,13 +10,13 @@ describe("what a devcloud requires", function () {
   });
 
   it("finds it in the kernel of this machine", async () => {
-    await requireKernel();
-    await requireKernel(await controlPlaneTree(() => undefined));
+    await requireKernelFeatures();
+    await requireKernelFeatures(await buildControlPlaneRootfs(() => undefined));
   });
 
   it("names what a kernel lacks, and tries the rest", async () => {
     deepEqual(
-      await lacking({
+      await findMissingFeatures({
         bridges: "ip link add bridge0 type bridge",
         flight: "ip link add wings type bird",
         depth: "exit 3",

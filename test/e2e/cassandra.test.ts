@@ -1,15 +1,15 @@
 import { match } from "node:assert/strict";
-import { CassandraTrial } from "../lives/cassandra/trial";
+import { CassandraFixture } from "../harness/cassandra/fixture";
 import { endToEnd } from "./scenario";
-import { shortenWaits } from "../lives/cassandra/waits";
+import { shortenWaits } from "../harness/cassandra/waits";
 
 const members = ["events-1", "events-2", "events-3"];
 
 describe("a Cassandra cluster, end to end", function () {
-  const trial = new CassandraTrial(this);
+  const fixture = new CassandraFixture(this);
   before(shortenWaits);
 
-  endToEnd(trial, {
+  endToEnd(fixture, {
     members,
     grow: { config: { members: 4 }, preview: /join events-4; .*tidy events-1/, adds: ["events-4"], killAfter: "join" },
     shrink: { config: { members: 3 }, preview: /leave events-4; verify/ },
@@ -19,7 +19,7 @@ describe("a Cassandra cluster, end to end", function () {
       preview: /(restart events-\d; ){3}verify/,
       async assertApplied() {
         for (const name of members)
-          match(await trial.runOn(name, "nodetool getconcurrency MutationStage"), /^MutationStage .* 24$/m, name);
+          match(await fixture.runOn(name, "nodetool getconcurrency MutationStage"), /^MutationStage .* 24$/m, name);
       },
     },
   });

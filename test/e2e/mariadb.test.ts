@@ -1,6 +1,6 @@
-import { GaleraTrial } from "../lives/galera/trial";
+import { GaleraFixture } from "../harness/galera/fixture";
 import { galeraEndToEnd } from "./galera";
 
 describe("a MariaDB Galera cluster, end to end", function () {
-  galeraEndToEnd(new GaleraTrial(this));
+  galeraEndToEnd(new GaleraFixture(this));
 });

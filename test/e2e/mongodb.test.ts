@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { MongoDbTrial } from "../lives/mongodb/trial";
+import { MongoDbFixture } from "../harness/mongodb/fixture";
 import { endToEnd } from "./scenario";
 
 const setOf = (name: string) => [1, 2, 3].map((number) => `catalog-${name}-${number}`);
@@ -7,10 +7,10 @@ const setOf = (name: string) => [1, 2, 3].map((number) => `catalog-${name}-${num
 const shard = { "setParameter.orphanCleanupDelaySecs": 1 };
 
 describe("a MongoDB cluster, end to end", function () {
-  const trial = new MongoDbTrial(this);
-  before(() => trial.want({ configuration: JSON.stringify({ shard }) }));
+  const fixture = new MongoDbFixture(this);
+  before(() => fixture.setConfig({ configuration: JSON.stringify({ shard }) }));
 
-  endToEnd(trial, {
+  endToEnd(fixture, {
     members: [...setOf("config"), ...setOf("1"), "catalog-router-1"],
     grow: {
       config: { shards: 2 },
@@ -21,7 +21,7 @@ describe("a MongoDB cluster, end to end", function () {
     // The balancer leaves so small a collection where it is, and the shrink must have data to move.
     async afterGrow() {
       const move = { moveChunk: "written.sharded", find: { _id: 2 }, to: "catalog-2" };
-      await trial.asClient((driver) => driver.db("admin").command(move));
+      await fixture.asClient((driver) => driver.db("admin").command(move));
     },
     shrink: { config: { shards: 1 }, preview: /drain catalog-2-/ },
     lost: "catalog-1-1",
@@ -30,7 +30,7 @@ describe("a MongoDB cluster, end to end", function () {
       preview: /(restart catalog-1-\d[^;]*; ){3}resume/,
       async assertApplied() {
         const limit = "db.serverCmdLineOpts().parsed.net.maxIncomingConnections";
-        for (const name of setOf("1")) equal(await trial.said(name, limit), "500", name);
+        for (const name of setOf("1")) equal(await fixture.said(name, limit), "500", name);
       },
     },
   });

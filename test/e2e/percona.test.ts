@@ -1,6 +1,6 @@
-import { PerconaTrial } from "../lives/galera/percona";
+import { PerconaFixture } from "../harness/galera/percona";
 import { galeraEndToEnd } from "./galera";
 
 describe("a cluster of Percona's stand-in, end to end", function () {
-  galeraEndToEnd(new PerconaTrial(this, "8.4"));
+  galeraEndToEnd(new PerconaFixture(this, "8.4"));
 });

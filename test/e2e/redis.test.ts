@@ -1,14 +1,14 @@
 import { equal, match } from "node:assert/strict";
-import { named, RedisTrial } from "../lives/redis/trial";
+import { named, RedisFixture } from "../harness/redis/fixture";
 import { endToEnd } from "./scenario";
 
 const members = named(3, 1);
 const keys = 60_000;
 
 describe("a Redis cluster, end to end", function () {
-  const trial = new RedisTrial(this);
+  const fixture = new RedisFixture(this);
 
-  endToEnd(trial, {
+  endToEnd(fixture, {
     members,
     grow: {
       config: { shards: 4 },
@@ -16,7 +16,7 @@ describe("a Redis cluster, end to end", function () {
       adds: ["sessions-4-1", "sessions-4-2"],
       killAfter: "move",
     },
-    afterGrow: () => trial.fill(keys),
+    afterGrow: () => fixture.fill(keys),
     shrink: { config: { shards: 3 }, preview: /move sessions-4-1 .*leave sessions-4-2; leave sessions-4-1/ },
     // A replica. Replication is asynchronous, so Redis itself may lose the last writes of a lost primary.
     lost: "sessions-2-2",
@@ -25,8 +25,8 @@ describe("a Redis cluster, end to end", function () {
       preview: /restart \S+; promote .*restart /,
       async assertApplied() {
         for (const name of members)
-          match(await trial.runOn(name, "cat /proc/$(pgrep -ox redis-server)/task/*/comm"), /^io_thd_1$/m, name);
-        equal(await trial.countFilled(keys), keys);
+          match(await fixture.runOn(name, "cat /proc/$(pgrep -ox redis-server)/task/*/comm"), /^io_thd_1$/m, name);
+        equal(await fixture.countFilled(keys), keys);
       },
     },
   });

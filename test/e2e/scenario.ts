@@ -1,9 +1,9 @@
 import { deepEqual, match } from "node:assert/strict";
-import type { Trial } from "../lives/trial";
+import type { Fixture } from "../harness/fixture";
 
 /** A change of the program's configuration. */
 interface Change {
-  config: Parameters<Trial["want"]>[0];
+  config: Parameters<Fixture["setConfig"]>[0];
   /** The steps that its preview must list. */
   preview: RegExp;
 }
@@ -24,29 +24,29 @@ export interface Scenario {
 }
 
 /** Defines the end-to-end tests of a datastore. A client writes throughout, and each test looks for all its rows. */
-export function endToEnd(trial: Trial, { members, grow, afterGrow, shrink, lost, setting }: Scenario): void {
+export function endToEnd(fixture: Fixture, { members, grow, afterGrow, shrink, lost, setting }: Scenario): void {
   async function assertHealthy(names: string[]): Promise<void> {
-    deepEqual(await trial.servers(), [...names].sort());
-    await trial.assertHealthy();
+    deepEqual(await fixture.servers(), [...names].sort());
+    await fixture.assertHealthy();
   }
 
   async function preview(change: Change): Promise<void> {
-    await trial.want(change.config);
-    match((await trial.previewed()).join("; "), change.preview);
+    await fixture.setConfig(change.config);
+    match((await fixture.previewed()).join("; "), change.preview);
   }
 
   it("is created, and a client starts to write", async () => {
-    await trial.up();
-    await trial.again();
+    await fixture.up();
+    await fixture.again();
     await assertHealthy(members);
-    await trial.write();
+    await fixture.write();
   });
 
   it("grows, although the first run is killed", async () => {
     await preview(grow);
-    await trial.during("grow, killed and run again", async () => {
-      await trial.killAfter(grow.killAfter);
-      await trial.up();
+    await fixture.during("grow, killed and run again", async () => {
+      await fixture.killAfter(grow.killAfter);
+      await fixture.up();
     });
     await assertHealthy([...members, ...grow.adds]);
     await afterGrow?.();
@@ -54,26 +54,26 @@ export function endToEnd(trial: Trial, { members, grow, afterGrow, shrink, lost,
 
   it("shrinks", async () => {
     await preview(shrink);
-    await trial.during("shrink", trial.up);
+    await fixture.during("shrink", fixture.up);
     await assertHealthy(members);
   });
 
   it("replaces a member whose server and volume are lost", async () => {
-    await trial.during("replace a lost member", async () => {
-      await trial.lose(lost);
-      match((await trial.stepsOfUp()).join("; "), new RegExp(`join ${lost}`));
+    await fixture.during("replace a lost member", async () => {
+      await fixture.lose(lost);
+      match((await fixture.stepsOfUp()).join("; "), new RegExp(`join ${lost}`));
     });
     await assertHealthy(members);
   });
 
   it("changes a setting with a rolling restart", async () => {
     await preview(setting);
-    await trial.during("change a setting", trial.up);
+    await fixture.during("change a setting", fixture.up);
     await setting.assertApplied();
     await assertHealthy(members);
   });
 
-  it("has lost no acknowledged write", () => trial.nothingLost());
+  it("has lost no acknowledged write", () => fixture.nothingLost());
 
-  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroy(), []));
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 }

@@ -1,24 +1,28 @@
 import { deepEqual, match } from "node:assert/strict";
-import { GaleraTrial } from "../lives/galera/trial";
+import { GaleraFixture } from "../harness/galera/fixture";
 
 describe("a short end-to-end test of a MariaDB Galera cluster", function () {
-  const trial = new GaleraTrial(this);
+  const fixture = new GaleraFixture(this);
 
   it("creates two members, and a client starts to write", async () => {
-    await trial.want({ members: 2, allowUnsafe: ["under-three-members", "even-members"], deletionProtection: false });
-    await trial.up();
-    await trial.whole(["orders-1", "orders-2"]);
-    await trial.write();
+    await fixture.setConfig({
+      members: 2,
+      allowUnsafe: ["under-three-members", "even-members"],
+      deletionProtection: false,
+    });
+    await fixture.up();
+    await fixture.whole(["orders-1", "orders-2"]);
+    await fixture.write();
   });
 
   it("shrinks to one member", async () => {
-    await trial.want({ members: 1 });
-    await trial.during("shrink 2 to 1", async () => match((await trial.stepsOfUp()).join("; "), /leave orders-2/));
-    deepEqual(await trial.servers(), ["orders-1"]);
-    await trial.assertHealthy();
+    await fixture.setConfig({ members: 1 });
+    await fixture.during("shrink 2 to 1", async () => match((await fixture.stepsOfUp()).join("; "), /leave orders-2/));
+    deepEqual(await fixture.servers(), ["orders-1"]);
+    await fixture.assertHealthy();
   });
 
-  it("has lost no acknowledged write", () => trial.nothingLost());
+  it("has lost no acknowledged write", () => fixture.nothingLost());
 
-  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroyUnprotected(), []));
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroyUnprotected(), []));
 });

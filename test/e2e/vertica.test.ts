@@ -1,12 +1,12 @@
 import { deepEqual } from "node:assert/strict";
-import { VerticaTrial } from "../lives/vertica/trial";
+import { VerticaFixture } from "../harness/vertica/fixture";
 import { endToEnd } from "./scenario";
 
 describe("a cluster of Vertica's stand-in, end to end", function () {
-  const trial = new VerticaTrial(this);
-  before(() => trial.wantLicense());
+  const fixture = new VerticaFixture(this);
+  before(() => fixture.wantLicense());
 
-  endToEnd(trial, {
+  endToEnd(fixture, {
     members: ["warehouse-1", "warehouse-2", "warehouse-3"],
     grow: {
       config: { members: 4 },
@@ -22,7 +22,7 @@ describe("a cluster of Vertica's stand-in, end to end", function () {
       async assertApplied() {
         const query =
           "SELECT current_value FROM configuration_parameters WHERE parameter_name = 'HTTPServerPortOffset'";
-        deepEqual(await trial.column(query), ["3011"]);
+        deepEqual(await fixture.column(query), ["3011"]);
       },
     },
   });

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { guestImage } from "../../devcloud/image";
-import { mirror } from "../../devcloud/mirror";
+import { detectMirror } from "../../devcloud/mirror";
 import { cassandraRepository, releases } from "../../tools/cassandra";
 import { Debian } from "../support/debian";
 import { inOrder } from "../support/inOrder";
@@ -20,7 +20,7 @@ describe("the package `cassandra` in a Debian 12", function () {
     const { folder, key, suite } = await cassandraRepository("5.0", console.log);
     debian = await Debian.open(await guestImage("debian-12", console.log), folder);
     await debian.run("install -d /etc/apt/keyrings; cat >/etc/apt/keyrings/cassandra.asc", key);
-    await debian.run("cat >/etc/apt/apt.conf.d/90fetching", (await mirror()).fetching.join("\n"));
+    await debian.run("cat >/etc/apt/apt.conf.d/90fetching", (await detectMirror()).fetching.join("\n"));
     const source = `deb [signed-by=/etc/apt/keyrings/cassandra.asc] file:/srv ${suite} main`;
     await debian.run(`echo '${source}' >/etc/apt/sources.list.d/cassandra.list`);
     await debian.fetch(`apt-get -q update && ${apt} --download-only cassandra=${old}`);

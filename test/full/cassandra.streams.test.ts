@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { CassandraTrial } from "../lives/cassandra/trial";
-import { until } from "../lives/trial";
+import { CassandraFixture } from "../harness/cassandra/fixture";
+import { until } from "../harness/fixture";
 
 const three = ["events-1", "events-2", "events-3"];
 const four = [...three, "events-4"];
@@ -11,89 +11,90 @@ const slow = { stream_throughput_outbound: "1MiB/s", entire_sstable_stream_throu
 // events-1 and events-4 share a rack, so the ballast moves between these two. The keyspace `single` has one copy of each
 // row: its streams to and from the other racks end at once, and no other member hides a row that was left out.
 describe("a Cassandra cluster whose streams break in the middle, on real guests", function () {
-  const trial = new CassandraTrial(this);
+  const fixture = new CassandraFixture(this);
   let singles = 0;
 
   async function writeSingles(): Promise<void> {
-    await trial.fill("single", { copies: 1, first: singles, rows: 200, bytes: 10 });
+    await fixture.fill("single", { copies: 1, first: singles, rows: 200, bytes: 10 });
     singles += 200;
   }
-  const countSingles = () => trial.count("single");
+  const countSingles = () => fixture.count("single");
 
   /** Runs `pulumi up`, and kills the server of `victim` once `mover` has streamed 5 MB. What the run says then. */
   async function breakStream(mover: string, victim: string): Promise<string> {
     const isUnderWay = async () => {
-      const streams = await trial.cluster.guest(mover).look("sleep 4; nodetool netstats");
+      const streams = await fixture.cluster.guest(mover).probe("sleep 4; nodetool netstats");
       return [...streams.matchAll(/Already .*, (\d+) bytes total/g)].some(([, bytes]) => Number(bytes) > 5e6);
     };
     const crash = async () => {
       await until(`${mover} to stream`, isUnderWay, 1200);
-      await trial.cluster.guest(victim).look("systemctl kill -s KILL cassandra");
+      await fixture.cluster.guest(victim).probe("systemctl kill -s KILL cassandra");
     };
-    const [said] = await Promise.all([trial.refused(["up", "--yes", "--skip-preview"]), crash()]);
-    const isBack = async () => (await trial.cluster.guest(victim).look("systemctl is-active cassandra")) === "active\n";
+    const [said] = await Promise.all([fixture.refused(["up", "--yes", "--skip-preview"]), crash()]);
+    const isBack = async () =>
+      (await fixture.cluster.guest(victim).probe("systemctl is-active cassandra")) === "active\n";
     await until(`systemd to start ${victim} again`, isBack, 300);
     return said;
   }
 
   it("is created, and filled", async () => {
-    await trial.want({ configuration: { ...slow, write_request_timeout: "10s" } });
-    await trial.up();
-    await trial.whole(three);
-    await trial.fill("ballast", { rows: ballast });
+    await fixture.setConfig({ configuration: { ...slow, write_request_timeout: "10s" } });
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.fill("ballast", { rows: ballast });
     await writeSingles();
-    await trial.write();
+    await fixture.write();
   });
 
   it("grows with the next run, after the member that gave the rows crashed", async () => {
-    await trial.want({ members: 4 });
-    await trial.during(
+    await fixture.setConfig({ members: 4 });
+    await fixture.during(
       "grow 3 to 4, the giver killed",
       async () => {
         match(await breakStream("events-1", "events-1"), /events-4 did not get all its rows.*Run `pulumi up` again/);
-        match((await trial.up()).stdout, /\d+ MiB streamed/);
+        match((await fixture.up()).stdout, /\d+ MiB streamed/);
       },
       { within: 300 },
     );
-    await trial.whole(four);
+    await fixture.whole(four);
     equal(await countSingles(), singles);
   });
 
   it("keeps a member that crashed while it left, which then takes writes again", async () => {
-    await trial.want({ members: 3 });
+    await fixture.setConfig({ members: 3 });
     match(await breakStream("events-4", "events-4"), /events-4 could not hand over its rows/);
-    await trial.settled();
+    await fixture.settled();
     await writeSingles();
   });
 
   it("shrinks with these writes too, and though the member that took the rows crashed", async () => {
-    await trial.during(
+    await fixture.during(
       "shrink 4 to 3, the taker killed",
       async () => {
         match(await breakStream("events-4", "events-1"), /events-4 could not hand over its rows/);
-        await trial.up();
+        await fixture.up();
       },
       { within: 300 },
     );
-    deepEqual(await trial.servers(), three);
-    await trial.whole(three);
+    deepEqual(await fixture.servers(), three);
+    await fixture.whole(three);
     equal(await countSingles(), singles);
   });
 
   it("replaces a lost member with the next run, after a member that gave the rows crashed", async () => {
-    await trial.asClient((driver) => driver.execute("DROP KEYSPACE single"));
-    await trial.during(
+    await fixture.asClient((driver) => driver.execute("DROP KEYSPACE single"));
+    await fixture.during(
       "a lost member, a giver killed",
       async () => {
-        await trial.lose("events-3");
+        await fixture.lose("events-3");
         match(await breakStream("events-1", "events-1"), /events-3 did not get all its rows/);
-        await trial.up();
+        await fixture.up();
       },
       { within: 300 },
     );
-    await trial.whole(three);
-    await trial.nothingToDo();
+    await fixture.whole(three);
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

@@ -1,57 +1,57 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { CassandraTrial } from "../lives/cassandra/trial";
-import { createImage } from "../lives/image";
+import { CassandraFixture } from "../harness/cassandra/fixture";
+import { createImage } from "../harness/image";
 
 const three = ["events-1", "events-2", "events-3"];
 const image = "debian-12-again";
 
 describe("a Cassandra cluster that gets another major version and image, on real guests", function () {
-  const trial = new CassandraTrial(this);
+  const fixture = new CassandraFixture(this);
   const majors = () =>
     Promise.all(
-      three.map(async (name) => /\d+\.\d+/.exec(await trial.cluster.guest(name).look("nodetool version"))?.[0]),
+      three.map(async (name) => /\d+\.\d+/.exec(await fixture.cluster.guest(name).probe("nodetool version"))?.[0]),
     );
 
   it("is created with 4.1, and written to", async () => {
-    await trial.takePackagesOf("4.1");
-    await trial.want({ version: "4.1" });
-    await trial.up();
-    await trial.whole(three);
+    await fixture.takePackagesOf("4.1");
+    await fixture.setConfig({ version: "4.1" });
+    await fixture.up();
+    await fixture.whole(three);
     deepEqual(await majors(), ["4.1", "4.1", "4.1"]);
-    await trial.write();
+    await fixture.write();
   });
 
   it("does not grow and change its version in one run", async () => {
     // Debian 13 has no Java on which 5.0 runs.
     await createImage(image);
-    await trial.takePackagesOf("5.0");
-    await trial.want({ version: "5.0", image, members: 4 });
-    match(await trial.refused(["preview"]), /rows move only between members of one major version/);
-    await trial.want({ members: 3 });
+    await fixture.takePackagesOf("5.0");
+    await fixture.setConfig({ version: "5.0", image, members: 4 });
+    match(await fixture.refused(["preview"]), /rows move only between members of one major version/);
+    await fixture.setConfig({ members: 3 });
   });
 
   it("gets 5.0 one member after another, and then its files, though the run is killed twice", async () => {
     match(
-      (await trial.previewed()).join("; "),
+      (await fixture.previewed()).join("; "),
       /rebuild events-1 \(.*4\.1 to 5\.0\).*start events-3; upgrade events-1/,
     );
-    await trial.during("4.1 to 5.0, killed twice", async () => {
-      equal(await trial.cutAt(["start"], "kill -9 of the CLI", 5000), "start");
-      equal(await trial.cutAt(["upgrade"], "kill -9 of the CLI", 0), "upgrade");
-      match((await trial.up()).stdout, /upgrade events-3 \(files of 5\.0\)/);
+    await fixture.during("4.1 to 5.0, killed twice", async () => {
+      equal(await fixture.cutAt(["start"], "kill -9 of the CLI", 5000), "start");
+      equal(await fixture.cutAt(["upgrade"], "kill -9 of the CLI", 0), "upgrade");
+      match((await fixture.up()).stdout, /upgrade events-3 \(files of 5\.0\)/);
     });
-    await trial.whole(three);
+    await fixture.whole(three);
     deepEqual(await majors(), ["5.0", "5.0", "5.0"]);
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("does not go back", async () => {
-    await trial.want({ version: "4.1", image: "debian-12" });
-    match(await trial.refused(["preview"]), /data that a later version has opened are opened by no older one/);
-    await trial.want({ version: "5.0", image });
+    await fixture.setConfig({ version: "4.1", image: "debian-12" });
+    match(await fixture.refused(["preview"]), /data that a later version has opened are opened by no older one/);
+    await fixture.setConfig({ version: "5.0", image });
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 
-  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroy(), []));
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

@@ -1,20 +1,20 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { exec } from "../../devcloud";
 import { releases } from "../../tools/cassandra";
-import { CassandraTrial } from "../lives/cassandra/trial";
-import { today } from "../lives/cuts";
-import { until } from "../lives/trial";
-import { shortenWaits } from "../lives/cassandra/waits";
-import { createImage } from "../lives/image";
+import { CassandraFixture } from "../harness/cassandra/fixture";
+import { today } from "../harness/interruptions";
+import { until } from "../harness/fixture";
+import { shortenWaits } from "../harness/cassandra/waits";
+import { createImage } from "../harness/image";
 
 const [old, next] = releases;
 const three = ["events-1", "events-2", "events-3"];
 const image = "debian-12-again";
 
 describe("a Cassandra cluster in two zones whose servers change, on real guests", function () {
-  const trial = new CassandraTrial(this);
+  const fixture = new CassandraFixture(this);
   before(shortenWaits);
-  const on = (name: string, command: string) => trial.cluster.guest(name).look(command);
+  const on = (name: string, command: string) => fixture.cluster.guest(name).probe(command);
   const releasesThatRun = () =>
     Promise.all(three.map(async (name) => /[\d.]+$/m.exec(await on(name, "nodetool version"))?.[0]));
 
@@ -29,49 +29,49 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
         async () => (await on(name, "systemctl is-active go-back || true")) !== "active\n",
         900,
       );
-    await trial.whole(three);
+    await fixture.whole(three);
   }
 
   it("is created, though Cassandra deals tokens for three copies to no ring of two racks", async () => {
-    await trial.want({ zones: ["az1", "az2"] });
-    await trial.up();
-    await trial.whole(three);
+    await fixture.setConfig({ zones: ["az1", "az2"] });
+    await fixture.up();
+    await fixture.whole(three);
     match(await on("events-2", "nodetool status | grep -c az1"), /^2$/m);
     match(await on("events-2", "nodetool getconcurrency RequestResponseStage"), /^RequestResponseStage +0 +2$/m);
-    await trial.nothingToDo();
-    await trial.fill("ballast", { rows: 200 });
+    await fixture.nothingToDo();
+    await fixture.fill("ballast", { rows: 200 });
   });
 
   it(`goes from ${old} to ${next}, one member after another, though the run is killed`, async () => {
     await goBack();
     deepEqual(await releasesThatRun(), [old, old, old]);
-    await trial.write();
-    await trial.want({ upgradeTrigger: "once" });
-    deepEqual((await trial.previewed()).slice(0, -1).sort(), [
+    await fixture.write();
+    await fixture.setConfig({ upgradeTrigger: "once" });
+    deepEqual((await fixture.previewed()).slice(0, -1).sort(), [
       `configure ${three.join(" ")} (upgradeTrigger at a restart)`,
       ...three.map((name) => `restart ${name}`),
     ]);
-    await trial.during("another release, killed", () => trial.cutAndUp("restart", "kill -9 of the CLI", 15_000));
-    await trial.whole(three);
+    await fixture.during("another release, killed", () => fixture.cutAndUp("restart", "kill -9 of the CLI", 15_000));
+    await fixture.whole(three);
     deepEqual(await releasesThatRun(), [next, next, next]);
     for (const name of three) match(await on(name, "apt-mark showhold"), /^cassandra$/m);
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("gives the member that `replace` names a volume of another type, and its rows again", async () => {
-    await trial.want({ volumeType: "fast", replace: ["events-2"] });
-    match((await trial.previewed()).join("; "), /repair events-\d; repair events-\d; join events-2 \(gets all rows/);
-    await trial.during("another volume type", () => trial.up());
-    await trial.whole(three);
-    equal((await trial.whereabouts()).types["events-2"], "fast");
-    equal(await trial.count("ballast"), 200);
+    await fixture.setConfig({ volumeType: "fast", replace: ["events-2"] });
+    match((await fixture.previewed()).join("; "), /repair events-\d; repair events-\d; join events-2 \(gets all rows/);
+    await fixture.during("another volume type", () => fixture.up());
+    await fixture.whole(three);
+    equal((await fixture.whereabouts()).types["events-2"], "fast");
+    equal(await fixture.count("ballast"), 200);
   });
 
   it(`gets another flavor, though a resize is cut by ${today.kind("resize", 20)}`, async () => {
-    await trial.want({ flavor: "m1.medium" });
-    const change = () => trial.cutAndUp("resize", today.kind("resize", 20), 15_000);
-    await trial.during("another flavor, cut", change, { within: 120 });
-    await trial.whole(three);
+    await fixture.setConfig({ flavor: "m1.medium" });
+    const change = () => fixture.cutAndUp("resize", today.kind("resize", 20), 15_000);
+    await fixture.during("another flavor, cut", change, { within: 120 });
+    await fixture.whole(three);
     const servers = await exec([
       "openstack",
       "--os-cloud",
@@ -89,15 +89,15 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
   it("gets another image, though the run is killed in a rebuild", async () => {
     await createImage(image);
     for (const name of three) await on(name, "touch /root/former-disk");
-    await trial.want({ image });
-    const change = () => trial.cutAndUp("rebuild", "kill -9 of the CLI", 15_000);
-    await trial.during("another image, killed", change, { within: 120 });
-    await trial.whole(three);
+    await fixture.setConfig({ image });
+    const change = () => fixture.cutAndUp("rebuild", "kill -9 of the CLI", 15_000);
+    await fixture.during("another image, killed", change, { within: 120 });
+    await fixture.whole(three);
     for (const name of three) equal(await on(name, "find /root -name former-disk"), "");
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 
-  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await trial.destroy(), []));
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

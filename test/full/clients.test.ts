@@ -330,11 +330,11 @@ describe("docs/clients.md", function () {
     /** Others know sooner than a member itself that it was away. */
     const isIn = () =>
       until("orders-1 to be in again", async () => {
-        const seen = [
+        const observed = [
           await status("orders-3", "wsrep_cluster_size"),
           await status("orders-1", "wsrep_local_state_comment"),
         ].join("");
-        return /size\t3\n.*\tSynced/.test(seen) || seen;
+        return /size\t3\n.*\tSynced/.test(observed) || observed;
       });
     const failures = {
       hangs: {

@@ -1,6 +1,6 @@
-import type { Kind } from "../lives/cuts";
-import { life as ofGalera } from "../lives/galera/life";
-import { life as ofRedis } from "../lives/redis/life";
+import type { Kind } from "../harness/interruptions";
+import { life as ofGalera } from "../harness/galera/lifecycle";
+import { life as ofRedis } from "../harness/redis/lifecycle";
 
 const after = (place: number) => [0, 200, 700, 2000][place % 4]!;
 

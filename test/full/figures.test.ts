@@ -1,7 +1,7 @@
 import { ok } from "node:assert/strict";
 import { down, status, up } from "../../devcloud";
 import { guestImage, images } from "../../devcloud/image";
-import { controlPlaneTree } from "../../devcloud/tree";
+import { buildControlPlaneRootfs } from "../../devcloud/rootfs";
 import { inOrder } from "../support/inOrder";
 import { rootOnly } from "../devcloud/cloud";
 import { Servers } from "../devcloud/servers";
@@ -18,7 +18,7 @@ describe("a devcloud's figures", function () {
   before(async function () {
     rootOnly(this);
     await Promise.all([
-      controlPlaneTree(() => undefined),
+      buildControlPlaneRootfs(() => undefined),
       ...Object.keys(images).map((name) => guestImage(name, () => undefined)),
     ]);
     await down(() => undefined);

@@ -1,3 +1,3 @@
-import { chapter } from "../lives/galera/life";
+import { chapter } from "../harness/galera/lifecycle";
 
 chapter("other sizes, cut");

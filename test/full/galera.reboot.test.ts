@@ -1,27 +1,27 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { freeze, powerCut, powerOn, thaw } from "../../devcloud";
-import { PerconaTrial } from "../lives/galera/percona";
-import { Reboots } from "../lives/galera/reboots";
-import { GaleraTrial } from "../lives/galera/trial";
-import { until } from "../lives/trial";
+import { PerconaFixture } from "../harness/galera/percona";
+import { Reboots } from "../harness/galera/reboots";
+import { GaleraFixture } from "../harness/galera/fixture";
+import { until } from "../harness/fixture";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 const promiseFile = "/var/lib/datastore/.promise";
 const pauseFile = "/etc/datastores/galera/paused";
 
-function isCreated(trial: GaleraTrial): void {
+function isCreated(fixture: GaleraFixture): void {
   it("is created, and written to", async () => {
-    await trial.up();
-    await trial.whole(three);
-    await trial.write();
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.write();
   });
 }
 
 describe("a Galera cluster whose members reboot, on real guests", function () {
-  const trial = new GaleraTrial(this);
-  const reboots = new Reboots(trial);
+  const fixture = new GaleraFixture(this);
+  const reboots = new Reboots(fixture);
   const untilSize = (name: string, size: number) =>
-    until(`${name} to count ${size}`, async () => (await trial.wsrep(name)).wsrep_cluster_size === String(size));
+    until(`${name} to count ${size}`, async () => (await fixture.wsrep(name)).wsrep_cluster_size === String(size));
   const promises = () => reboots.onAll(`cat ${promiseFile} 2>/dev/null || true`);
   const outage = { within: 900, patience: 3 };
 
@@ -42,19 +42,19 @@ describe("a Galera cluster whose members reboot, on real guests", function () {
     return all[0]!.trim().split(" ")[1]!;
   }
 
-  before(() => trial.want({ rollout: { canary: true } }));
-  isCreated(trial);
+  before(() => fixture.setConfig({ rollout: { canary: true } }));
+  isCreated(fixture);
 
   it("gets a missing agent by a run that restarts nothing, also with a canary", async () => {
-    const before = await trial.starts();
+    const before = await fixture.starts();
     await reboots.onAll(`systemctl disable --quiet --now datastores-recovery
 rm -r /usr/local/lib/datastores/recovery /etc/datastores/galera /etc/systemd/system/{datastores-recovery.service,mariadb.service.d/recovery.conf}
 systemctl daemon-reload`);
-    const { stdout } = await trial.stack.pulumi(["up", "--yes", "--refresh", "--skip-preview"]);
+    const { stdout } = await fixture.stack.pulumi(["up", "--yes", "--refresh", "--skip-preview"]);
     match(stdout, /verify orders-1 orders-2 orders-3 \(switches automatic recovery on\)/);
     deepEqual(await reboots.onAll("systemctl is-active datastores-recovery"), ["active\n", "active\n", "active\n"]);
-    deepEqual(await trial.starts(), before);
-    await trial.nothingToDo();
+    deepEqual(await fixture.starts(), before);
+    await fixture.nothingToDo();
   });
 
   it("serves again after all members reboot at once", async () => {
@@ -69,7 +69,7 @@ systemctl daemon-reload`);
         await reboots.reboot([name]);
         if (name === "orders-3") break;
         await untilSize("orders-3", 2 - index);
-        await trial.untilItWrites();
+        await fixture.untilItWrites();
       }
       await reboots.untilBack(400);
     });
@@ -109,42 +109,42 @@ systemctl daemon-reload`);
         await reboots.untilLogged(`promised round .* to ${candidate}, which does not report`, others);
         await reboots.on(others[1]!, "galera_new_cluster || true");
         await reboots.staysDown(40, others);
-        for (const name of others) ok((await trial.told(name, "not started: this member promised", "-b")) > 0, name);
+        for (const name of others) ok((await fixture.told(name, "not started: this member promised", "-b")) > 0, name);
       } finally {
         await thaw([candidate]);
       }
-      await trial.again();
+      await fixture.again();
       await reboots.onAll("systemctl stop suspend 2>/dev/null || true");
-      await trial.untilItWrites();
+      await fixture.untilItWrites();
     };
-    await trial.during("the candidate is frozen", frozen, outage);
-    await trial.whole(three);
+    await fixture.during("the candidate is frozen", frozen, outage);
+    await fixture.whole(three);
     deepEqual(await reboots.bootstrapped(), [candidate]);
   });
 
   it("lets a run take over from open promises, and does not race it", async () => {
     const takenOver = async () => {
       const candidate = await openRound();
-      await trial.refresh();
-      const run = trial.up();
+      await fixture.refresh();
+      const run = fixture.up();
       const isLeased = async () =>
         (await reboots.on(candidate, "cat /run/datastores/lease 2>/dev/null || true")) !== "";
       await until("the run to take the lease", isLeased);
       await reboots.onAll("systemctl stop suspend 2>/dev/null || true");
       match((await run).stdout, new RegExp(`recover ${candidate}: done`));
     };
-    await trial.during("a run takes over", takenOver, outage);
-    await trial.whole(three);
+    await fixture.during("a run takes over", takenOver, outage);
+    await fixture.whole(three);
     deepEqual(await reboots.bootstrapped(), []);
     deepEqual(await promises(), ["", "", ""]);
   });
 
   it("serves again after all members reboot in the middle of a run, which the next run finishes", async () => {
-    await trial.want({ configuration: { max_connections: "222" }, rollout: { canary: false } });
+    await fixture.setConfig({ configuration: { max_connections: "222" }, rollout: { canary: false } });
     let run: Promise<unknown> | undefined;
     await reboots.recovers("all reboot during a run", async () => {
-      run = trial.stack.pulumi(["up", "--yes", "--skip-preview"], { reject: false });
-      const hasSetting = async () => (await trial.settings("orders-1", "max_connections")) === "222";
+      run = fixture.stack.pulumi(["up", "--yes", "--skip-preview"], { reject: false });
+      const hasSetting = async () => (await fixture.settings("orders-1", "max_connections")) === "222";
       await until("the run to configure a member", hasSetting);
       ok((await reboots.on("orders-1", "cat /run/datastores/lease")) !== "");
       await reboots.reboot();
@@ -152,63 +152,63 @@ systemctl daemon-reload`);
     });
     await run;
     equal((await reboots.bootstrapped()).length, 1);
-    await trial.up();
-    for (const name of three) equal(await trial.settings(name, "max_connections"), "222");
+    await fixture.up();
+    for (const name of three) equal(await fixture.settings(name, "max_connections"), "222");
   });
 
   it("stays down in maintenance, and a run that ends the maintenance starts it", async () => {
     const maintained = async () => {
-      await trial.want({ maintenance: true });
-      await trial.up();
+      await fixture.setConfig({ maintenance: true });
+      await fixture.up();
       await reboots.reboot();
       await reboots.untilBack();
       await reboots.untilLogged("cannot recover the cluster: .*maintenance");
       await reboots.staysDown(40);
       await reboots.onAll("systemctl stop mariadb");
-      await trial.want({ maintenance: false });
-      await trial.refresh();
-      await trial.up();
+      await fixture.setConfig({ maintenance: false });
+      await fixture.refresh();
+      await fixture.up();
     };
-    await trial.during("reboot in maintenance", maintained, outage);
-    await trial.whole(three);
+    await fixture.during("reboot in maintenance", maintained, outage);
+    await fixture.whole(three);
     deepEqual(await reboots.bootstrapped(), []);
     deepEqual(await reboots.onAll(`ls ${pauseFile} 2>/dev/null || true`), ["", "", ""]);
   });
 
   it("stays down while it is stopped", async () => {
     const stopped = async () => {
-      await trial.want({ state: "stopped" });
-      await trial.up();
+      await fixture.setConfig({ state: "stopped" });
+      await fixture.up();
       await reboots.reboot();
       await reboots.untilBack();
       await reboots.untilLogged("cannot recover the cluster: .*marked as stopped");
       await reboots.staysDown(30);
-      await trial.want({ state: "running" });
-      await trial.up();
+      await fixture.setConfig({ state: "running" });
+      await fixture.up();
     };
-    await trial.during("reboot while stopped", stopped, outage);
-    await trial.whole(three);
+    await fixture.during("reboot while stopped", stopped, outage);
+    await fixture.whole(three);
     deepEqual(await reboots.bootstrapped(), []);
   });
 
   for (const members of [2, 1])
     it(`serves again after a reboot once it has shrunk to ${members}`, async () => {
-      await trial.want({ members, allowUnsafe: ["under-three-members"] });
-      await trial.up();
-      await trial.whole(three.slice(0, members));
+      await fixture.setConfig({ members, allowUnsafe: ["under-three-members"] });
+      await fixture.up();
+      await fixture.whole(three.slice(0, members));
       await reboots.recoversFromRebootOfAll(`all of ${members} reboot`);
     });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });
 
 describe("a cluster of Percona XtraDB Cluster's stand-in whose members reboot, on real guests", function () {
-  const trial = new PerconaTrial(this, "8.4");
-  const reboots = new Reboots(trial);
+  const fixture = new PerconaFixture(this, "8.4");
+  const reboots = new Reboots(fixture);
 
-  isCreated(trial);
+  isCreated(fixture);
 
   it("serves again after all members reboot at once", () => reboots.recoversFromRebootOfAll("all reboot at once"));
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

@@ -1,43 +1,43 @@
 import { deepEqual, doesNotMatch, match, ok } from "node:assert/strict";
-import { GaleraTrial } from "../lives/galera/trial";
-import { takeForOlder } from "../lives/older";
+import { GaleraFixture } from "../harness/galera/fixture";
+import { takeForOlder } from "../harness/older";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
 describe("a Galera cluster that gets the newest release, on real guests", function () {
-  const trial = new GaleraTrial(this);
+  const fixture = new GaleraFixture(this);
   const installed = (name: string) =>
-    trial.cluster.guest(name).look("dpkg-query -W -f '${Version}\\n' mariadb-server mariadb-server-core galera-4");
+    fixture.cluster.guest(name).probe("dpkg-query -W -f '${Version}\\n' mariadb-server mariadb-server-core galera-4");
 
   it("is created with packages that apt takes for older ones, and written to", async () => {
-    await trial.up();
-    await trial.whole(three);
+    await fixture.up();
+    await fixture.whole(three);
     for (const name of three) {
-      await takeForOlder(trial.cluster.guest(name), ["mariadb", "libmariadb", "galera"]);
+      await takeForOlder(fixture.cluster.guest(name), ["mariadb", "libmariadb", "galera"]);
       match(await installed(name), /~old/);
     }
-    await trial.write();
+    await fixture.write();
   });
 
   it("gets it one member after another, and the writes that each misses come incrementally", async () => {
-    const [before, tablespaces] = [await trial.starts(), await trial.tablespaces()];
-    await trial.want({ upgradeTrigger: "once" });
-    deepEqual(await trial.previewed(), [
+    const [before, tablespaces] = [await fixture.starts(), await fixture.tablespaces()];
+    await fixture.setConfig({ upgradeTrigger: "once" });
+    deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (upgradeTrigger at a restart)`,
       ...three.map((name) => `restart ${name}`),
       `verify ${three.join(" ")}`,
     ]);
-    await trial.during("newest release", () => trial.up());
-    await trial.whole(three);
-    const now = await trial.starts();
+    await fixture.during("newest release", () => fixture.up());
+    await fixture.whole(three);
+    const now = await fixture.starts();
     for (const name of three) {
       ok(now[name] !== before[name], `${name} was not restarted`);
       doesNotMatch(await installed(name), /~old/);
-      match(await trial.cluster.guest(name).look("apt-mark showhold"), /^mariadb-server$/m);
+      match(await fixture.cluster.guest(name).probe("apt-mark showhold"), /^mariadb-server$/m);
     }
-    deepEqual(await trial.gotAllAnew(tablespaces), []);
-    await trial.nothingToDo();
+    deepEqual(await fixture.gotAllAnew(tablespaces), []);
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

@@ -1,12 +1,12 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { exec } from "../../devcloud";
-import { GaleraTrial } from "../lives/galera/trial";
-import { createImage } from "../lives/image";
+import { GaleraFixture } from "../harness/galera/fixture";
+import { createImage } from "../harness/image";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
 describe("a Galera cluster whose servers get another flavor, and another image, on real guests", function () {
-  const trial = new GaleraTrial(this);
+  const fixture = new GaleraFixture(this);
   const flavors = async () =>
     Promise.all(
       three.map(
@@ -18,72 +18,72 @@ describe("a Galera cluster whose servers get another flavor, and another image, 
   const bootsOf = async () =>
     Promise.all(
       three.map((name) =>
-        trial.cluster
+        fixture.cluster
           .guest(name)
-          .look("cat /proc/sys/kernel/random/boot_id; systemctl show -P UserspaceTimestampMonotonic"),
+          .probe("cat /proc/sys/kernel/random/boot_id; systemctl show -P UserspaceTimestampMonotonic"),
       ),
     );
 
   it("is created, and written to", async () => {
-    await trial.up();
-    await trial.whole(three);
-    await trial.write();
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.write();
   });
 
   it("resizes those that have another, one at a time, and the writes that they miss come incrementally", async () => {
-    const tablespaces = await trial.tablespaces();
+    const tablespaces = await fixture.tablespaces();
     const before = await bootsOf();
-    await trial.want({ flavor: "m1.medium" });
-    deepEqual(await trial.previewed(), [
+    await fixture.setConfig({ flavor: "m1.medium" });
+    deepEqual(await fixture.previewed(), [
       "resize orders-1 (m1.medium)",
       "resize orders-3 (m1.medium)",
       `verify ${three.join(" ")}`,
     ]);
-    await trial.during("resize", () => trial.up(), { within: 120 });
-    await trial.whole(three);
+    await fixture.during("resize", () => fixture.up(), { within: 120 });
+    await fixture.whole(three);
     for (const flavor of await flavors()) equal(flavor.includes("m1.medium"), true, flavor);
     const after = await bootsOf();
     deepEqual(
       three.filter((_, index) => after[index] !== before[index]),
       ["orders-1", "orders-3"],
     );
-    deepEqual(await trial.gotAllAnew(tablespaces), []);
-    await trial.nothingToDo();
+    deepEqual(await fixture.gotAllAnew(tablespaces), []);
+    await fixture.nothingToDo();
   });
 
   it("gets another one again, though the run is killed while Nova is at it", async () => {
     const other = ["--ram", "2048", "--disk", "20", "--vcpus", "1", "m1.other"];
     await exec(["openstack", "--os-cloud", "devcloud-admin", "flavor", "create", ...other]);
-    await trial.want({ flavor: "m1.other" });
-    await trial.during(
+    await fixture.setConfig({ flavor: "m1.other" });
+    await fixture.during(
       "another resize, killed",
       async () => {
-        await trial.cutAt(["resize"], "kill -9 of the CLI", 6000);
-        await trial.up();
+        await fixture.cutAt(["resize"], "kill -9 of the CLI", 6000);
+        await fixture.up();
       },
       { within: 180 },
     );
-    await trial.whole(three);
+    await fixture.whole(three);
     const [first, second, third] = await flavors();
     deepEqual(
       [first, second, third].map((flavor) => flavor!.includes("m1.other")),
       [true, false, true],
     );
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("rebuilds all with another image, one at a time, over their volumes, and the writes that they miss come incrementally", async () => {
     await createImage("debian-12-next");
-    const tablespaces = await trial.tablespaces();
-    await trial.want({ image: "debian-12-next" });
+    const tablespaces = await fixture.tablespaces();
+    await fixture.setConfig({ image: "debian-12-next" });
     const anew = (name: string) => [
       `rebuild ${name} (debian-12-next)`,
       ...["install", "mount", "configure", "join"].map((step) => `${step} ${name}`),
     ];
-    deepEqual(await trial.previewed(), [...three.flatMap(anew), `verify ${three.join(" ")}`]);
-    await trial.during("rebuild", () => trial.up(), { within: 240 });
-    await trial.whole(three);
-    deepEqual(await trial.gotAllAnew(tablespaces), []);
+    deepEqual(await fixture.previewed(), [...three.flatMap(anew), `verify ${three.join(" ")}`]);
+    await fixture.during("rebuild", () => fixture.up(), { within: 240 });
+    await fixture.whole(three);
+    deepEqual(await fixture.gotAllAnew(tablespaces), []);
     for (const name of three)
       equal(
         (
@@ -92,8 +92,8 @@ describe("a Galera cluster whose servers get another flavor, and another image, 
         true,
         name,
       );
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

@@ -1,58 +1,58 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { GaleraTrial } from "../lives/galera/trial";
+import { GaleraFixture } from "../harness/galera/fixture";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
 describe("a Galera cluster whose changes come to a canary first, and that is maintained, on real guests", function () {
-  const trial = new GaleraTrial(this);
-  const settings = (of: string) => Promise.all(three.map((name) => trial.settings(name, of)));
+  const fixture = new GaleraFixture(this);
+  const settings = (of: string) => Promise.all(three.map((name) => fixture.settings(name, of)));
   const restarted = async (before: Record<string, string>) => {
-    const now = await trial.starts();
+    const now = await fixture.starts();
     return three.filter((name) => now[name] !== before[name]);
   };
 
   it("is created, and written to", async () => {
-    await trial.up();
-    await trial.whole(three);
-    await trial.write();
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.write();
   });
 
   it("changes one member in the first run, which says who follows, and the others in the next, in which nothing else is wanted", async () => {
-    await trial.want({
+    await fixture.setConfig({
       rollout: { canary: true },
       configuration: { max_connections: "322", performance_schema: "ON" },
     });
-    deepEqual(await trial.previewed(), [
+    deepEqual(await fixture.previewed(), [
       "configure orders-3 (max_connections live, performance_schema at a restart)",
       "restart orders-3",
       `verify ${three.join(" ")}`,
       "canary: the next run changes orders-1 orders-2",
     ]);
-    let before = await trial.starts();
-    await trial.during(
+    let before = await fixture.starts();
+    await fixture.during(
       "canary",
       async () => {
-        match((await trial.up()).stdout, /the canary is well; the next `pulumi up` changes orders-1, orders-2/);
+        match((await fixture.up()).stdout, /the canary is well; the next `pulumi up` changes orders-1, orders-2/);
       },
       { within: 5 },
     );
-    await trial.whole(three);
+    await fixture.whole(three);
     deepEqual(
       [await restarted(before), await settings("performance_schema"), await settings("max_connections")],
       [["orders-3"], ["0", "0", "1"], ["321", "321", "322"]],
     );
 
-    deepEqual(await trial.previewed(), [
+    deepEqual(await fixture.previewed(), [
       "configure orders-1 orders-2",
       "restart orders-1",
       "restart orders-2",
       `verify ${three.join(" ")}`,
     ]);
-    before = await trial.starts();
-    await trial.during("after the canary, killed", () => trial.cutAndUp("restart", "kill -9 of the CLI", 1000), {
+    before = await fixture.starts();
+    await fixture.during("after the canary, killed", () => fixture.cutAndUp("restart", "kill -9 of the CLI", 1000), {
       within: 5,
     });
-    await trial.whole(three);
+    await fixture.whole(three);
     deepEqual(
       [await restarted(before), await settings("performance_schema"), await settings("max_connections")],
       [
@@ -61,45 +61,48 @@ describe("a Galera cluster whose changes come to a canary first, and that is mai
         ["322", "322", "322"],
       ],
     );
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("touches no guest while it is maintained, and mends with the run that ends that", async () => {
-    await trial.want({ maintenance: true });
-    await trial.during(
+    await fixture.setConfig({ maintenance: true });
+    await fixture.during(
       "maintained",
       async () => {
-        await trial.up();
-        await trial.cluster.guest("orders-2").look("systemctl stop mariadb");
+        await fixture.up();
+        await fixture.cluster.guest("orders-2").probe("systemctl stop mariadb");
         const logins = () =>
           Promise.all(
             three.map(async (name) =>
               Number(
-                await trial.cluster
+                await fixture.cluster
                   .guest(name)
-                  .look("journalctl -q -o cat -u ssh | grep -c '^Accepted publickey' || true"),
+                  .probe("journalctl -q -o cat -u ssh | grep -c '^Accepted publickey' || true"),
               ),
             ),
           );
         const before = await logins();
-        await trial.nothingToDo();
-        await trial.want({ configuration: { max_connections: "323", performance_schema: "ON" } });
+        await fixture.nothingToDo();
+        await fixture.setConfig({ configuration: { max_connections: "323", performance_schema: "ON" } });
         match(
-          await trial.refused(["preview"]),
+          await fixture.refused(["preview"]),
           /orders is in maintenance, so no guest is touched, and configuration cannot change/,
         );
-        await trial.want({ configuration: { max_connections: "322", performance_schema: "ON" } });
-        await trial.up();
+        await fixture.setConfig({ configuration: { max_connections: "322", performance_schema: "ON" } });
+        await fixture.up();
         deepEqual(await logins(), before);
-        equal((await trial.cluster.guest("orders-2").look("systemctl is-active mariadb || true")).trim(), "inactive");
-        await trial.want({ maintenance: false });
-        await trial.up();
+        equal(
+          (await fixture.cluster.guest("orders-2").probe("systemctl is-active mariadb || true")).trim(),
+          "inactive",
+        );
+        await fixture.setConfig({ maintenance: false });
+        await fixture.up();
       },
       { within: 5 },
     );
-    await trial.whole(three);
-    await trial.nothingToDo();
+    await fixture.whole(three);
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

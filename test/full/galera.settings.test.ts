@@ -2,8 +2,8 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { lease } from "../../provider/guest/lease";
 import { connect } from "../../provider/guest/ssh";
-import { GaleraTrial } from "../lives/galera/trial";
-import { until } from "../lives/trial";
+import { GaleraFixture } from "../harness/galera/fixture";
+import { until } from "../harness/fixture";
 import { Hogs } from "./hogs";
 
 const three = ["orders-1", "orders-2", "orders-3"];
@@ -16,37 +16,37 @@ const made = {
 };
 
 describe("a Galera cluster that a setting has silenced, or keeps from starting, on real guests", function () {
-  const trial = new GaleraTrial(this);
+  const fixture = new GaleraFixture(this);
   const hogs = new Hogs();
   this.afterAll(() => hogs.end());
 
   it("is created with what only its first data can be given, and written to", async () => {
-    await trial.want({ configuration: made });
-    await trial.up();
-    await trial.whole(three);
-    await trial.write();
+    await fixture.setConfig({ configuration: made });
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.write();
     for (const name of three) {
       deepEqual(
-        await trial.settings(name, "innodb_page_size", "time_zone", "slow_query_log"),
+        await fixture.settings(name, "innodb_page_size", "time_zone", "slow_query_log"),
         "32768\tEurope/Berlin\t1",
       );
-      match(await trial.cluster.guest(name).look("cat /var/log/mysql/slow.log"), /started with/);
+      match(await fixture.cluster.guest(name).probe("cat /var/log/mysql/slow.log"), /started with/);
     }
   });
 
   it("keeps to what its data were made with, and is told so before anything changes", async () => {
-    await trial.want({ configuration: { ...made, innodb_page_size: "16K" } });
+    await fixture.setConfig({ configuration: { ...made, innodb_page_size: "16K" } });
     match(
-      await trial.refused(["up", "--yes", "--skip-preview"]),
+      await fixture.refused(["up", "--yes", "--skip-preview"]),
       /configuration\.innodb_page_size counts when data are first made, and these were made with 32768/,
     );
-    await trial.want({ configuration: made });
-    await trial.up();
+    await fixture.setConfig({ configuration: made });
+    await fixture.up();
   });
 
   it("takes Galera's own options and another time zone while it runs", async () => {
-    const before = await trial.starts();
-    await trial.want({
+    const before = await fixture.starts();
+    await fixture.setConfig({
       configuration: {
         ...made,
         default_time_zone: "Asia/Tokyo",
@@ -54,119 +54,119 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
         wsrep_slave_threads: 2,
       },
     });
-    deepEqual(await trial.previewed(), [
+    deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (default_time_zone live, gcs.fc_limit live, wsrep_slave_threads live)`,
       `verify ${three.join(" ")}`,
     ]);
-    await trial.up();
+    await fixture.up();
     for (const name of three)
       match(
-        await trial.settings(name, "time_zone", "wsrep_slave_threads", "wsrep_provider_options"),
+        await fixture.settings(name, "time_zone", "wsrep_slave_threads", "wsrep_provider_options"),
         /^Asia\/Tokyo\t2\t.*gcs\.fc_limit = 200;/,
       );
-    deepEqual(await trial.starts(), before);
-    await trial.nothingToDo();
+    deepEqual(await fixture.starts(), before);
+    await fixture.nothingToDo();
   });
 
   it("takes few connections from now on, and administrators' own leave none for ours", async () => {
-    await trial.want({ configuration: { ...made, max_connections: "10" } });
-    await trial.up();
-    const { rootPassword } = await trial.outputs<{ rootPassword: string }>();
-    for (const name of ["orders-2", "orders-3"]) await hogs.mysql(trial.cluster.address(name), rootPassword, 16);
+    await fixture.setConfig({ configuration: { ...made, max_connections: "10" } });
+    await fixture.up();
+    const { rootPassword } = await fixture.outputs<{ rootPassword: string }>();
+    for (const name of ["orders-2", "orders-3"]) await hogs.mysql(fixture.cluster.address(name), rootPassword, 16);
     await until("orders-3 to answer nobody", async () =>
-      (await trial.cluster.guest("orders-3").look("mariadb -e 'SELECT 1' 2>&1 || true")).includes(
+      (await fixture.cluster.guest("orders-3").probe("mariadb -e 'SELECT 1' 2>&1 || true")).includes(
         "Too many connections",
       ),
     );
   });
 
   it("is refused while that is wanted, and says what was seen and what to do", async () => {
-    await trial.refresh();
+    await fixture.refresh();
     match(
-      await trial.refused(["up", "--yes", "--skip-preview"]),
+      await fixture.refused(["up", "--yes", "--skip-preview"]),
       /every member and its volume must be seen before anything is changed\. Seen: orders-2 runs and does not answer \(MariaDB is active and does not answer root on its socket: .*Too many connections.*take that back in `configuration`/s,
     );
   });
 
   it("takes it back: those that answer get it live, the others are restarted, one at a time", async () => {
-    await trial.want({ configuration: { ...made, max_connections: "321" } });
-    deepEqual(await trial.previewed(), [
+    await fixture.setConfig({ configuration: { ...made, max_connections: "321" } });
+    deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (max_connections live)`,
       "restart orders-2 (if it still answers nobody)",
       "restart orders-3 (if it still answers nobody)",
       `verify ${three.join(" ")}`,
     ]);
-    const before = await trial.starts();
-    await trial.during("settings taken back that silenced two", () => trial.up());
-    await trial.whole(three);
-    const now = await trial.starts();
+    const before = await fixture.starts();
+    await fixture.during("settings taken back that silenced two", () => fixture.up());
+    await fixture.whole(three);
+    const now = await fixture.starts();
     deepEqual(
       three.filter((name) => now[name] !== before[name]),
       ["orders-2", "orders-3"],
     );
-    for (const name of three) deepEqual(await trial.settings(name, "max_connections"), "321");
-    await trial.nothingToDo();
+    for (const name of three) deepEqual(await fixture.settings(name, "max_connections"), "321");
+    await fixture.nothingToDo();
   });
 
   it("restarts on demand, last the member that takes the writes", async () => {
-    await trial.want({ restartTrigger: "1" });
-    const written = trial.written;
-    await trial.during("rolling restart", () => trial.up());
-    await trial.whole(three);
+    await fixture.setConfig({ restartTrigger: "1" });
+    const written = fixture.written;
+    await fixture.during("rolling restart", () => fixture.up());
+    await fixture.whole(three);
     const since = await Promise.all(
       three.map(
         async (name) =>
           [
-            Number(await trial.cluster.guest(name).look("systemctl show -P ActiveEnterTimestampMonotonic mariadb")),
+            Number(await fixture.cluster.guest(name).probe("systemctl show -P ActiveEnterTimestampMonotonic mariadb")),
             name,
           ] as const,
       ),
     );
     equal(since.sort(([a], [b]) => a - b).at(-1)![1], written);
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("keeps to a bad setting no longer than until it is taken back: the first member does not start with it, and the others are untouched", async () => {
-    const before = await trial.starts();
+    const before = await fixture.starts();
     const good = { ...made, max_connections: "321" };
     // That there is no key for it only a start can tell.
-    await trial.want({ configuration: { ...good, innodb_encrypt_log: "ON" } });
-    const said = await trial.refused(["up", "--yes", "--skip-preview"]);
+    await fixture.setConfig({ configuration: { ...good, innodb_encrypt_log: "ON" } });
+    const said = await fixture.refused(["up", "--yes", "--skip-preview"]);
     const [, sick] = /MariaDB does not start on (orders-\d): .*encrypt/s.exec(said) ?? [];
-    ok(sick !== undefined && sick !== trial.written, said);
-    await trial.want({ configuration: good });
-    await trial.during("a setting with which none starts, taken back", () => trial.up());
-    await trial.whole(three);
-    const now = await trial.starts();
+    ok(sick !== undefined && sick !== fixture.written, said);
+    await fixture.setConfig({ configuration: good });
+    await fixture.during("a setting with which none starts, taken back", () => fixture.up());
+    await fixture.whole(three);
+    const now = await fixture.starts();
     deepEqual(
       three.filter((name) => now[name] !== before[name]),
       [sick],
     );
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("is freed of a run that hangs by its name, and that run does nothing more", async () => {
     const { guest, close } = await connect(
-      { name: "orders-2", address: trial.cluster.address("orders-2") },
+      { name: "orders-2", address: fixture.cluster.address("orders-2") },
       {
         run: "hung",
         seconds: 20,
-        access: { user: "debian", privateKey: readFileSync(trial.stack.keyFile, "utf8") },
+        access: { user: "debian", privateKey: readFileSync(fixture.stack.keyFile, "utf8") },
         secrets: [],
-        say: () => undefined,
+        log: () => undefined,
       },
     );
     const { release } = await lease([guest], "hung", "shop/test: by hand");
     try {
       const hangs = rejects(guest.run("sleep 900"));
-      await until("the command to run", async () => (await guest.look("pgrep -fx 'sleep 900' || true")) !== "");
-      const seen = await trial.cli("unlock", "orders");
-      equal(seen.exitCode, 1, seen.all);
+      await until("the command to run", async () => (await guest.probe("pgrep -fx 'sleep 900' || true")) !== "");
+      const observed = await fixture.cli("unlock", "orders");
+      equal(observed.exitCode, 1, observed.all);
       match(
-        seen.all!,
+        observed.all!,
         /^orders-1 {2}free\norders-2 {2}held by shop\/test: by hand, on .*\n(orders-2 {2}kept by process \d+, for 00:\d\d now: sleep 900\n)+orders-3 {2}free\n/,
       );
-      const freed = await trial.cli("unlock", "orders", "--force");
+      const freed = await fixture.cli("unlock", "orders", "--force");
       equal(freed.exitCode, 0, freed.all);
       match(
         freed.all!,
@@ -174,15 +174,15 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
       );
       await hangs;
       await rejects(guest.run("true"), /this run no longer holds the lease of this guest/);
-      match((await trial.cli("unlock", "orders")).all!, /^orders-1 {2}free\norders-2 {2}free\norders-3 {2}free$/);
+      match((await fixture.cli("unlock", "orders")).all!, /^orders-1 {2}free\norders-2 {2}free\norders-3 {2}free$/);
     } finally {
       await release();
       close();
     }
-    await trial.want({ restartTrigger: "2" });
-    await trial.up();
-    await trial.whole(three);
+    await fixture.setConfig({ restartTrigger: "2" });
+    await fixture.up();
+    await fixture.whole(three);
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

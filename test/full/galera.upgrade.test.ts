@@ -1,18 +1,18 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { GaleraTrial } from "../lives/galera/trial";
+import { GaleraFixture } from "../harness/galera/fixture";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
 describe("a Galera cluster that gets another major version, on real guests", function () {
-  const trial = new GaleraTrial(this);
+  const fixture = new GaleraFixture(this);
   const each = (command: string) =>
-    Promise.all(three.map(async (name) => (await trial.cluster.guest(name).look(command)).trim()));
+    Promise.all(three.map(async (name) => (await fixture.cluster.guest(name).probe(command)).trim()));
   const held = () => each("apt-mark showhold | grep -cxE 'mariadb-(server|server-core|backup)|galera-4' || true");
 
   /** What all members answer alike. */
   const same = async (query: string): Promise<string> => {
     const answers = await Promise.all(
-      three.map((name) => trial.cluster.sql(name, `SET SESSION wsrep_sync_wait = 15; ${query}`)),
+      three.map((name) => fixture.cluster.sql(name, `SET SESSION wsrep_sync_wait = 15; ${query}`)),
     );
     deepEqual(
       answers,
@@ -27,122 +27,125 @@ describe("a Galera cluster that gets another major version, on real guests", fun
   const writeToAll = async () => {
     for (const [index, name] of three.entries()) {
       const table = `shop.words_${index}_${Date.now()}`;
-      await trial.cluster.sql(
+      await fixture.cluster.sql(
         name,
         `CREATE TABLE ${table} (id INT PRIMARY KEY, word VARCHAR(20) CHARACTER SET utf8mb4, UNIQUE (word)); ALTER TABLE ${table} CONVERT TO CHARACTER SET utf8mb4`,
       );
       for (const [id, word] of ["s", "ß"].entries())
-        await trial.cluster.sql(three[(index + id) % 3]!, `INSERT IGNORE INTO ${table} VALUES (${id}, '${word}')`);
+        await fixture.cluster.sql(three[(index + id) % 3]!, `INSERT IGNORE INTO ${table} VALUES (${id}, '${word}')`);
       await same(`SELECT * FROM ${table}`);
-      await trial.cluster.sql(name, `UPDATE shop.history SET word = '${table}' WHERE id = ${index}`);
+      await fixture.cluster.sql(name, `UPDATE shop.history SET word = '${table}' WHERE id = ${index}`);
     }
     await same("SELECT * FROM shop.history ORDER BY id");
-    await trial.whole(three);
+    await fixture.whole(three);
   };
 
   it("is created with packages that are held, and written to", async () => {
-    await trial.up();
-    await trial.whole(three);
-    await trial.cluster.sql(
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.cluster.sql(
       "orders-1",
       "CREATE DATABASE IF NOT EXISTS shop; CREATE TABLE shop.history (id INT PRIMARY KEY, word VARCHAR(60)) WITH SYSTEM VERSIONING; INSERT INTO shop.history VALUES (0, 'a'), (1, 'b'), (2, 'c')",
     );
     deepEqual(await held(), ["4", "4", "4"]);
-    await trial.write();
+    await fixture.write();
   });
 
   it("has packages held that somebody let go, without a restart", async () => {
-    const before = await trial.starts();
-    await trial.cluster.guest("orders-2").look("apt-mark unhold mariadb-server >/dev/null");
-    await trial.refresh();
-    deepEqual(await trial.previewed(), ["install orders-2", `verify ${three.join(" ")}`]);
-    await trial.during("hold packages again", () => trial.up(), { within: 5 });
+    const before = await fixture.starts();
+    await fixture.cluster.guest("orders-2").probe("apt-mark unhold mariadb-server >/dev/null");
+    await fixture.refresh();
+    deepEqual(await fixture.previewed(), ["install orders-2", `verify ${three.join(" ")}`]);
+    await fixture.during("hold packages again", () => fixture.up(), { within: 5 });
     deepEqual(await held(), ["4", "4", "4"]);
-    deepEqual(await trial.starts(), before);
-    await trial.nothingToDo();
+    deepEqual(await fixture.starts(), before);
+    await fixture.nothingToDo();
   });
 
   it("is refused a version that its image has not, that no vendor has tried, or that is older", async () => {
-    await trial.want({ version: "11.8" });
+    await fixture.setConfig({ version: "11.8" });
     match(
-      await trial.refused(["preview"]),
+      await fixture.refused(["preview"]),
       /refused: another `version` comes with another `image`.*orders-1 has 10\.11 installed.*wanted 11\.8/,
     );
-    await trial.want({ version: "12.3", image: "debian-13" });
+    await fixture.setConfig({ version: "12.3", image: "debian-13" });
     match(
-      await trial.refused(["preview"]),
+      await fixture.refused(["preview"]),
       /refused: a major version is changed only as its vendor has tried.*set `version` to "11\.4" or "11\.8"/,
     );
-    await trial.want({ version: "10.6" });
-    match(await trial.refused(["preview"]), /refused: data that a later version has opened are opened by no older one/);
+    await fixture.setConfig({ version: "10.6" });
+    match(
+      await fixture.refused(["preview"]),
+      /refused: data that a later version has opened are opened by no older one/,
+    );
   });
 
   it("gets more room for what a member misses, one member at a time", async () => {
-    await trial.want({ gcacheSize: "192M", version: "10.11", image: "debian-12" });
-    deepEqual(await trial.previewed(), [
+    await fixture.setConfig({ gcacheSize: "192M", version: "10.11", image: "debian-12" });
+    deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (gcacheSize at a restart)`,
       ...three.map((name) => `restart ${name}`),
       `verify ${three.join(" ")}`,
     ]);
-    await trial.during("a larger gcacheSize", () => trial.up(), { within: 5 });
+    await fixture.during("a larger gcacheSize", () => fixture.up(), { within: 5 });
     for (const name of three)
-      match(await trial.cluster.sql(name, "SELECT @@wsrep_provider_options"), /gcache\.size = 192M/);
-    await trial.nothingToDo();
+      match(await fixture.cluster.sql(name, "SELECT @@wsrep_provider_options"), /gcache\.size = 192M/);
+    await fixture.nothingToDo();
   });
 
   it("gets it one member at a time, each by the writes that it missed, though the run is killed", async () => {
-    await trial.want({ version: "11.8", image: "debian-13" });
+    await fixture.setConfig({ version: "11.8", image: "debian-13" });
     const anew = (name: string) => [
       `rebuild ${name} (debian-13, 10.11 to 11.8)`,
       `install ${name} (10.11 to 11.8)`,
       ...["mount", "configure", "join"].map((step) => `${step} ${name}`),
       `upgrade ${name} (system tables of 11.8)`,
     ];
-    deepEqual(await trial.previewed(), [
+    deepEqual(await fixture.previewed(), [
       ...three.flatMap(anew),
       `configure ${three.join(" ")} (defaults of 11.8)`,
       `verify ${three.join(" ")}`,
     ]);
-    const tablespaces = await trial.tablespaces();
-    await trial.during(
+    const tablespaces = await fixture.tablespaces();
+    await fixture.during(
       "10.11 to 11.8, killed",
       async () => {
-        await trial.cutAt(["join"], "kill -9 of the CLI", 500);
-        await trial.cutAt(["upgrade"], "kill -9 of the CLI", 0);
-        await trial.whole(three);
+        await fixture.cutAt(["join"], "kill -9 of the CLI", 500);
+        await fixture.cutAt(["upgrade"], "kill -9 of the CLI", 0);
+        await fixture.whole(three);
         equal(
-          (await Promise.all(three.map((name) => trial.cluster.sql(name, "SELECT @@version")))).filter((version) =>
+          (await Promise.all(three.map((name) => fixture.cluster.sql(name, "SELECT @@version")))).filter((version) =>
             version.startsWith("11.8"),
           ).length,
           1,
         );
         await writeToAll();
-        await trial.up();
+        await fixture.up();
       },
       { within: 5 },
     );
-    await trial.whole(three);
-    deepEqual(await trial.gotAllAnew(tablespaces), []);
+    await fixture.whole(three);
+    deepEqual(await fixture.gotAllAnew(tablespaces), []);
     equal(await same("SELECT @@GLOBAL.character_set_collations, @@GLOBAL.collation_server"), "utf8mb4_uca1400_ai_ci");
     await writeToAll();
     deepEqual(await held(), ["4", "4", "4"]);
-    for (const name of three) match(await trial.cluster.sql(name, "SELECT @@version"), /^11\.8\./);
+    for (const name of three) match(await fixture.cluster.sql(name, "SELECT @@version"), /^11\.8\./);
     for (const version of await each(
       "cat /var/lib/datastore/.written-by; cut -d . -f 1,2 /var/lib/datastore/mysql/mariadb_upgrade_info; stat -c %U /var/lib/datastore/mysql/ibdata1",
     ))
       equal(version, "11.8\n11.8\nmysql");
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("never goes back, by a version or by an image", async () => {
-    await trial.want({ version: "10.11", image: "debian-12" });
+    await fixture.setConfig({ version: "10.11", image: "debian-12" });
     match(
-      await trial.refused(["preview"]),
+      await fixture.refused(["preview"]),
       /refused: data that a later version has opened are opened by no older one.*orders-1 has 11\.8 installed and data of 11\.8.*wanted 10\.11.*set `version` to "11\.8"/,
     );
-    await trial.want({ version: "11.8", image: "debian-13" });
-    await trial.nothingToDo();
+    await fixture.setConfig({ version: "11.8", image: "debian-13" });
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

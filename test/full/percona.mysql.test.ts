@@ -1,19 +1,19 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { accountsOf, secureAccounts } from "../../provider/datastores/galera/accountsInPercona";
-import { busyWrite } from "../../provider/datastores/galera/busy";
-import { certificates, dataPath, optionsText } from "../../provider/datastores/galera/configuration";
-import { ownRows } from "../../provider/datastores/galera/engines";
-import { judgeOptions } from "../../provider/datastores/galera/judge";
-import { makeData } from "../../provider/datastores/galera/lasting";
+import { accountsOf, secureAccounts } from "../../provider/datastores/galera/accounts/percona";
+import { busyWrite } from "../../provider/datastores/galera/report/busy";
+import { certificates, dataPath, optionsText } from "../../provider/datastores/galera/settings/configuration";
+import { ownRows } from "../../provider/datastores/galera/report/engines";
+import { judgeOptions } from "../../provider/datastores/galera/settings/judge";
+import { makeData } from "../../provider/datastores/galera/settings/lasting";
 import type { Options } from "../../provider/datastores/galera/options";
-import { droppedIn84 } from "../../provider/datastores/galera/optionsOfPercona";
-import { withWayIn } from "../../provider/datastores/galera/rescue";
-import { fixedOf, setLive } from "../../provider/datastores/galera/settings";
-import { provideFor } from "../../provider/datastores/galera/surroundings";
-import { percona, type Server } from "../../provider/datastores/galera/vendor";
+import { droppedIn84 } from "../../provider/datastores/galera/vendors/perconaOptions";
+import { withWayIn } from "../../provider/datastores/galera/accounts/rescue";
+import { fixedOf, setLive } from "../../provider/datastores/galera/settings/settings";
+import { provideFor } from "../../provider/datastores/galera/actions/surroundings";
+import { percona, type Server } from "../../provider/datastores/galera/vendors/vendor";
 import { writeCertificates } from "../../provider/guest/certificates";
 import { newAuthority } from "../../provider/security/certificates";
-import { mysql, releases } from "../../tools/mysql";
+import { unpackMySql, releases } from "../../tools/mysql";
 import { rootOnly } from "../devcloud/cloud";
 import { Room } from "../provider/datastores/galera/room";
 import { cluster, member } from "../support/cluster";
@@ -26,10 +26,10 @@ const vendor = {
 };
 
 function optionsWith(configuration: Options["configuration"] = {}): string {
-  const { want } = cluster(["db-1"], { vendor: "percona" as const, configuration }, () =>
+  const { spec } = cluster(["db-1"], { vendor: "percona" as const, configuration }, () =>
     Promise.reject(new Error("nobody")),
   );
-  return optionsText(want, member("db-1"), { certificate: "" }).replace(/^(wsrep|pxc)_.*\n/gm, "");
+  return optionsText(spec, member("db-1"), { certificate: "" }).replace(/^(wsrep|pxc)_.*\n/gm, "");
 }
 
 for (const release of Object.values(releases))
@@ -46,9 +46,13 @@ for (const release of Object.values(releases))
 
     before(async function () {
       rootOnly(this);
-      room = await Room.with(await mysql(release, console.log), vendor);
+      room = await Room.with(await unpackMySql(release, console.log), vendor);
       // As over SSH, the input is a pipe: Node's socket cannot be opened as /dev/stdin.
-      guest = { ...room.guest, vendor, look: (command, input) => room.guest.look(`exec < <(cat)\n${command}`, input) };
+      guest = {
+        ...room.guest,
+        vendor,
+        probe: (command, input) => room.guest.probe(`exec < <(cat)\n${command}`, input),
+      };
       await guest.run(`mkdir -p ${certificates}; chown mysql /var/log/mysql`);
       const place = { folder: certificates, owner: "mysql:mysql" };
       await writeCertificates(guest, member("db-1"), { wanted: await newAuthority("db"), step: undefined }, place);
@@ -58,7 +62,7 @@ for (const release of Object.values(releases))
     it("has options judged before there are data, and leaves no data folder by that", async () => {
       equal(await judgeOptions(guest, optionsWith()), undefined);
       match((await judgeOptions(guest, optionsWith({ no_such: "1" }))) ?? "", /unknown variable 'no_such=1'/);
-      equal(await guest.look("ls /var/lib/datastore"), "");
+      equal(await guest.probe("ls /var/lib/datastore"), "");
       deepEqual(room.said.splice(0), []);
     });
 
@@ -67,7 +71,7 @@ for (const release of Object.values(releases))
       await guest.run(makeData(guest, dataPath));
       match(await room.start(), /ready for connections/);
       equal(await room.ask("SELECT User, plugin FROM mysql.user WHERE account_locked = 'N'"), "root\tauth_socket");
-      await rejects(guest.look("runuser -u mysql -- mysql -uroot -e 'SELECT 1'"), /Access denied/);
+      await rejects(guest.probe("runuser -u mysql -- mysql -uroot -e 'SELECT 1'"), /Access denied/);
     });
 
     it("keeps two passwords, and ends the former", async () => {

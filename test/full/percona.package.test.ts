@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { join } from "node:path";
 import execa from "execa";
 import { guestImage } from "../../devcloud/image";
-import { mirror } from "../../devcloud/mirror";
+import { detectMirror } from "../../devcloud/mirror";
 import { perconaRepositories, placeOf, series, suite } from "../percona/repository";
 import { Debian } from "../support/debian";
 import { inOrder } from "../support/inOrder";
@@ -37,7 +37,7 @@ describe("the packages of the stand-in for Percona XtraDB Cluster in a Debian 12
   async function prepared(folder: string, key: string, address: string): Promise<Debian> {
     const debian = await Debian.open(await guestImage("debian-12", console.log), folder);
     await debian.run("install -d /etc/apt/keyrings; cat >/etc/apt/keyrings/percona.asc", key);
-    await debian.run("cat >/etc/apt/apt.conf.d/90fetching", (await mirror()).fetching.join("\n"));
+    await debian.run("cat >/etc/apt/apt.conf.d/90fetching", (await detectMirror()).fetching.join("\n"));
     await debian.run("cat >/etc/apt/sources.list.d/percona.list", `${sources}\n`);
     await debian.fetch(`apt-get -q update && ${apt} --download-only ${packages(old)}`);
     await debian.run(`${apt} ${packages(old)}`);

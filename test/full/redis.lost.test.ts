@@ -1,16 +1,16 @@
 import { equal, match, ok } from "node:assert/strict";
-import { named, RedisTrial } from "../lives/redis/trial";
+import { named, RedisFixture } from "../harness/redis/fixture";
 
 const six = named(3, 1);
 const data = "/var/lib/datastore/redis";
 
 describe("a Redis cluster that lost data of its own, on real guests", function () {
-  const trial = new RedisTrial(this);
+  const fixture = new RedisFixture(this);
   const pair = async (shard: "1" | "2" | "3"): Promise<[primary: string, replica: string]> => {
-    const { [shard]: primary } = await trial.primaries();
+    const { [shard]: primary } = await fixture.primaries();
     return [primary!, six.find((name) => name.startsWith(`sessions-${shard}-`) && name !== primary)!];
   };
-  const on = (name: string, command: string) => trial.cluster.guest(name).look(command);
+  const on = (name: string, command: string) => fixture.cluster.guest(name).probe(command);
   const stopped = (names: string[]) => Promise.all(names.map((name) => on(name, "systemctl stop redis-server")));
   const emptied = (names: string[]) => Promise.all(names.map((name) => on(name, `mv ${data} ${data}.lost`)));
   const started = (names: string[]) => Promise.all(names.map((name) => on(name, "systemctl start redis-server")));
@@ -21,41 +21,41 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
     );
     for (const words of commands) {
       console.log(`        ${words}`);
-      const { exitCode, all } = await trial.cli(...words.split(" "));
+      const { exitCode, all } = await fixture.cli(...words.split(" "));
       equal(exitCode, 0, all);
     }
   };
 
   it("is created, and written to", async () => {
-    await trial.up();
-    await trial.whole(six);
-    await trial.write();
-    await trial.fill(20_000);
+    await fixture.up();
+    await fixture.whole(six);
+    await fixture.write();
+    await fixture.fill(20_000);
   });
 
   it("serves what a replica got of a primary whose data are lost, once a person has decided so", async () => {
     const [primary, replica] = await pair("1");
-    await trial.during(
+    await fixture.during(
       "a primary's data lost while its replica was down",
       async () => {
         await stopped([replica, primary]);
         await emptied([primary]);
         await started([primary, replica]);
-        await trial.refresh();
-        const refusal = await trial.refused(["preview"]);
+        await fixture.refresh();
+        const refusal = await fixture.refused(["preview"]);
         match(refusal, /refused: slots whose keys are lost are not given out again as if they were empty/);
         await followed(refusal);
-        await trial.refresh();
+        await fixture.refresh();
         match(
-          (await trial.previewed()).join("; "),
+          (await fixture.previewed()).join("; "),
           new RegExp(`^clean ${primary}; start ${primary}; join ${primary}; verify `),
         );
-        await trial.up();
+        await fixture.up();
       },
       { patience: 3, mayLose: 2, within: 240 },
     );
-    await trial.whole(six);
-    await trial.nothingToDo();
+    await fixture.whole(six);
+    await fixture.nothingToDo();
   });
 
   it("goes on without the keys of a shard that lost all of them, once a person has decided so", async () => {
@@ -63,8 +63,8 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
     const keys = async () =>
       new Map(
         await Promise.all(
-          Object.values(await trial.primaries()).map(
-            async (name) => [name, Number(await trial.ask(name, "DBSIZE"))] as const,
+          Object.values(await fixture.primaries()).map(
+            async (name) => [name, Number(await fixture.ask(name, "DBSIZE"))] as const,
           ),
         ),
       );
@@ -75,19 +75,19 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
     await stopped(both);
     await emptied(both);
     await started(both);
-    await trial.refresh();
-    const refusal = await trial.refused(["preview"]);
+    await fixture.refresh();
+    const refusal = await fixture.refused(["preview"]);
     match(refusal, /refused: slots whose keys are lost are not given out again as if they were empty/);
     await followed(refusal);
-    await trial.refresh();
+    await fixture.refresh();
     match(
-      (await trial.previewed()).join("; "),
+      (await fixture.previewed()).join("; "),
       /^clean sessions-3-1 sessions-3-2; start sessions-3-1 sessions-3-2; join sessions-3-1; join sessions-3-2; move sessions-\d-\d to sessions-3-1 \(5461 slots\); verify /,
     );
-    await trial.up();
-    await trial.whole(six);
+    await fixture.up();
+    await fixture.whole(six);
     // Which slots come back is the plan's choice: with them go their keys.
     ok(sum(await keys()) >= kept);
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 });

@@ -1,34 +1,34 @@
-import { dataPath, nodesFile } from "../../provider/datastores/redis/configuration";
-import { nodesOf } from "../../provider/datastores/redis/nodes";
-import { keepRunning, recoversFromReboot } from "../lives/reboots";
-import { named, RedisTrial } from "../lives/redis/trial";
+import { dataPath, nodesFile } from "../../provider/datastores/redis/settings/configuration";
+import { nodesOf } from "../../provider/datastores/redis/cluster/nodes";
+import { keepRunning, recoversFromReboot } from "../harness/reboots";
+import { named, RedisFixture } from "../harness/redis/fixture";
 
 const members = named(3, 1);
 
 describe("a Redis cluster on real guests whose members all reboot", function () {
-  const trial = new RedisTrial(this);
+  const fixture = new RedisFixture(this);
 
   it("is created, and a client starts to write", async () => {
-    await trial.up();
-    await trial.whole(members);
-    await trial.write();
-    await trial.untilItWrites();
+    await fixture.up();
+    await fixture.whole(members);
+    await fixture.write();
+    await fixture.untilItWrites();
   });
 
-  it("serves again by itself", () => recoversFromReboot(trial, "reboot of all members"));
+  it("serves again by itself", () => recoversFromReboot(fixture, "reboot of all members"));
 
   it("serves again by itself when a primary returns a minute late", async () => {
-    const primary = (await trial.primaries())["1"]!;
+    const primary = (await fixture.primaries())["1"]!;
     const others = members.filter((name) => name !== primary);
     const meanwhile = async () => {
-      await keepRunning(trial, others, trial.server, 60);
-      const nodes = nodesOf(await trial.runOn(others[0]!, `grep -v ^vars ${dataPath}/${nodesFile}`));
-      const { slots } = nodes.find(({ address }) => address === trial.cluster.address(primary))!;
+      await keepRunning(fixture, others, fixture.server, 60);
+      const nodes = nodesOf(await fixture.runOn(others[0]!, `grep -v ^vars ${dataPath}/${nodesFile}`));
+      const { slots } = nodes.find(({ address }) => address === fixture.cluster.address(primary))!;
       console.log(`        meanwhile its replica has ${slots === "" ? "taken" : "not taken"} over`);
     };
-    await recoversFromReboot(trial, "reboot, one primary late", { names: [primary], meanwhile });
-    await trial.whole(members);
+    await recoversFromReboot(fixture, "reboot, one primary late", { names: [primary], meanwhile });
+    await fixture.whole(members);
   });
 
-  it("has lost no acknowledged key", () => trial.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

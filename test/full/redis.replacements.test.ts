@@ -1,60 +1,62 @@
 import { deepEqual, match } from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { named, RedisTrial } from "../lives/redis/trial";
+import { named, RedisFixture } from "../harness/redis/fixture";
 
 const three = named(3, 1);
 
 describe("a Redis cluster whose key pair, zones and volume type change, on real guests", function () {
-  const trial = new RedisTrial(this);
-  const letIn = async (key: string) => Promise.all(three.map((name) => trial.admits(name, key)));
+  const fixture = new RedisFixture(this);
+  const letIn = async (key: string) => Promise.all(three.map((name) => fixture.admits(name, key)));
 
   it("is created, and written to", async () => {
-    await trial.up();
-    await trial.whole(three);
-    await trial.write();
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.write();
   });
 
   it("lets in a new key, though it is killed while it does; then the former is nobody's, and no server has restarted", async () => {
-    const before = [await trial.starts(), await trial.primaries()];
-    const former = await trial.newKey();
-    deepEqual(await trial.previewed(), [
+    const before = [await fixture.starts(), await fixture.primaries()];
+    const former = await fixture.newKey();
+    deepEqual(await fixture.previewed(), [
       `admit ${three.join(" ")} (new key)`,
       `dismiss ${three.join(" ")} (former key)`,
     ]);
-    await trial.during("a new key, killed", () => trial.cutAndUp("admit", "kill -9 of the CLI", 600), { within: 2 });
+    await fixture.during("a new key, killed", () => fixture.cutAndUp("admit", "kill -9 of the CLI", 600), {
+      within: 2,
+    });
     deepEqual(
-      [await letIn(readFileSync(trial.stack.keyFile, "utf8")), await letIn(former)],
+      [await letIn(readFileSync(fixture.stack.keyFile, "utf8")), await letIn(former)],
       [three.map(() => true), three.map(() => false)],
     );
-    deepEqual([await trial.starts(), await trial.primaries()], before);
-    await trial.nothingToDo();
+    deepEqual([await fixture.starts(), await fixture.primaries()], before);
+    await fixture.nothingToDo();
   });
 
   it("moves a replica to another zone and volume type when it is named, and a primary once another has taken over", async () => {
-    const before = await trial.whereabouts();
-    const { 1: primary = "" } = await trial.primaries();
+    const before = await fixture.whereabouts();
+    const { 1: primary = "" } = await fixture.primaries();
     const replica = three.find((name) => name.startsWith("sessions-1-") && name !== primary)!;
     const zones = ["az2", "az3", "az1"];
-    await trial.want({ availabilityZones: zones, volumeType: "fast" });
+    await fixture.setConfig({ availabilityZones: zones, volumeType: "fast" });
     match(
-      await trial.refused(["preview"]),
+      await fixture.refused(["preview"]),
       /availabilityZones: moves no member by itself[^]*sessions-1-1 \(zone az1 to az2, volume type __DEFAULT__ to fast\)/,
     );
-    await trial.want({ replace: [primary] });
+    await fixture.setConfig({ replace: [primary] });
     match(
-      await trial.refused(["preview"]),
+      await fixture.refused(["preview"]),
       new RegExp(`a primary's server is taken away only after another of its shard took over[^]*name ${replica} in`),
     );
     const moved: string[] = [];
     for (const name of [replica, primary]) {
       if (name === primary) {
-        await trial.want({ replace: [], restartTrigger: "hand over" });
-        await trial.during("restart all, so that each replica takes over", () => trial.up(), { within: 2 });
-        deepEqual((await trial.primaries())["1"], replica);
+        await fixture.setConfig({ replace: [], restartTrigger: "hand over" });
+        await fixture.during("restart all, so that each replica takes over", () => fixture.up(), { within: 2 });
+        deepEqual((await fixture.primaries())["1"], replica);
       }
       moved.push(name);
-      await trial.want({ replace: [name] });
-      const said = await trial.previewed();
+      await fixture.setConfig({ replace: [name] });
+      const said = await fixture.previewed();
       deepEqual(
         said.filter((line) => line.includes("still to move")).map((line) => line.split(" ")[0]),
         three.filter((each) => !moved.includes(each)),
@@ -66,13 +68,13 @@ describe("a Redis cluster whose key pair, zones and volume type change, on real 
           `verify ${three.join(" ")}`,
         ],
       );
-      await trial.during(
+      await fixture.during(
         `move ${name === replica ? "a replica" : "who was its primary"}`,
-        () => (name === replica ? trial.cutAndUp("join", "kill -9 of the CLI", 500) : trial.up()),
+        () => (name === replica ? fixture.cutAndUp("join", "kill -9 of the CLI", 500) : fixture.up()),
         { within: 2 },
       );
-      await trial.whole(three);
-      const now = await trial.whereabouts();
+      await fixture.whole(three);
+      const now = await fixture.whereabouts();
       const zoneOf = (each: string) => zones[(Number(each.split("-")[1]) - 1 + Number(each.split("-")[2]) - 1) % 3];
       deepEqual(
         now.zones,
@@ -83,9 +85,9 @@ describe("a Redis cluster whose key pair, zones and volume type change, on real 
         Object.fromEntries(three.map((each) => [each, moved.includes(each) ? "fast" : "__DEFAULT__"])),
       );
       deepEqual(now.volumes, three, "the former volume is gone");
-      await trial.nothingToDo();
+      await fixture.nothingToDo();
     }
   });
 
-  it("lost no acknowledged key in all that", () => trial.nothingLost());
+  it("lost no acknowledged key in all that", () => fixture.nothingLost());
 });

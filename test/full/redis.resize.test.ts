@@ -1,12 +1,12 @@
 import { equal, match, ok } from "node:assert/strict";
 import { exec } from "../../devcloud";
-import { createImage } from "../lives/image";
-import { named, RedisTrial } from "../lives/redis/trial";
+import { createImage } from "../harness/image";
+import { named, RedisFixture } from "../harness/redis/fixture";
 
 const three = named(3, 1);
 
 describe("a Redis cluster whose servers get another flavor, and another image, on real guests", function () {
-  const trial = new RedisTrial(this);
+  const fixture = new RedisFixture(this);
   const shown = (what: "flavor" | "image") =>
     Promise.all(
       three.map(
@@ -17,15 +17,15 @@ describe("a Redis cluster whose servers get another flavor, and another image, o
     );
 
   it("is created, and written to", async () => {
-    await trial.up();
-    await trial.whole(three);
-    await trial.write();
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.write();
   });
 
   it("resizes by shard, replicas first and each primary once another has taken over, though the run is killed while Nova is at it", async () => {
-    const primaries = await trial.primaries();
-    await trial.want({ flavor: "m1.medium" });
-    const steps = await trial.previewed();
+    const primaries = await fixture.primaries();
+    await fixture.setConfig({ flavor: "m1.medium" });
+    const steps = await fixture.previewed();
     for (const shard of ["1", "2", "3"]) {
       const ofShard = steps
         .filter((line) => line.startsWith(`resize sessions-${shard}-`))
@@ -33,32 +33,32 @@ describe("a Redis cluster whose servers get another flavor, and another image, o
       equal(ofShard.length, 2);
       equal(ofShard[1], primaries[shard]);
     }
-    await trial.during(
+    await fixture.during(
       "resize, killed",
       async () => {
-        await trial.cutAt(["resize"], "kill -9 of the CLI", 4000);
-        await trial.up();
+        await fixture.cutAt(["resize"], "kill -9 of the CLI", 4000);
+        await fixture.up();
       },
       { within: 60 },
     );
-    await trial.whole(three);
+    await fixture.whole(three);
     for (const flavor of await shown("flavor")) ok(flavor.includes("m1.medium"), flavor);
-    await trial.nothingToDo();
+    await fixture.nothingToDo();
   });
 
   it("rebuilds all with another image, over their volumes", async () => {
     await createImage("debian-12-next");
-    await trial.want({ image: "debian-12-next" });
+    await fixture.setConfig({ image: "debian-12-next" });
     match(
-      (await trial.previewed()).join("; "),
+      (await fixture.previewed()).join("; "),
       /^rebuild (sessions-\d-\d) \(debian-12-next\); install \1; mount \1; configure \1; /,
     );
-    await trial.during("rebuild", () => trial.up(), { within: 60 });
-    await trial.whole(three);
+    await fixture.during("rebuild", () => fixture.up(), { within: 60 });
+    await fixture.whole(three);
     for (const image of await shown("image")) ok(image.includes("debian-12-next"), image);
-    for (const name of three) match(await trial.cluster.guest(name).look("ls /var/lib/datastore"), /^redis$/m);
-    await trial.nothingToDo();
+    for (const name of three) match(await fixture.cluster.guest(name).probe("ls /var/lib/datastore"), /^redis$/m);
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => trial.nothingLost());
+  it("lost no acknowledged key in all that", () => fixture.nothingLost());
 });

@@ -1,3 +1,3 @@
-import { chapter } from "../lives/redis/life";
+import { chapter } from "../harness/redis/lifecycle";
 
 chapter("other settings, cut");

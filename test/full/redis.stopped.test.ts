@@ -1,25 +1,25 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { powerCut, powerOn } from "../../devcloud";
-import { named, RedisTrial } from "../lives/redis/trial";
-import { until } from "../lives/trial";
+import { named, RedisFixture } from "../harness/redis/fixture";
+import { until } from "../harness/fixture";
 
 const six = named(3, 1);
 const held = "(stopped until `state` is running again)";
 
 describe("a Redis cluster that is stopped, and started again, on real guests", function () {
-  const trial = new RedisTrial(this);
+  const fixture = new RedisFixture(this);
   const units = () =>
     Promise.all(
       six.map(async (name) =>
-        (await trial.cluster.guest(name).look(`systemctl show -P ActiveState ${trial.server}`)).trim(),
+        (await fixture.cluster.guest(name).probe(`systemctl show -P ActiveState ${fixture.server}`)).trim(),
       ),
     );
   const boot = async (name: string) => {
     await powerCut([name]);
     await powerOn([name]);
     await until(`${name} to have booted, and its server to be kept stopped`, async () => {
-      await trial.again();
-      return (await trial.told(name, "not started: its cluster was stopped", `-b -u ${trial.server}`)) > 0;
+      await fixture.again();
+      return (await fixture.told(name, "not started: its cluster was stopped", `-b -u ${fixture.server}`)) > 0;
     });
   };
   let primaries: Record<string, string>;
@@ -29,30 +29,30 @@ describe("a Redis cluster that is stopped, and started again, on real guests", f
   ];
 
   it("is created, and written to", async () => {
-    await trial.up();
-    await trial.whole(six);
-    await trial.write();
-    await trial.fill(20_000);
-    primaries = await trial.primaries();
+    await fixture.up();
+    await fixture.whole(six);
+    await fixture.write();
+    await fixture.fill(20_000);
+    primaries = await fixture.primaries();
   });
 
   it("stops replicas and then primaries though the run is killed, stays so over boots, and starts as it was though that is killed", () =>
-    trial.during(
+    fixture.during(
       "stop, boots, start, each killed",
       async () => {
-        await trial.want({ state: "stopped" });
-        deepEqual(await trial.previewed(), [
+        await fixture.setConfig({ state: "stopped" });
+        deepEqual(await fixture.previewed(), [
           `hold ${six.filter(isReplica).join(" ")} ${held}`,
           `hold ${six.filter(isPrimary).join(" ")} ${held}`,
         ]);
-        equal(await trial.cutAt(["hold"], "kill -9 of the CLI", 1500), "hold");
-        equal(await trial.cutAt(["hold"], "kill -9 of the CLI", 300), "hold");
-        await trial.up();
+        equal(await fixture.cutAt(["hold"], "kill -9 of the CLI", 1500), "hold");
+        equal(await fixture.cutAt(["hold"], "kill -9 of the CLI", 300), "hold");
+        await fixture.up();
         deepEqual(
           await units(),
           six.map(() => "inactive"),
         );
-        await trial.nothingToDo();
+        await fixture.nothingToDo();
 
         await boot(primaries["1"]!);
         await boot(six.find(isReplica)!);
@@ -60,39 +60,39 @@ describe("a Redis cluster that is stopped, and started again, on real guests", f
           await units(),
           six.map(() => "inactive"),
         );
-        await trial.refresh();
-        await trial.nothingToDo();
-        const { all, exitCode } = await trial.cli("status");
+        await fixture.refresh();
+        await fixture.nothingToDo();
+        const { all, exitCode } = await fixture.cli("status");
         equal(exitCode, 0, all);
         ok(
           six.every((name) => new RegExp(`${name} .*stopped`).test(all!)),
           all,
         );
 
-        await trial.want({ maxMemory: "300mb" });
+        await fixture.setConfig({ maxMemory: "300mb" });
         match(
-          await trial.refused(["preview"]),
+          await fixture.refused(["preview"]),
           /sessions is stopped, and maxMemory cannot change with that: set state to running with that change, or take it back/,
         );
-        await trial.want({ maxMemory: "256mb" });
+        await fixture.setConfig({ maxMemory: "256mb" });
 
-        await trial.want({ state: "running" });
-        deepEqual(await trial.previewed(), [
+        await fixture.setConfig({ state: "running" });
+        deepEqual(await fixture.previewed(), [
           `start ${six.filter(isPrimary).join(" ")}`,
           `start ${six.filter(isReplica).join(" ")}`,
           `verify ${six.join(" ")}`,
         ]);
-        equal(await trial.cutAt(["start"], "kill -9 of the CLI", 300), "start");
-        await trial.up();
+        equal(await fixture.cutAt(["start"], "kill -9 of the CLI", 300), "start");
+        await fixture.up();
       },
       { within: 900 },
     ));
 
   it("is whole then, each shard with the primary that it had", async () => {
-    await trial.whole(six);
-    deepEqual(await trial.primaries(), primaries);
-    await trial.nothingToDo();
+    await fixture.whole(six);
+    deepEqual(await fixture.primaries(), primaries);
+    await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => trial.nothingLost());
+  it("lost no acknowledged key in all that", () => fixture.nothingLost());
 });

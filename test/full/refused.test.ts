@@ -4,16 +4,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { inspect } from "node:util";
 import * as sshpk from "sshpk";
-import {
-  down,
-  fillDisk,
-  folder as devcloud,
-  hinderBoots,
-  reserve,
-  startService,
-  stopService,
-  up,
-} from "../../devcloud";
+import { down, fillDisk, folder as devcloud, delayBoots, reserve, startService, stopService, up } from "../../devcloud";
 import { members } from "../../demo/members";
 import { stack, type Stack } from "../../demo/stack";
 import { engine } from "../../tools/engine";
@@ -404,7 +395,7 @@ describe("what is refused", function () {
 
   describe("nothing any more once all is mended", () => {
     it("but what was asked for is had: a cluster whose options are what was given, to the letter", async () => {
-      await want([["orders", { configuration: { init_connect: statement } }]]);
+      await spec([["orders", { configuration: { init_connect: statement } }]]);
       await galera.pulumi(["up", "--yes", "--skip-preview"]);
       const cluster = await members(galera);
       try {
@@ -453,7 +444,7 @@ describe("what is refused", function () {
     { change = {}, clusters = [["orders", change]], given, says }: Refusal,
     command: string[],
   ): Promise<string> {
-    await want(clusters);
+    await spec(clusters);
     const takeBack = await given?.();
     try {
       const { exitCode, all = "" } = await galera.pulumi(command, { reject: false, all: true });
@@ -465,7 +456,7 @@ describe("what is refused", function () {
     }
   }
 
-  async function want(clusters: [name: string, change: object][]): Promise<void> {
+  async function spec(clusters: [name: string, change: object][]): Promise<void> {
     // Read from its input, where no key is seen by others.
     await galera.pulumi(["config", "set", "--plaintext", "clusters"], {
       stdin: "pipe",
@@ -525,11 +516,11 @@ describe("what is refused", function () {
 
   /** A server that boots, and never ends it, until it boots once more. */
   async function never(called: string): Promise<() => Promise<unknown>> {
-    await hinderBoots("never");
+    await delayBoots("never");
     try {
       await reboot(called);
     } finally {
-      await hinderBoots(0);
+      await delayBoots(0);
     }
     return () => reboot(called);
   }

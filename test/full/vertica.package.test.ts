@@ -1,5 +1,5 @@
 import { equal, match, notEqual, ok } from "node:assert/strict";
-import { mirror } from "../../devcloud/mirror";
+import { detectMirror } from "../../devcloud/mirror";
 import { inOrder } from "../support/inOrder";
 import { debOf, labFor, type Host } from "../vertica/lab";
 import { releases } from "../vertica/packages";
@@ -34,7 +34,7 @@ describe("the package of the stand-in for Vertica in a Debian 12", function () {
     match((await a.try(`dpkg -i ${debOf(releases[0])}`)).stderr, /vertica depends on dialog/);
     await a.run("dpkg --purge vertica");
     for (const { debian } of [a, b, c]) {
-      await debian.run("cat >/etc/apt/apt.conf.d/90fetching", (await mirror()).fetching.join("\n"));
+      await debian.run("cat >/etc/apt/apt.conf.d/90fetching", (await detectMirror()).fetching.join("\n"));
       await debian.fetch(`apt-get -q update && ${apt} --download-only dialog`);
       await debian.run(`${apt} ${debOf(releases[0])}`);
     }

@@ -1,46 +1,46 @@
 import { deepEqual, match } from "node:assert/strict";
-import { VerticaTrial } from "../lives/vertica/trial";
+import { VerticaFixture } from "../harness/vertica/fixture";
 
 const kill = "kill -9 of the CLI";
 
 describe("one node of Vertica's stand-in, with a K-safety of 0, on real guests", function () {
-  const trial = new VerticaTrial(this);
+  const fixture = new VerticaFixture(this);
 
   it("is created only once the risk is named", async () => {
-    await trial.want({ members: 1 });
-    match(await trial.refused(["preview"]), /allowUnsafe: \["under-three-members"\]/);
-    await trial.want({ allowUnsafe: ["under-three-members"] });
-    await trial.up();
-    await trial.again();
-    await trial.write();
+    await fixture.setConfig({ members: 1 });
+    match(await fixture.refused(["preview"]), /allowUnsafe: \["under-three-members"\]/);
+    await fixture.setConfig({ allowUnsafe: ["under-three-members"] });
+    await fixture.up();
+    await fixture.again();
+    await fixture.write();
   });
 
   it("gets a parameter and a flavor in an outage that the preview announces, though the run is killed", async () => {
-    await trial.want({ configuration: { HTTPServerPortOffset: 3011 }, flavor: "m1.medium" });
-    match((await trial.previewed()).join("; "), /an outage: the database is down until all have started again/);
+    await fixture.setConfig({ configuration: { HTTPServerPortOffset: 3011 }, flavor: "m1.medium" });
+    match((await fixture.previewed()).join("; "), /an outage: the database is down until all have started again/);
     const change = async () => {
-      await trial.cutAndUp("resize", kill, 3000);
-      await trial.untilItWrites();
+      await fixture.cutAndUp("resize", kill, 3000);
+      await fixture.untilItWrites();
     };
-    await trial.during("K-safety 0: another flavor, killed", change, { within: 600 });
+    await fixture.during("K-safety 0: another flavor, killed", change, { within: 600 });
     const port = "SELECT current_value FROM configuration_parameters WHERE parameter_name = 'HTTPServerPortOffset'";
-    deepEqual(await trial.column(port), ["3011"]);
-    await trial.isWell(1, 0);
+    deepEqual(await fixture.column(port), ["3011"]);
+    await fixture.isWell(1, 0);
   });
 
   it("grows to three and to a K-safety of 1, though the run is killed while rows are copied", async () => {
-    await trial.loadBallast(2);
-    await trial.want({ members: 3 });
-    await trial.during("grow 1 to 3, killed", () => trial.cutAndUp("protect", kill, 6000), { within: 120 });
-    await trial.isWell(3, 1);
+    await fixture.loadBallast(2);
+    await fixture.setConfig({ members: 3 });
+    await fixture.during("grow 1 to 3, killed", () => fixture.cutAndUp("protect", kill, 6000), { within: 120 });
+    await fixture.isWell(3, 1);
   });
 
   it("shrinks to its last member", async () => {
-    await trial.want({ members: 1, without: ["warehouse-1", "warehouse-2"] });
-    await trial.during("shrink 3 to 1", () => trial.up(), { within: 120 });
-    await trial.isWell(1, 0);
-    await trial.hasBallast(2);
+    await fixture.setConfig({ members: 1, without: ["warehouse-1", "warehouse-2"] });
+    await fixture.during("shrink 3 to 1", () => fixture.up(), { within: 120 });
+    await fixture.isWell(1, 0);
+    await fixture.hasBallast(2);
   });
 
-  it("lost no acknowledged row in all that", () => trial.nothingLost());
+  it("lost no acknowledged row in all that", () => fixture.nothingLost());
 });

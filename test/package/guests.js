@@ -29,11 +29,11 @@ function pretendRedis() {
   let seen = { ...observed };
   redis.observe = async (_, { name }) => (seen[name] ??= redis.model.newServer);
   for (const what of Object.keys(redis.actions.handlers))
-    redis.actions.handlers[what] = async ({ want }, { name }, step) => {
+    redis.actions.handlers[what] = async ({ spec }, { name }, step) => {
       seen = after(
         seen,
         step,
-        want.members.map((member) => member.name),
+        spec.members.map((member) => member.name),
         [name],
       );
     };

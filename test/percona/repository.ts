@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
-import { cached, type Run } from "../../tools/cache";
-import { environmentOf, mariadb } from "../../tools/mariadb";
+import { cached, type RunCommand } from "../../tools/cache";
+import { mariaDbEnvironment, unpackMariaDb } from "../../tools/mariadb";
 import type { Progress } from "../../tools/progress";
 
 /** Percona's repositories, each with its releases, the older first: their versions in apt, and what the server says. */
@@ -31,7 +31,7 @@ const script = join(__dirname, "../../tools/repository.sh");
 
 /** The stand-in for Percona XtraDB Cluster as apt repositories; its README says what is real in it. */
 export async function perconaRepositories(progress: Progress): Promise<Repositories> {
-  const debian = await mariadb(progress);
+  const debian = await unpackMariaDb(progress);
   const files = readdirSync(__dirname, { recursive: true, encoding: "utf8" })
     .filter((name) => !/\.(ts|md|pyc)$/.test(name) && statSync(join(__dirname, name)).isFile())
     .sort();
@@ -51,10 +51,10 @@ export async function perconaRepositories(progress: Progress): Promise<Repositor
   return { folder: join(folder, "repositories"), key: readFileSync(join(folder, "key.asc"), "utf8") };
 }
 
-async function build(place: string, debian: string, run: Run): Promise<void> {
+async function build(place: string, debian: string, run: RunCommand): Promise<void> {
   const folders = Object.keys(series).map((name) => join(place, "repositories", placeOf(name as keyof typeof series)));
   const carrier = join(place, "repositories", "percona-stand-in.deb");
-  await run(join(__dirname, "carrier.sh"), [debian, carrier], { env: environmentOf(debian) });
+  await run(join(__dirname, "carrier.sh"), [debian, carrier], { env: mariaDbEnvironment(debian) });
   for (const [at, [name, releases]] of Object.entries(series).entries()) {
     const pool = join(folders[at]!, "pool/main");
     const major = name === "pxc-80" ? "8.0" : "8.4";

@@ -14,7 +14,7 @@ interface Rule {
   seen?: string;
 }
 
-interface Trial {
+interface Fixture {
   version: string;
   strict?: string;
   statement?: string;
@@ -30,8 +30,8 @@ const python = (args: string[], input = "") =>
   execa("python3", ["-m", "stand_in.trial", ...args], { cwd: __dirname, input });
 
 /** What the stand-in makes of each: the statement for MariaDB, or the error. */
-async function tried(trials: Trial[]): Promise<string[]> {
-  const { stdout } = await python([], trials.map((trial) => `${JSON.stringify(trial)}\n`).join(""));
+async function tried(trials: Fixture[]): Promise<string[]> {
+  const { stdout } = await python([], trials.map((fixture) => `${JSON.stringify(fixture)}\n`).join(""));
   return stdout.split("\n").map((line) => JSON.parse(line) as string);
 }
 
@@ -54,11 +54,11 @@ describe("the stand-in for Percona XtraDB Cluster", () => {
         table[kind]!.flatMap((rule) =>
           (rule.only ? [rule.only] : versions).map((version) => {
             const what = kind === "option" ? { options: rule.try } : { statement: rule.try };
-            return { rule, trial: { version, strict: rule.strict?.split(" ")[0], ...what } };
+            return { rule, fixture: { version, strict: rule.strict?.split(" ")[0], ...what } };
           }),
         ),
       );
-      const answers = await tried(rules.map(({ trial }) => trial));
+      const answers = await tried(rules.map(({ fixture }) => fixture));
       const wanted = rules.map(({ rule }) => rule.says.replace("ERROR 1064 (42000): …", syntax));
       deepEqual(answers, wanted);
     });

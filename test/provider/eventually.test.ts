@@ -44,7 +44,7 @@ describe("eventually", () => {
   it("says what it waits for and what it sees about every ten seconds", async () => {
     const said: string[] = [];
     const { check } = answers([...Array.from({ length: 9 }, (_, index) => `look ${index + 1}`), true], 4);
-    await eventually("peace", { seconds: 600, every: 1, say: (line) => said.push(line) }, check);
+    await eventually("peace", { seconds: 600, every: 1, log: (line) => said.push(line) }, check);
     deepEqual(said, [
       "waiting for peace: look 3 (12 s)",
       "waiting for peace: look 6 (24 s)",

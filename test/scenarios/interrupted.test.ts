@@ -1,7 +1,7 @@
 import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
 import { galera } from "../../provider/datastores/galera";
-import type { Sight } from "../../provider/datastores/galera/sight";
+import type { Status } from "../../provider/datastores/galera/status";
 import { optionsOf } from "../../provider/document/inputs";
 import { afterInterruption, runArgumentsOf } from "../../provider/document/journal";
 import * as lifecycle from "../../provider/lifecycle";
@@ -168,7 +168,7 @@ describe("a killed run", () => {
     stack.servers.push("orders-4");
     const data = { is: "whole", uuid: "another-cluster", seqno: 7, safeToBootstrap: false } as const;
     stack.fleet.seen["orders-4"] = {
-      ...(galera.model.newServer as Sight & { is: "down" }),
+      ...(galera.model.newServer as Status & { is: "down" }),
       data,
       hasHadData: true,
       left: true,

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { pauseFile } from "../../provider/datastores/galera/pause";
+import { pauseFile } from "../../provider/datastores/galera/recovery/pause";
 import { runArgumentsOf } from "../../provider/document/journal";
 import { check, diff, read, update } from "../../provider/lifecycle";
 import { all, sight } from "../provider/datastores/galera/model";
@@ -7,13 +7,13 @@ import { known, news, of } from "../support/document";
 import { Fleet } from "../support/fleet";
 
 const members = known.members.map(({ name }) => name);
-const stored = (seen: object, document: object = known) => ({
+const stored = (observed: object, document: object = known) => ({
   ...known,
   ...document,
   stateVersion: 1 as const,
   status: "ready" as const,
   known: known.members,
-  seen,
+  seen: observed,
   unreached: [] as string[],
   pins: {},
 });

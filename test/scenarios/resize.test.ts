@@ -3,7 +3,7 @@ import { dueOf, givenBefore, Machines } from "../../provider/cloud/machines";
 import type { Outputs } from "../../provider/document/inputs";
 import { fingerprintsOf } from "../../provider/guest/ssh";
 import { create, diff, update } from "../../provider/lifecycle";
-import { nothingDue } from "../../provider/planning/topology";
+import { noServerChanges } from "../../provider/planning/spec";
 import { withFakeNova } from "../support/access";
 import { fast, shortPauses } from "../support/clock";
 import { member } from "../support/cluster";
@@ -14,13 +14,13 @@ import { keysOf } from "../support/nova";
 
 const names = known.members.map(({ name }) => name);
 const large = { ...known, servers: { ...known.servers, flavor: "large" }, plan: { "flavor to large": [] } };
-const stored = (document: object = known, seen = all(names, "synced")) => ({
+const stored = (document: object = known, observed = all(names, "synced")) => ({
   ...known,
   ...document,
   stateVersion: 1 as const,
   status: "ready" as const,
   known: known.members,
-  seen,
+  seen: observed,
   unreached: [] as string[],
   pins: {},
 });
@@ -57,17 +57,22 @@ describe("flavors", () => {
         small,
         givenBefore(known.members, { known: known.members, servers: small }),
         () => Promise.reject(new Error("asked")),
-      ).due(),
-      nothingDue,
+      ).pending(),
+      noServerChanges,
     ));
 
   it("of new servers are taken for what was asked for where Nova does not tell; of others that is said", async () => {
     deepEqual(
-      await new Machines(known.members, small, { flavors: {}, images: {} }, async () => undefined).due(),
-      nothingDue,
+      await new Machines(known.members, small, { flavors: {}, images: {} }, async () => undefined).pending(),
+      noServerChanges,
     );
     await rejects(
-      new Machines(known.members, small, { flavors: { "orders-3": "large" }, images: {} }, async () => undefined).due(),
+      new Machines(
+        known.members,
+        small,
+        { flavors: { "orders-3": "large" }, images: {} },
+        async () => undefined,
+      ).pending(),
       {
         name: "Refused",
         message:

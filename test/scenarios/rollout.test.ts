@@ -2,10 +2,10 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan as planGalera } from "../../provider/datastores/galera/plan";
 import { plan as planRedis } from "../../provider/datastores/redis/plan";
-import { isIn, shardOf, type Sight } from "../../provider/datastores/redis/sight";
+import { isIn, shardOf, type Status } from "../../provider/datastores/redis/status";
 import { check, diff, update } from "../../provider/lifecycle";
 import { describe as lines, type Step } from "../../provider/planning/step";
-import { dueWithout, keptBack, takesAway, without } from "../../provider/planning/rollout";
+import { dueWithout, deferredByCanary, takesAway, without } from "../../provider/planning/rollout";
 import { fast } from "../support/clock";
 import { under } from "../support/cluster";
 import {
@@ -31,13 +31,13 @@ const canary = {
   rollout: { canary: true },
   options: { vendor: "mariadb", configuration: { max_connections: 500, performance_schema: "ON" } },
 };
-const stored = (seen: SeenGalera, document: object = known) => ({
+const stored = (observed: SeenGalera, document: object = known) => ({
   ...known,
   ...document,
   stateVersion: 1 as const,
   status: "ready" as const,
   known: known.members,
-  seen,
+  seen: observed,
   unreached: [] as string[],
   pins: {},
 });
@@ -121,11 +121,11 @@ describe("a rollout with a canary", () => {
   it("keeps nobody back from other passwords: those of all members change in one run, beside settings too", () => {
     for (const change of [{ secured: false }, { secured: false, configured: false }]) {
       const names = namedRedis(3, 0);
-      const seen = running(3, 0);
-      for (const each of Object.values(seen)) Object.assign(each, change);
-      const back = keptBack(names, seen);
+      const observed = running(3, 0);
+      for (const each of Object.values(observed)) Object.assign(each, change);
+      const back = deferredByCanary(names, observed);
       deepEqual(back, "configured" in change ? ["db-1-1", "db-2-1"] : []);
-      deepEqual(lines(planRedis({ members: names }, without(back, seen as Record<string, never>))), [
+      deepEqual(lines(planRedis({ members: names }, without(back, observed as Record<string, never>))), [
         ...("configured" in change ? ["configure db-3-1"] : []),
         `secure ${names.join(" ")}`,
         `verify ${names.join(" ")}`,
@@ -135,19 +135,19 @@ describe("a rollout with a canary", () => {
 
   it("changes the version of one member alone, as its preview says", () => {
     const [image, version] = ["debian-13", "11.8"];
-    const due = { resize: {}, rebuild: Object.fromEntries(members.map((name) => [name, image])) };
-    const seen = all(members, "synced,is=10.11");
-    const back = keptBack(members, seen, due);
+    const pending = { resize: {}, rebuild: Object.fromEntries(members.map((name) => [name, image])) };
+    const observed = all(members, "synced,is=10.11");
+    const back = deferredByCanary(members, observed, pending);
     deepEqual(back, ["orders-1", "orders-2"]);
-    const planned = (seen: SeenGalera) =>
-      lines(planGalera({ members, version, due: dueWithout(back, due) }, without(back, seen)));
+    const planned = (observed: SeenGalera) =>
+      lines(planGalera({ members, version, pending: dueWithout(back, pending) }, without(back, observed)));
     deepEqual(
-      planned(seen).map((line) => line.split(" ").slice(0, 2).join(" ")),
+      planned(observed).map((line) => line.split(" ").slice(0, 2).join(" ")),
       ["rebuild", "install", "mount", "configure", "join", "upgrade"]
         .map((act) => `${act} orders-3`)
         .concat("verify orders-1"),
     );
-    deepEqual(planned(under(version, seen)), planned(seen));
+    deepEqual(planned(under(version, observed)), planned(observed));
   });
 
   it("waits between two restarts as long as it is told", () =>
@@ -179,8 +179,8 @@ describe("a rollout with a canary", () => {
 
   it("keeps nobody back of a cluster that has nothing to change, or that members join", () => {
     const galera = (words: string[]) => {
-      const seen = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-      return keptBack(Object.keys(seen), seen);
+      const observed = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
+      return deferredByCanary(Object.keys(observed), observed);
     };
     deepEqual(galera(["synced", "synced", "synced"]), []);
     deepEqual(galera(["synced/2,old", "synced/2,old", "blank"]), []);
@@ -201,16 +201,16 @@ describe("a rollout with a canary", () => {
           const walk = <Seen extends SeenGalera | SeenRedis>(
             names: string[],
             start: Seen,
-            plan: (seen: Seen) => ReturnType<typeof planGalera>,
-            after: (seen: Seen, step: ReturnType<typeof planGalera>[number]) => Seen,
+            plan: (observed: Seen) => ReturnType<typeof planGalera>,
+            after: (observed: Seen, step: ReturnType<typeof planGalera>[number]) => Seen,
           ) => {
-            const run = (seen: Seen): [Seen, string[]] => {
-              const back = keptBack(names, seen);
-              const steps = plan(without(back, seen as Record<string, never>) as Seen).filter(
+            const run = (observed: Seen): [Seen, string[]] => {
+              const back = deferredByCanary(names, observed);
+              const steps = plan(without(back, observed as Record<string, never>) as Seen).filter(
                 ({ on }) => on.length > 0,
               );
               return [
-                steps.reduce((now, step) => after(now, step), seen),
+                steps.reduce((now, step) => after(now, step), observed),
                 [
                   ...new Set(
                     steps.filter((step) => ["configure", "restart"].includes(step.do)).flatMap(({ on }) => on),
@@ -231,15 +231,20 @@ describe("a rollout with a canary", () => {
               sight(`synced,unconfigured${old}${index === writer ? ",writer" : ""}`, count),
             ]),
           );
-          walk(namedGalera(count), galera, (seen) => planGalera({ members: namedGalera(count) }, seen), afterGalera);
+          walk(
+            namedGalera(count),
+            galera,
+            (observed) => planGalera({ members: namedGalera(count) }, observed),
+            afterGalera,
+          );
           const names = namedRedis(shards, replicas);
           const redis = running(shards, replicas, (shard) => dealt[shard]!);
           for (const each of Object.values(redis)) Object.assign(each, { configured: false, current: live });
           walk(
             names,
             redis,
-            (seen) => planRedis({ members: names }, seen) as never,
-            (seen, step) => afterRedis(seen, step, names),
+            (observed) => planRedis({ members: names }, observed) as never,
+            (observed, step) => afterRedis(observed, step, names),
           );
         },
       ),
@@ -290,23 +295,23 @@ describe("a rollout with maxUnavailable", () => {
   type Walk<Seen extends Record<string, { is: string }>> = {
     names: string[];
     seen: Seen;
-    due: { resize: Record<string, string>; rebuild: Record<string, string> };
-    plan(seen: Seen, due: Walk<Seen>["due"]): Step[];
-    after(seen: Seen, step: Step): Seen;
-    stopped(seen: Seen, on: string[]): Seen;
-    bearable(seen: Seen, away: string[]): void;
+    pending: { resize: Record<string, string>; rebuild: Record<string, string> };
+    plan(observed: Seen, pending: Walk<Seen>["pending"]): Step[];
+    after(observed: Seen, step: Step): Seen;
+    stopped(observed: Seen, on: string[]): Seen;
+    bearable(observed: Seen, away: string[]): void;
   };
   /**
    * Does what is planned, up to a step in which some were stopped and some were done; then plans and does it again. How
    * many were away at most.
    */
   const walked = <Seen extends Record<string, { is: string }>>(
-    { names, seen, due, plan, after, stopped, bearable }: Walk<Seen>,
+    { names, seen: observed, pending, plan, after, stopped, bearable }: Walk<Seen>,
     at: number,
     some: number,
   ): number => {
-    const left = structuredClone(due);
-    let [now, most] = [seen, 0];
+    const left = structuredClone(pending);
+    let [now, most] = [observed, 0];
     const does = (step: Step) => {
       const away = [
         ...new Set([...names.filter((name) => now[name]!.is !== "up"), ...(takesAway(step) ? step.on : [])]),
@@ -342,7 +347,7 @@ describe("a rollout with maxUnavailable", () => {
   const changes = fc.record({ resize: fc.nat(), rebuild: fc.oneof(fc.constant(0), fc.nat()), old: fc.boolean() });
 
   it("of Galera takes no more away than it may and than one more failure bears, lets one after another join, and goes on from each cut", () => {
-    let abreast = 0;
+    let parallelRuns = 0;
     fc.assert(
       fc.property(
         fc.integer({ min: 3, max: 11 }),
@@ -352,18 +357,18 @@ describe("a rollout with maxUnavailable", () => {
         fc.nat(),
         (count, allowed, { resize, rebuild, old }, at, some) => {
           const names = namedGalera(count);
-          abreast += Number(
+          parallelRuns += Number(
             walked<SeenGalera>(
               {
                 names,
                 seen: all(names, old ? "synced,old,unconfigured" : "synced"),
-                due: { resize: given(names, resize, "large"), rebuild: given(names, rebuild, "debian-13") },
-                plan: (seen, due) => planGalera({ members: names, due, maxUnavailable: allowed }, seen),
-                after: (seen, step) => {
+                pending: { resize: given(names, resize, "large"), rebuild: given(names, rebuild, "debian-13") },
+                plan: (observed, pending) => planGalera({ members: names, pending, maxUnavailable: allowed }, observed),
+                after: (observed, step) => {
                   if (step.do === "join") equal(step.on.length, 1);
-                  return afterGalera(seen, step);
+                  return afterGalera(observed, step);
                 },
-                stopped: (seen, on) => afterGalera(seen, { do: "stop", on }),
+                stopped: (observed, on) => afterGalera(observed, { do: "stop", on }),
                 bearable: (_, away) => {
                   ok(away.length <= allowed, `${away.length} are away`);
                   if (away.length > 1) ok(count - away.length - 1 > count / 2, `${away.length} of ${count} are away`);
@@ -377,11 +382,11 @@ describe("a rollout with maxUnavailable", () => {
       ),
       { numRuns: 300 },
     );
-    ok(abreast > 40, `${abreast} were side by side`);
+    ok(parallelRuns > 40, `${parallelRuns} were side by side`);
   });
 
   it("of Redis takes one of each shard away at most, and no primary that others follow, and goes on from each cut", () => {
-    let abreast = 0;
+    let parallelRuns = 0;
     fc.assert(
       fc.property(
         fc.integer({ min: 3, max: 8 }),
@@ -393,15 +398,16 @@ describe("a rollout with maxUnavailable", () => {
         fc.nat(),
         (shards, replicas, dealt, allowed, { resize, rebuild, old }, at, some) => {
           const names = namedRedis(shards, replicas);
-          const seen = running(shards, replicas, (shard) => dealt[shard - 1]!);
-          for (const each of Object.values(seen)) if (old) Object.assign(each, { configured: false, current: false });
-          abreast += Number(
+          const observed = running(shards, replicas, (shard) => dealt[shard - 1]!);
+          for (const each of Object.values(observed))
+            if (old) Object.assign(each, { configured: false, current: false });
+          parallelRuns += Number(
             walked<SeenRedis>(
               {
                 names,
-                seen,
-                due: { resize: given(names, resize, "large"), rebuild: given(names, rebuild, "debian-13") },
-                plan: (now, due) => planRedis({ members: names, due, maxUnavailable: allowed }, now),
+                seen: observed,
+                pending: { resize: given(names, resize, "large"), rebuild: given(names, rebuild, "debian-13") },
+                plan: (now, pending) => planRedis({ members: names, pending, maxUnavailable: allowed }, now),
                 after: (now, step) => {
                   if (step.do === "promote") equal(step.on.length, 1);
                   return afterRedis(now, step, names);
@@ -411,7 +417,7 @@ describe("a rollout with maxUnavailable", () => {
                   ok(away.length <= allowed);
                   equal(new Set(away.map(shardOf)).size, away.length, `${away.join()} are away`);
                   const primaries = Object.entries(now)
-                    .filter(([, sight]) => isIn(sight) && (sight as Sight & { slots: string }).slots !== "")
+                    .filter(([, status]) => isIn(status) && (status as Status & { slots: string }).slots !== "")
                     .map(([name]) => name);
                   const gone = primaries.filter((name) => away.includes(name));
                   if (replicas > 0) deepEqual(gone, []);
@@ -427,6 +433,6 @@ describe("a rollout with maxUnavailable", () => {
       ),
       { numRuns: 150 },
     );
-    ok(abreast > 15, `${abreast} were side by side`);
+    ok(parallelRuns > 15, `${parallelRuns} were side by side`);
   });
 });

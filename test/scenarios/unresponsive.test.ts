@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { byName } from "../../provider/datastores";
-import { prepared } from "../../provider/member/memory";
+import { prepared } from "../../provider/member/model";
 import { forecast } from "../../provider/preview/forecast";
 import { running as cassandra } from "../provider/datastores/cassandra/model";
 import { all as galera } from "../provider/datastores/galera/model";
@@ -68,11 +68,11 @@ describe("the preview of a cluster with unresponsive members", () => {
       const members = names.map(member);
       const document = { ...known, datastore, options: {}, members };
       for (const affected of [...names.map((name) => [name]), names]) {
-        const seen = { ...healthy, ...Object.fromEntries(affected.map((name) => [name, silent])) };
+        const observed = { ...healthy, ...Object.fromEntries(affected.map((name) => [name, silent])) };
         const stored = {
           ...document,
           known: members,
-          seen: predictionsOf(byName(datastore).model).toStored(seen as never),
+          seen: predictionsOf(byName(datastore).model).toStored(observed as never),
           unreached: [],
         };
         const { refused, lines } = forecast(stored, document);

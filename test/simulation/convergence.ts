@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import { publicHalf } from "../../components/keys";
+import { derivePublicKey } from "../../components/keys";
 import { certificatesIn } from "../../provider/security/bundle";
 import { isSameKey } from "../../provider/security/keys";
 import { configurationFor, stateOf } from "./members";
@@ -66,7 +66,7 @@ export function differences(stack: Stack, program: Program): string[] {
   const component = resourcesIn(stack.checkpoint).find(({ type }) => type.startsWith("pulumi-openstack-datastores:"));
   const { caCertificate = "", status } = component?.outputs ?? {};
   const certificates = certificatesIn(String(caCertificate));
-  const publicKey = publicHalf("db", privateKeyOf(program.key));
+  const publicKey = derivePublicKey("db", privateKeyOf(program.key));
   const problems = unmet([
     ["the status output", status, "ready"],
     ["the list of CAs in the caCertificate output", certificates.map(nameOf), program.authorities],

@@ -1,4 +1,4 @@
-import type { MemberSight } from "../../provider/member/sight";
+import type { MemberStatus } from "../../provider/member/status";
 import { describe, type Step } from "../../provider/planning/step";
 import { isSameKey } from "../../provider/security/keys";
 import { answer } from "../support/machine";
@@ -7,7 +7,7 @@ import { applyStep, observe, partialSteps } from "./members";
 import type { Desired, Listener, Server, World } from "./world";
 
 const authorizedKeysFile = "/home/debian/.ssh/authorized_keys";
-const actionOf = (step: Step): string => describe([{ ...step, words: undefined }])[0]!;
+const actionOf = (step: Step): string => describe([{ ...step, note: undefined }])[0]!;
 
 /** The guests' side of the calls that `processes/redirect.js` makes. Leases are always free. */
 export class Guests {
@@ -41,8 +41,8 @@ export class Guests {
     return true;
   }
 
-  observe(desired: Desired, name: string): MemberSight {
-    const member = desired.want.members.find((each) => each.name === name);
+  observe(desired: Desired, name: string): MemberStatus {
+    const member = desired.spec.members.find((each) => each.name === name);
     if (member?.volume && this.serverAt(member.address)[1].volume !== member.volume)
       return { is: "unreachable", why: `its volume ${member.volume} is not attached` };
     return observe(this.world, desired, name);

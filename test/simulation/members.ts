@@ -1,10 +1,10 @@
-import { seriesOf } from "../../provider/datastores/vertica/hops";
-import type { MemberSight, Prepared } from "../../provider/member/sight";
+import { seriesOf } from "../../provider/datastores/vertica/upgradePaths";
+import type { MemberStatus, Prepared } from "../../provider/member/status";
 import type { Step } from "../../provider/planning/step";
-import { names } from "../../provider/planning/topology";
-import { only } from "../../provider/security/authorities";
+import { names } from "../../provider/planning/spec";
+import { defaultAuthorities } from "../../provider/security/authorities";
 import { afterStep, bundle, certificatesIn, certified, sumOf } from "../../provider/security/bundle";
-import { sha256 } from "../../provider/datastores/redis/configuration";
+import { sha256 } from "../../provider/datastores/redis/settings/configuration";
 import * as redis from "../provider/datastores/redis/model";
 import { models } from "./models";
 import { versionIn } from "./programs";
@@ -15,7 +15,7 @@ import type { Configuration, Desired, World } from "./world";
 
 /** A member's state in any of the models. */
 export type State = Prepared & {
-  is: MemberSight["is"];
+  is: MemberStatus["is"];
   data?: boolean | { is: string };
   state?: string;
   current?: boolean;
@@ -33,20 +33,20 @@ export type State = Prepared & {
 export const stateOf = (world: World, name: string): State => world.model[name] as State;
 
 /** The configuration that a member should have, apart from its certificates. */
-export function configurationFor(world: World, want: Pick<Desired["want"], "members" | "options">, name: string) {
+export function configurationFor(world: World, spec: Pick<Desired["spec"], "members" | "options">, name: string) {
   const model = models[world.datastore];
-  const { fixed = "", live = "" } = model.settings(want.options, name);
-  const peers = model.peers(want.members, name).map(({ address }) => address);
+  const { fixed = "", live = "" } = model.settings(spec.options, name);
+  const peers = model.peers(spec.members, name).map(({ address }) => address);
   return { fixed: JSON.stringify(fixed), live: JSON.stringify(live), peers: peers.join() };
 }
 
-const fileFor = (world: World, { want, authority }: Desired, name: string): Configuration => ({
-  ...configurationFor(world, want, name),
+const fileFor = (world: World, { spec, authority }: Desired, name: string): Configuration => ({
+  ...configurationFor(world, spec, name),
   bundle: world.datastore === "vertica" ? "" : bundle(authority),
 });
 
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
-const addressesOf = ({ want }: Desired): string => want.members.map(({ address }) => address).join();
+const addressesOf = ({ spec }: Desired): string => spec.members.map(({ address }) => address).join();
 
 /** Whether a Redis process rejects this run: its administrator's password is derived from a CA that the run lacks. */
 function rejectsRun(world: World, { authority }: Desired, name: string): boolean {
@@ -56,7 +56,7 @@ function rejectsRun(world: World, { authority }: Desired, name: string): boolean
 }
 
 /** Returns the status that the datastore's `observe` reports for a member. */
-export function observe(world: World, desired: Desired, name: string): MemberSight {
+export function observe(world: World, desired: Desired, name: string): MemberStatus {
   const isRejected = rejectsRun(world, desired, name);
   if (isRejected && stateOf(world, name).hasHadData)
     throw new Error("the server is active and does not answer its administrator: CERTIFICATE_VERIFY_FAILED");
@@ -67,27 +67,27 @@ export function observe(world: World, desired: Desired, name: string): MemberSig
   if (self.is === "up") self.current = world.processes[name]!.fixed === wanted.fixed;
   const group = models[world.datastore].accounts(name);
   const hasPasswords = group === undefined || isSame(world.passwords[group], desired.passwords);
-  if (world.datastore === "vertica") return observeVertica(world, desired, self, hasPasswords) as MemberSight;
+  if (world.datastore === "vertica") return observeVertica(world, desired, self, hasPasswords) as MemberStatus;
 
-  self.installed &&= self.version === desired.want.options.version;
+  self.installed &&= self.version === desired.spec.options.version;
   if (world.datastore === "redis") self.secured = world.files[name] && hasPasswords;
   else if (self.is === "up" && (world.datastore !== "mongodb" || self.state === "primary"))
     self.secured &&= hasPasswords;
-  return { ...self, ...observeCertificates(world, desired, name) } as MemberSight;
+  return { ...self, ...observeCertificates(world, desired, name) } as MemberStatus;
 }
 
-function observeCertificates(world: World, { want, authority }: Desired, name: string): object {
+function observeCertificates(world: World, { spec, authority }: Desired, name: string): object {
   const text = world.files[name]?.bundle ?? "";
   // Only Galera keeps trusting a removed CA until it restarts.
   const loaded = world.datastore === "galera" ? (world.processes[name]?.loaded ?? []) : [];
   const dropped = loaded.filter((certificate) => !text.includes(certificate)).map(sumOf);
   const answers = { bundle: text, record: sha256(text), dropped: dropped.join(" ") };
-  return certified(want.authorities ?? only, authority, answers);
+  return certified(spec.authorities ?? defaultAuthorities, authority, answers);
 }
 
 function observeVertica({ catalog }: World, desired: Desired, self: State, hasPasswords: boolean): State {
   if (self.is !== "up") return self;
-  const { options, authorities = only } = desired.want;
+  const { options, authorities = defaultAuthorities } = desired.spec;
   const isCertified = catalog.bundle === bundle(desired.authority) && catalog.addresses === addressesOf(desired);
   const secured = self.secured && hasPasswords && isCertified;
   return {
@@ -103,7 +103,7 @@ function observeVertica({ catalog }: World, desired: Desired, self: State, hasPa
 export function applyStep(world: World, desired: Desired, step: Step): void {
   prepareModel(world, desired, step);
   const [members, orphans] = splitOrphans(world);
-  world.model = { ...models[world.datastore].after(members, step, names(desired.want)), ...orphans };
+  world.model = { ...models[world.datastore].after(members, step, names(desired.spec)), ...orphans };
   for (const name of step.on) applyToMember(world, desired, step, name);
   if (world.datastore === "vertica") applyToCatalog(world, desired, step);
   updateProcesses(world);
@@ -114,7 +114,7 @@ export function partialSteps(before: World, desired: Desired, step: Step): World
   const world = structuredClone(before);
   prepareModel(world, desired, step);
   const [members, orphans] = splitOrphans(world);
-  return models[world.datastore].during(members, step, names(desired.want)).map((model) => {
+  return models[world.datastore].during(members, step, names(desired.spec)).map((model) => {
     const partial = structuredClone({ ...world, model: { ...model, ...orphans } });
     // A model may finish the step on some members. Those members then have what the step writes.
     const finished = step.on.filter((name) => !isSame(model[name], world.model[name]));
@@ -140,7 +140,7 @@ function prepareModel(world: World, desired: Desired, step: Step): void {
   if (restarted.length > 0) world.model = redis.outage(world.model as redis.Seen, restarted);
   for (const name of restarted) delete world.processes[name];
   for (const self of Object.values(world.model) as State[])
-    if (self.kSafety) self.kSafety = { is: self.kSafety.is, wanted: desired.want.options.kSafety! };
+    if (self.kSafety) self.kSafety = { is: self.kSafety.is, wanted: desired.spec.options.kSafety! };
 }
 
 function applyToMember(world: World, desired: Desired, step: Step, name: string): void {
@@ -157,8 +157,8 @@ function applyToMember(world: World, desired: Desired, step: Step, name: string)
   if (setsPasswords.includes(true)) world.passwords[models[datastore].accounts(name)!] = desired.passwords;
 }
 
-function install(world: World, { want }: Desired, name: string): void {
-  const { version } = want.options;
+function install(world: World, { spec }: Desired, name: string): void {
+  const { version } = spec.options;
   if (world.datastore === "vertica") return void (stateOf(world, name).release = version);
   const { image } = Object.values(world.servers).find((server) => server.name === name)!;
   const offered = versionIn(world.datastore, image);
@@ -168,7 +168,7 @@ function install(world: World, { want }: Desired, name: string): void {
 
 function configure(world: World, desired: Desired, step: Step, name: string): void {
   const isRejected = rejectsRun(world, desired, name);
-  const authority = afterStep(step.what, desired.authority, world.files[name]?.bundle ?? "");
+  const authority = afterStep(step.argument, desired.authority, world.files[name]?.bundle ?? "");
   const file = fileFor(world, { ...desired, authority }, name);
   world.files[name] = file;
   const process = world.processes[name];
@@ -178,7 +178,7 @@ function configure(world: World, desired: Desired, step: Step, name: string): vo
 }
 
 function applyToCatalog({ catalog }: World, desired: Desired, step: Step): void {
-  if (["bootstrap", "tune"].includes(step.do)) catalog.settings = JSON.stringify(desired.want.options.configuration);
+  if (["bootstrap", "tune"].includes(step.do)) catalog.settings = JSON.stringify(desired.spec.options.configuration);
   if (step.do === "secure")
     Object.assign(catalog, { bundle: bundle(desired.authority), addresses: addressesOf(desired) });
 }

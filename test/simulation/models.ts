@@ -1,13 +1,13 @@
 import { seedsAmong } from "../../provider/datastores/cassandra/seeds";
 import { groupOf, roleOf } from "../../provider/datastores/mongodb/roles";
-import type { MemberSight } from "../../provider/member/sight";
+import type { MemberStatus } from "../../provider/member/status";
 import type { Step } from "../../provider/planning/step";
-import type { Member } from "../../provider/planning/topology";
-import * as cassandraCuts from "../provider/datastores/cassandra/cuts";
+import type { Member } from "../../provider/planning/spec";
+import * as cassandraCuts from "../provider/datastores/cassandra/interruptions";
 import * as cassandra from "../provider/datastores/cassandra/model";
 import * as cassandraRun from "../provider/datastores/cassandra/run";
 import * as galera from "../provider/datastores/galera/model";
-import * as mongodbCuts from "../provider/datastores/mongodb/cuts";
+import * as mongodbCuts from "../provider/datastores/mongodb/interruptions";
 import * as mongodb from "../provider/datastores/mongodb/model";
 import * as mongodbRun from "../provider/datastores/mongodb/run";
 import type { Seen as MongoDbState } from "../provider/datastores/mongodb/server";
@@ -17,7 +17,7 @@ import * as verticaRun from "../provider/datastores/vertica/run";
 import type { DatastoreName, Options } from "./world";
 
 /** A datastore's planner model, and what else the simulated guests need to know about the datastore. */
-export interface Model<State = Record<string, MemberSight>> {
+export interface Model<State = Record<string, MemberStatus>> {
   after(state: State, step: Step, wanted: string[]): State;
   /** The states that a kill in the middle of the step can leave. */
   during(state: State, step: Step, wanted: string[]): State[];
@@ -55,10 +55,10 @@ const galeraModel: Model<galera.Seen> = {
 const redisModel: Model<redis.Seen> = {
   after: (state, step, wanted) => redis.after(state, step, wanted),
   during: redis.during,
-  isListed: (state, name) => redis.ups(state).some(([, { knows }]) => knows.includes(`id-of-${name}`)),
+  isListed: (state, name) => redis.runningMembers(state).some(([, { knows }]) => knows.includes(`id-of-${name}`)),
   problems: (state, members) => [
     ...(redis.isCovered(state) ? [] : ["some slots have no owner"]),
-    ...redis.ups(state).flatMap(([name, self]) => {
+    ...redis.runningMembers(state).flatMap(([name, self]) => {
       const hasRole = self.role === "primary" ? self.slots !== "" : self.linked;
       const isHealthy = hasRole && self.open.length === 0 && self.knows.length === members.length;
       return isHealthy ? [] : [`${name} is ${JSON.stringify(self)}`];

@@ -1,6 +1,6 @@
 import type { Authority } from "../../provider/document/inputs";
-import type { MemberSight } from "../../provider/member/sight";
-import type { Topology } from "../../provider/planning/topology";
+import type { MemberStatus } from "../../provider/member/status";
+import type { ClusterSpec } from "../../provider/planning/spec";
 
 export const datastores = ["galera", "redis", "cassandra", "mongodb", "vertica"] as const;
 export type DatastoreName = (typeof datastores)[number];
@@ -17,7 +17,7 @@ export interface World {
   /** Public keys, by the name of the key pair. */
   keyPairs: Record<string, string>;
   /** The state of the datastore's model, by member. */
-  model: Record<string, MemberSight>;
+  model: Record<string, MemberStatus>;
   /** The configuration on each member's disk. */
   files: Record<string, Configuration>;
   /** The configuration that each running database process uses. */
@@ -68,7 +68,7 @@ export interface Process extends Configuration {
 
 /** A request from the provider to the members. */
 export interface Desired {
-  want: Topology<Options>;
+  spec: ClusterSpec<Options>;
   passwords: string[];
   authority: Authority;
 }

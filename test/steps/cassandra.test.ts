@@ -1,8 +1,8 @@
 import { doesNotMatch, match } from "node:assert/strict";
 import { serveCassandra } from "../../devcloud";
-import { Client } from "../lives/cassandra/client";
+import { Client } from "../harness/cassandra/client";
 import { absent, Cluster, numbered } from "./cluster";
-import { shortenWaits } from "../lives/cassandra/waits";
+import { shortenWaits } from "../harness/cassandra/waits";
 
 describe("Cassandra's steps on real servers", function () {
   const cluster = new Cluster(this, {

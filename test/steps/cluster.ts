@@ -8,7 +8,7 @@ import type { Outputs } from "../../provider/document/inputs";
 import { connect } from "../../provider/guest/ssh";
 import * as lifecycle from "../../provider/lifecycle";
 import { rootOnly, until } from "../devcloud/cloud";
-import { Writer, type Database } from "../lives/writer";
+import { Writer, type Database } from "../harness/writer";
 import { news } from "../support/document";
 import { inOrder } from "../support/inOrder";
 import { unwrapped } from "../support/wire";
@@ -131,8 +131,8 @@ export class Cluster {
 
   /** Runs a shell command as root on a member, and returns its output. */
   async runOn(name: string, command: string, input?: string): Promise<string> {
-    const { guest, close } = await connect(this.guests.get(name)!, { run: "", access, secrets: [], say: console.log });
-    return (await guest.look(command, input).finally(close)).trim();
+    const { guest, close } = await connect(this.guests.get(name)!, { run: "", access, secrets: [], log: console.log });
+    return (await guest.probe(command, input).finally(close)).trim();
   }
 
   /** Starts a client that writes until the suite ends. `missing` returns the ids that the database lacks. */

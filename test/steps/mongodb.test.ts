@@ -2,7 +2,7 @@ import { equal, match } from "node:assert/strict";
 import type { MongoClient } from "mongodb";
 import { serveMongoDb } from "../../devcloud";
 import { hasVolume } from "../../provider/datastores/mongodb/roles";
-import { Client, driverOf } from "../lives/mongodb/client";
+import { Client, driverOf } from "../harness/mongodb/client";
 import { absent, Cluster } from "./cluster";
 
 /** The component demands three members in each replica set. The steps also work with fewer, which is cheaper. */

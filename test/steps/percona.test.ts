@@ -1,6 +1,6 @@
 import { equal, match } from "node:assert/strict";
-import { Client, type Access } from "../lives/galera/client";
-import { servePercona } from "../lives/galera/percona";
+import { Client, type Access } from "../harness/galera/client";
+import { servePercona } from "../harness/galera/percona";
 import { absent, Cluster, numbered } from "./cluster";
 
 describe("Galera's steps on Percona's stand-in", function () {

@@ -1,5 +1,5 @@
 import { match } from "node:assert/strict";
-import { Client } from "../lives/redis/client";
+import { Client } from "../harness/redis/client";
 import { Cluster } from "./cluster";
 
 const primaries = ["db-1-1", "db-2-1", "db-3-1"];

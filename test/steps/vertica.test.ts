@@ -2,8 +2,8 @@ import { match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { folder } from "../../devcloud";
-import { Client, rowsOf } from "../lives/vertica/client";
-import { serveVertica } from "../lives/vertica/trial";
+import { Client, rowsOf } from "../harness/vertica/client";
+import { serveVertica } from "../harness/vertica/fixture";
 import { absent, Cluster, numbered } from "./cluster";
 
 describe("Vertica's steps on its stand-in", function () {

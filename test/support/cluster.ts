@@ -1,7 +1,7 @@
-import type { Cluster } from "../../provider/member/cluster";
+import type { RunContext } from "../../provider/member/runContext";
 import type { Options } from "../../provider/datastores/galera/options";
 import type { Guest } from "../../provider/guest/guest";
-import type { Member } from "../../provider/planning/topology";
+import type { Member } from "../../provider/planning/spec";
 
 export const member = (name: string): Member => ({
   name,
@@ -16,8 +16,8 @@ export const cluster = (
   options: Partial<Options>,
   guest: (name: string) => Promise<Guest>,
   leaving: string[] = [],
-): Cluster<Options> => ({
-  want: {
+): RunContext<Options> => ({
+  spec: {
     owner: { project: "shop", stack: "test", cluster: "db" },
     members: members.map(member),
     options: { vendor: "mariadb", configuration: {}, ...options },
@@ -29,16 +29,16 @@ export const cluster = (
 });
 
 /** What a look sees where a major version is wanted: packages of another are not those that are to be there. */
-export const under = <Sight extends object>(
+export const under = <Status extends object>(
   version: string | undefined,
-  seen: Record<string, Sight>,
-): Record<string, Sight> =>
+  observed: Record<string, Status>,
+): Record<string, Status> =>
   Object.fromEntries(
-    Object.entries(seen).map(([name, sight]) => {
-      const has = (sight as { version?: string }).version;
+    Object.entries(observed).map(([name, status]) => {
+      const has = (status as { version?: string }).version;
       return [
         name,
-        version === undefined || has === undefined || has === version ? sight : { ...sight, installed: false },
+        version === undefined || has === undefined || has === version ? status : { ...status, installed: false },
       ];
     }),
   );

@@ -6,10 +6,10 @@ import * as ssh from "../../provider/guest/ssh";
 import type { Guest } from "../../provider/guest/guest";
 import { galera } from "../../provider/datastores/galera";
 import type { Options } from "../../provider/datastores/galera/options";
-import type { Sight } from "../../provider/datastores/galera/sight";
+import type { Status } from "../../provider/datastores/galera/status";
 import { CommandFailed, TimedOut, WrongHostKey } from "../../provider/errors";
 import { isSameKey } from "../../provider/security/keys";
-import { names } from "../../provider/planning/topology";
+import { names } from "../../provider/planning/spec";
 import { after, type Seen } from "../provider/datastores/galera/model";
 import { answer, type Told } from "./machine";
 
@@ -75,17 +75,17 @@ export class Fleet {
         close: () => undefined,
       }),
     });
-    galera.observe = async (cluster, { name }): Promise<Sight> => {
+    galera.observe = async (cluster, { name }): Promise<Status> => {
       await cluster.guest(name);
-      if (cluster.glance) this.glanced.push(name);
+      if (cluster.passive) this.glanced.push(name);
       const was = this.options[name];
-      const seen = structuredClone(this.seen[name]!);
-      const sight = was
-        ? galera.options.withPendingChange(seen, { members: false, options: { was, wanted: cluster.want.options } })
-        : seen;
+      const observed = structuredClone(this.seen[name]!);
+      const status = was
+        ? galera.options.withPendingChange(observed, { members: false, options: { was, wanted: cluster.spec.options } })
+        : observed;
       return (this.written[name] ?? membersOf(cluster)) === membersOf(cluster)
-        ? sight
-        : galera.options.withPendingChange(sight, { members: true });
+        ? status
+        : galera.options.withPendingChange(status, { members: true });
     };
     for (const what of Object.keys(galera.actions.handlers) as (keyof typeof galera.actions.handlers)[])
       galera.actions.handlers[what] = async (cluster, member, step) => {
@@ -94,7 +94,7 @@ export class Fleet {
         this.beforeStep(what, name);
         if (what === "resize" || what === "rebuild") await cluster[what]!(member);
         if (what === "configure") this.written[name] = membersOf(cluster);
-        if (what === "configure" && this.options[name]) this.options[name] = cluster.want.options;
+        if (what === "configure" && this.options[name]) this.options[name] = cluster.spec.options;
         this.done.push(`${what} ${name}`);
         this.seen = after(this.seen, { ...step, do: what, on: [name] });
       };
@@ -146,7 +146,7 @@ export class Fleet {
     const requireLink = (command: string) => {
       if (link.dropped) throw new CommandFailed(name, command, null, "Not connected");
     };
-    const look = async (command: string) => {
+    const probe = async (command: string) => {
       requireLink(command);
       if (command.includes("$EPOCHREALTIME")) {
         this.inspected.push(name);
@@ -173,17 +173,17 @@ export class Fleet {
     };
     const guest: Guest = {
       name,
-      look,
+      probe,
       run: async (command, stdin = "") => {
         requireLink(command);
         return this.act(name, command, stdin);
       },
       write,
-      say: () => undefined,
+      log: () => undefined,
     };
     const fingerprint = this.shown(target);
     return Object.assign(link, { guest, fingerprint, byFormer, follow, feed, close: () => undefined });
   }
 }
 
-const membersOf = ({ want }: Parameters<typeof galera.observe>[0]) => names(want).join();
+const membersOf = ({ spec }: Parameters<typeof galera.observe>[0]) => names(spec).join();

@@ -3,23 +3,27 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Refused } from "../../provider/errors";
 import { describe as lines, type Step } from "../../provider/planning/step";
-import type { State, Wanted } from "../../provider/planning/topology";
+import type { State, Desired } from "../../provider/planning/spec";
 import { under } from "./cluster";
 import { golden } from "./goldens";
 
-type Seen<Sight> = Record<string, Sight>;
+type Seen<Status> = Record<string, Status>;
 type Question = Record<string, string[]>;
 
 /** What the goldens ask of a datastore. */
-interface Planner<Sight> {
-  plan(want: Wanted, seen: Seen<Sight>): Step[];
+interface Planner<Status> {
+  plan(spec: Desired, observed: Seen<Status>): Step[];
   actions: { handlers: object };
 }
 
 /** The lines of a plan, or why there is none. */
-export function answerOf<Sight>({ plan }: Pick<Planner<Sight>, "plan">, want: Wanted, seen: Seen<Sight>): string[] {
+export function answerOf<Status>(
+  { plan }: Pick<Planner<Status>, "plan">,
+  spec: Desired,
+  observed: Seen<Status>,
+): string[] {
   try {
-    return lines(plan(want, seen));
+    return lines(plan(spec, observed));
   } catch (error) {
     if (error instanceof Refused) return [error.message];
     throw error;
@@ -31,10 +35,10 @@ export function answerOf<Sight>({ plan }: Pick<Planner<Sight>, "plan">, want: Wa
  * `key: words`; below it is the plan, or why there is none. `read` says which members are wanted, and what is seen.
  * Another test finds each step of the datastore in a plan.
  */
-export function goldens<Sight extends object>(
+export function goldens<Status extends object>(
   folder: string,
-  datastore: Planner<Sight>,
-  read: (question: Question) => { members: string[]; seen: Seen<Sight> },
+  datastore: Planner<Status>,
+  read: (question: Question) => { members: string[]; seen: Seen<Status> },
 ): void {
   const files = readdirSync(folder)
     .filter((file) => file.endsWith(".plan"))
@@ -45,9 +49,9 @@ export function goldens<Sight extends object>(
     it(file.replace(/\.plan$/, "").replaceAll("-", " "), () => {
       const [text = ""] = partsOf(file);
       const question = questionIn(text);
-      const { members, seen } = read(question);
-      const want = wantedBy(question, members);
-      const answer = answerOf(datastore, want, under(want.version, seen));
+      const { members, seen: observed } = read(question);
+      const spec = wantedBy(question, members);
+      const answer = answerOf(datastore, spec, under(spec.version, observed));
       golden(join(folder, file), `${text}---\n${answer.map((line) => `${line}\n`).join("")}`);
     });
   }
@@ -74,19 +78,19 @@ const questionIn = (text: string): Question =>
   );
 
 /** What a planner is asked for, by the words that all datastores have for it. */
-const wantedBy = (question: Question, members: string[]): Wanted => {
-  const { forget, replace, resize, rebuild, authorities, recovery, state, abreast, vendor, version } = question;
+const wantedBy = (question: Question, members: string[]): Desired => {
+  const { forget, replace, resize, rebuild, authorities, recovery, state, maxUnavailable, vendor, version } = question;
   return {
     members,
     forget,
     replace,
-    due: { resize: pairs(resize), rebuild: pairs(rebuild) },
+    pending: { resize: pairs(resize), rebuild: pairs(rebuild) },
     authorities,
     vendor: vendor?.[0],
     version: version?.[0],
     ...(recovery && { recovery: { from: recovery[0]!, evidence: recovery[1]! } }),
     ...(state && { state: state[0] as State }),
-    maxUnavailable: Number(abreast?.[0] ?? 1),
+    maxUnavailable: Number(maxUnavailable?.[0] ?? 1),
   };
 };
 

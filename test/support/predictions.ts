@@ -1,9 +1,9 @@
 import { assumeStatuses, newHosts, stoppedStatuses, toStored } from "../../provider/core/predict";
-import type { Model } from "../../provider/member/memory";
-import type { MemberSight } from "../../provider/member/sight";
+import type { Model } from "../../provider/member/model";
+import type { MemberStatus } from "../../provider/member/status";
 
 /** Returns the core's prediction functions, bound to one datastore's model. */
-export const predictionsOf = <Status extends MemberSight>(model: Model<Status>) => ({
+export const predictionsOf = <Status extends MemberStatus>(model: Model<Status>) => ({
   ...model,
   assume: (members: string[], stored: Record<string, Status | undefined>, leaving?: string[]) =>
     assumeStatuses(model, members, stored, leaving),

@@ -4,7 +4,7 @@ import type { Document, Raw } from "../../provider/document/changes";
 import { galera } from "../../provider/datastores/galera";
 import type { Outputs } from "../../provider/document/inputs";
 import * as lifecycle from "../../provider/lifecycle";
-import type { Member } from "../../provider/planning/topology";
+import type { Member } from "../../provider/planning/spec";
 import { Fleet } from "./fleet";
 import { unwrapped } from "./wire";
 

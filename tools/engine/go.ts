@@ -11,7 +11,7 @@ const moduleVersion = (module: string) =>
   new RegExp(`\\s${module} v(\\S+)`).exec(readFileSync(join(__dirname, "go.mod"), "utf8"))![1]!;
 
 /** Builds the named engine programs, which share one Go module, and returns the folder that contains them. */
-export function enginePrograms(names: string[], progress: Progress): Promise<string> {
+export function buildEnginePrograms(names: string[], progress: Progress): Promise<string> {
   return goBuild(
     {
       cache: "engine",

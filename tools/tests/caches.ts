@@ -1,16 +1,16 @@
 // The downloads and builds that each test tier needs. A test builds any that are missing, but that counts against its
 // time limit.
 import { guestImage, images, preparedImage } from "../../devcloud/image";
-import { controlPlaneTree } from "../../devcloud/tree";
+import { buildControlPlaneRootfs } from "../../devcloud/rootfs";
 import { perconaRepositories } from "../../test/percona/repository";
 import { verticaPackages } from "../../test/vertica/packages";
 import { cassandraRepository } from "../cassandra";
 import { engine } from "../engine";
-import { pluginLogin } from "../login";
-import { mariadb } from "../mariadb";
+import { buildPluginLogin } from "../login";
+import { unpackMariaDb } from "../mariadb";
 import { mongoDbRepository } from "../mongodb";
 import type { Progress } from "../progress";
-import { unpacked } from "../unpacked";
+import { unpackDebianPackage } from "../unpacked";
 
 export type Cache = (progress: Progress) => Promise<unknown>;
 
@@ -19,13 +19,13 @@ const mongoDb: Cache = (progress) => mongoDbRepository("8.0", progress);
 const cloudImages: Cache = (progress) => Promise.all(Object.keys(images).map((name) => guestImage(name, progress)));
 
 const redisServers: Cache = async (progress) => {
-  for (const suite of ["bookworm", "trixie"] as const) await unpacked(suite, "redis-server", progress);
-  await unpacked("trixie", "valkey-server", progress);
+  for (const suite of ["bookworm", "trixie"] as const) await unpackDebianPackage(suite, "redis-server", progress);
+  await unpackDebianPackage("trixie", "valkey-server", progress);
 };
 
 export const caches = {
-  engine: [engine, pluginLogin],
-  servers: [mariadb, redisServers, cassandra],
-  steps: [controlPlaneTree, preparedImage, cassandra, mongoDb, perconaRepositories, verticaPackages],
-  openstack: [engine, controlPlaneTree, cloudImages],
+  engine: [engine, buildPluginLogin],
+  servers: [unpackMariaDb, redisServers, cassandra],
+  steps: [buildControlPlaneRootfs, preparedImage, cassandra, mongoDb, perconaRepositories, verticaPackages],
+  openstack: [engine, buildControlPlaneRootfs, cloudImages],
 } satisfies Record<string, Cache[]>;

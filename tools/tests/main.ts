@@ -1,10 +1,10 @@
 // The program behind `npm test`, `test:unit`, `test:e2e` and `test:full`. CONTRIBUTING.md describes them.
 import { availableParallelism } from "node:os";
 import { runJob, type Job, type Result } from "./job";
-import { unmetNeeds } from "./needs";
+import { describeUnmetNeeds } from "./needs";
 import { schedule } from "./schedule";
 import { select, UsageError } from "./select";
-import { summarize, timings } from "./summary";
+import { summarize, formatTimings } from "./summary";
 import { guests } from "./tiers";
 
 const startedAt = Date.now();
@@ -46,7 +46,7 @@ async function main([command = "", ...names]: string[]): Promise<boolean> {
   process.env.DEVCLOUD = ".devcloud.test";
   process.env.QUICK = command === "full" ? "0" : "1";
   if (command === "full") log(`SEED=${(process.env.SEED ??= String(Math.floor(Date.now() / 86_400_000)))}`);
-  const selected = select(command, names).map((each) => ({ ...each, unmet: unmetNeeds(each.tier.needs) }));
+  const selected = select(command, names).map((each) => ({ ...each, unmet: describeUnmetNeeds(each.tier.needs) }));
   const omissions = selected.filter(({ unmet }) => unmet).map(({ tier, unmet }) => `tier ${tier.name}: ${unmet}`);
   for (const omission of omissions) log(`skipping ${omission}`);
   const runnable = selected.filter(({ unmet }) => !unmet);
@@ -59,7 +59,7 @@ async function main([command = "", ...names]: string[]): Promise<boolean> {
   const notStarted = jobs.filter((job) => !results.some((result) => result.job === job)).length;
   if (notStarted > 0) omissions.push(`${notStarted} jobs, because the run ended early`);
   const { text, passed } = summarize(results, omissions, process.env.CI === "true");
-  log(`finished; the output of each job is in .test-logs\n${timings(results)}\n${text}`);
+  log(`finished; the output of each job is in .test-logs\n${formatTimings(results)}\n${text}`);
   return passed && notStarted === 0 && jobs.length > 0;
 }
 

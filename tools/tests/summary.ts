@@ -3,7 +3,7 @@ import type { Result } from "./job";
 const sum = (numbers: number[]): number => numbers.reduce((total, each) => total + each, 0);
 
 /** Returns the time that the jobs of each tier took, and the ten slowest files. */
-export function timings(results: Result[]): string {
+export function formatTimings(results: Result[]): string {
   const line = (seconds: number, name: string) => `${seconds.toFixed(0).padStart(6)} s  ${name}`;
   const tiers = [...new Set(results.map(({ job }) => job.tier))].map((tier) =>
     line(sum(results.filter(({ job }) => job.tier === tier).map(({ seconds }) => seconds)), tier),

@@ -1,7 +1,7 @@
 import { globSync } from "glob";
 import { caches, type Cache } from "./caches";
 import { root as repository } from "./job";
-import { debian, linux, programs, pulumi, root, type Need } from "./needs";
+import { debian, linux, programs, pulumi, root, type Requirement } from "./needs";
 import type { Schedulable } from "./schedule";
 
 /** A group of tests with the same requirements. */
@@ -11,7 +11,7 @@ export interface Tier extends Schedulable {
   files: string[];
   /** An npm script that runs in place of test files. */
   script?: string;
-  needs: Need[];
+  needs: Requirement[];
   caches: Cache[];
   /** The time limit of each process. */
   minutes: number;
@@ -58,7 +58,7 @@ export const tiers: Tier[] = [
       "provider/datastores/redis/{halfMoved,install,lab,live,move,takeover}",
       "provider/datastores/galera/{agent,copy,group,loopback,pause,real,sources,start}",
       "provider/datastores/galera/recovery/lease",
-      "provider/guest/{connect,device,feed,grip,guard,keys,lease,machine,packages,ssh}",
+      "provider/guest/{connect,device,feed,guard,keys,lease,lockHolder,machine,packages,ssh}",
       "provider/run/{reach,reconnect}",
     ],
     needs: [root, debian, programs("mvn", "javap", "gpg", "python3")],

@@ -1,12 +1,12 @@
 import type { Authority } from "../../document/inputs";
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { accounts } from "./configuration";
 import { administrator, execute, known, letsIn, NoLogins, query, text, type Account, type Cassandra } from "./cql";
 import { serving } from "./gates";
 import { ask, nodetool, ownKeyspaces } from "./nodetool";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 
 /** The administrator of people, whose password they are given. */
 export const people = "admin";
@@ -15,10 +15,10 @@ export const people = "admin";
  * Makes the administrators, drops the one that everybody knows, and puts the accounts on as many members as the step
  * says. The administrator of people comes last: who lets that one in has the rest as well.
  */
-export const secure: Step = async (cluster, member, { what }) => {
+export const secure: ActionHandler = async (cluster, member, { argument: what }) => {
   const guest = await cluster.guest(member.name);
   const own = await ownAccount(guest, member, cluster);
-  const { dataCenter } = cluster.want.options;
+  const { dataCenter } = cluster.spec.options;
   const isSpread = (await ask(guest)).told?.copies.system_auth === Number(what);
   if (!isSpread) await spread(guest, member, { own, copies: Number(what), dataCenter });
   for (const name of await serving(cluster)) await repairAccounts(await cluster.guest(name));
@@ -59,7 +59,7 @@ export async function letIn(guest: Guest, member: Member, authority: Authority):
   let account: Account | undefined;
   await eventually(
     `Cassandra on ${guest.name} to let in its administrator`,
-    { seconds: setupSeconds, every: 2000, say: guest.say },
+    { seconds: setupSeconds, every: 2000, log: guest.log },
     async () => {
       try {
         account =

@@ -1,8 +1,8 @@
 import { commonRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
-import type { Do } from "./plan";
+import type { Action } from "./plan";
 
 /** Says for each step whether a run may perform it only if its preview listed it. */
-export const approval: ApprovalRules<Do> = {
+export const approval: ApprovalRules<Action> = {
   ...commonRules,
   // A member starts on its own data, as it does at a boot.
   start: unrestricted,
@@ -10,5 +10,5 @@ export const approval: ApprovalRules<Do> = {
   // `nodetool cleanup` drops only the rows of ranges that the member no longer owns.
   tidy: unrestricted,
   upgrade: unrestricted,
-  remove: { ...disruptive, coveredBy: ["leave"], affects: "what" },
+  remove: { ...disruptive, coveredBy: ["leave"], affects: "argument" },
 };

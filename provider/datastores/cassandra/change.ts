@@ -4,19 +4,19 @@ import type { Change } from "../datastore";
 import { header } from "./configuration";
 import { liveWords } from "./live";
 import type { Options } from "./options";
-import type { Sight } from "./sight";
+import type { Status } from "./status";
 
 /** What is seen of a member once there are to be other members, other settings, or another password. */
-export function outdated(sight: Sight, { members, options, passwords }: Change<Options>): Sight {
-  if (!("configured" in sight)) return sight;
+export function withPendingChange(status: Status, { members, options, passwords }: Change<Options>): Status {
+  if (!("configured" in status)) return status;
   const settings = options ? changes(options.was, options.wanted) : [];
   const isRestarted = options !== undefined && header(options.was) !== header(options.wanted);
   return {
-    ...withVersion(sight, options?.was),
+    ...withVersion(status, options?.was),
     ...((members || settings.length > 0) && { configured: false }),
     ...(settings.length > 0 && { settings: settings.join(", ") }),
-    ...(sight.is === "up" && isRestarted && { current: false }),
-    ...(sight.is === "up" && passwords !== undefined && { secured: false, passwords }),
+    ...(status.is === "up" && isRestarted && { current: false }),
+    ...(status.is === "up" && passwords !== undefined && { secured: false, passwords }),
   };
 }
 

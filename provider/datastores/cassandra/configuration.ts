@@ -1,7 +1,7 @@
 import { createHash, hkdfSync } from "node:crypto";
 import type { Authority } from "../../document/inputs";
 import { mountPoint } from "../../guest/volume";
-import type { Member, Topology } from "../../planning/topology";
+import type { Member, ClusterSpec } from "../../planning/spec";
 import { bundle, each } from "../../security/bundle";
 import { liveWords } from "./live";
 import type { Options } from "./options";
@@ -57,12 +57,12 @@ export const header = (options: Options): string => `# settings ${fixedOf(option
 
 /** Cassandra's settings of one member, which finds its ring by the `seeds`. */
 export function optionsText(
-  want: Topology<Options>,
+  spec: ClusterSpec<Options>,
   self: Member,
   authority: Pick<Authority, "certificate" | "trusted">,
   seeds: Member[],
 ): string {
-  const { owner, options } = want;
+  const { owner, options } = spec;
   const tls = {
     ssl_context_factory: { class_name: "org.apache.cassandra.security.PEMBasedSslContextFactory" },
     keystore: identityFile,

@@ -1,12 +1,12 @@
 import type { Authority } from "../../document/inputs";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import type { Cluster } from "../../member/cluster";
-import type { Member } from "../../planning/topology";
+import type { RunContext } from "../../member/runContext";
+import type { Member } from "../../planning/spec";
 import { accounts, authorityFile, port } from "./configuration";
 import type { Options } from "./options";
 
-export type Cassandra = Cluster<Options>;
+export type Cassandra = RunContext<Options>;
 
 /** Who logs in. */
 export interface Account {
@@ -45,7 +45,7 @@ const inputOf = (by: Account, statements: string): string => `${accountLines(by)
 
 /** What a member answers to statements that change nothing. */
 export const query = (guest: Guest, where: Where, by: Account, statements: string): Promise<string> =>
-  guest.look(cqlsh(where), inputOf(by, statements));
+  guest.probe(cqlsh(where), inputOf(by, statements));
 
 /** Has a member do statements that may change something: only the run that holds the lease may. */
 export const execute = (guest: Guest, where: Where, by: Account, statements: string): Promise<string> =>

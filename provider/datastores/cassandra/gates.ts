@@ -3,7 +3,7 @@ import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { hasEnded, stateOf } from "../../guest/unit";
-import { everyone } from "../../member/cluster";
+import { allMemberNames } from "../../member/runContext";
 import { madeAnew } from "../../planning/versions";
 import { heartbeatFile, port } from "./configuration";
 import type { Cassandra } from "./cql";
@@ -37,11 +37,11 @@ export async function lettersBy(cluster: Cassandra, others: string[], name: stri
 }
 
 /** The name of the member at an address. */
-export const nameOf = ({ want, leaving }: Cassandra, address: string): string =>
-  [...want.members, ...leaving].find((member) => member.address === address)?.name ?? address;
+export const nameOf = ({ spec, leaving }: Cassandra, address: string): string =>
+  [...spec.members, ...leaving].find((member) => member.address === address)?.name ?? address;
 
 /** The members that serve their share of the rows, as each says itself. */
-export async function serving(cluster: Cassandra, among: string[] = everyone(cluster)): Promise<string[]> {
+export async function serving(cluster: Cassandra, among: string[] = allMemberNames(cluster)): Promise<string[]> {
   const serves = async (name: string) =>
     (await ringBy(cluster, name))?.[name]?.letters.endsWith("N") && !(await isJoining(await cluster.guest(name)));
   const answers = await Promise.all(among.map(serves));
@@ -50,7 +50,7 @@ export async function serving(cluster: Cassandra, among: string[] = everyone(clu
 
 /** Those of these members that do not listen for clients. A server that starts is up in its ring seconds before it does. */
 export async function closedAmong(cluster: Cassandra, names: string[]): Promise<string[]> {
-  const listener = (guest: Guest) => guest.look(`ss -Hltn 'sport = :${port}'`);
+  const listener = (guest: Guest) => guest.probe(`ss -Hltn 'sport = :${port}'`);
   const answers = await Promise.all(names.map((name) => cluster.guest(name).then(listener, () => "")));
   return names.filter((_, index) => answers[index] === "");
 }
@@ -76,7 +76,7 @@ export async function gate(
   if (idle) await Promise.all(on.map((name) => cluster.guest(name).then(waitForStreams)));
   await eventually(
     `${on.join(", ")} to be one ring`,
-    { seconds: startSeconds, steady: 2, every: 2000, say: teller.say },
+    { seconds: startSeconds, steady: 2, every: 2000, log: teller.log },
     async () => {
       await refuseFailed(teller);
       const closed = await closedAmong(cluster, on);
@@ -113,7 +113,7 @@ export function seen(name: string, others: [who: string, as: { letters: string }
 /** Throws once the server of a member has given up, with what it said last. */
 export async function refuseFailed(guest: Guest): Promise<void> {
   if (!hasEnded(await stateOf(guest, unit))) return;
-  const log = await guest.look(
+  const log = await guest.probe(
     sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E 'ERROR|Exception|not started' | tail -n 3 || true`,
   );
   if (log.includes("gc_grace_seconds"))

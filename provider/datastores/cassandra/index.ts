@@ -1,29 +1,29 @@
 import type { Datastore } from "../datastore";
 import { approval } from "./approval";
-import { outdated } from "./change";
-import { doubts } from "./doubts";
-import { needs } from "./machine";
-import { model } from "./memory";
+import { withPendingChange } from "./change";
+import { unknownSettings } from "./unknownSettings";
+import { needs } from "./requirements";
+import { model } from "./model";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
-import { mayBeAway, plan, type Do } from "./plan";
+import { disruptionLimit, plan, type Action } from "./plan";
 import { command, reads, report } from "./report";
-import type { Sight } from "./sight";
-import { steps } from "./steps";
+import type { Status } from "./status";
+import { handlers } from "./handlers";
 
-export const cassandra: Datastore<Options, Sight, Do> = {
+export const cassandra: Datastore<Options, Status, Action> = {
   options: {
     schema: options,
     passwordArgument: "password",
     immutable: ["dataCenter", "racks", "numTokens"],
-    unknownSettings: doubts,
-    withPendingChange: outdated,
+    unknownSettings,
+    withPendingChange,
   },
   requirements: needs,
   observe,
   model,
   plan,
-  disruption: { maxUnavailable: mayBeAway },
-  actions: { handlers: steps, approval },
+  disruption: { maxUnavailable: disruptionLimit },
+  actions: { handlers, approval },
   cli: { report, command, stdinCommand: reads },
 };

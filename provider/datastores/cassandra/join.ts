@@ -7,7 +7,7 @@ import { server } from "./configuration";
 import { gate, refuseFailed, serving } from "./gates";
 import { ringOn } from "./nodetool";
 import { surplusFile } from "./observe";
-import { writeOptions, type Step } from "./prepare";
+import { writeOptions, type ActionHandler } from "./prepare";
 import { markAsMember, startServer, stop } from "./start";
 import { modeOf, progressOn, stillSeconds } from "./streams";
 import { unit } from "./unit";
@@ -36,10 +36,10 @@ async function tokenOptions(witness: Guest): Promise<string[]> {
  * Has a member join the ring and get its rows. All others are up, for it gets them from those that hold them until then.
  * One whose data are gone takes its own former place.
  */
-export const join: Step = async (cluster, member, step) => {
+export const join: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const others = (await serving(cluster)).filter((name) => name !== member.name);
-  const isLost = step.what === "lost";
+  const isLost = step.argument === "lost";
   // The streams of a join that an earlier run began are waited for below.
   const idle = hasEnded(await stateOf(guest, unit));
   const witness = await cluster.guest(others[0]!);
@@ -63,7 +63,7 @@ export const join: Step = async (cluster, member, step) => {
 const waitForRows = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to get its rows`,
-    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => progressOn(guest) },
+    { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
     async () => {
       await refuseFailed(guest);
       if ((await stateOf(guest, unit)) === "active") return true;

@@ -2,12 +2,12 @@ import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { hold as holdVolume, mark } from "../../guest/volume";
-import { everyone } from "../../member/cluster";
-import type { Member } from "../../planning/topology";
+import { allMemberNames } from "../../member/runContext";
+import type { Member } from "../../planning/spec";
 import { letIn } from "./accounts";
 import { execute, type Cassandra } from "./cql";
 import { gate, lettersBy, refuseFailed, serving } from "./gates";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { stop } from "./start";
 import { modeOf, progressOn, stillSeconds } from "./streams";
 import { guarded, unit } from "./unit";
@@ -17,7 +17,7 @@ import { finish } from "./upkeep";
  * Has a member hand over all that it holds, and then stops it for good. It works on by itself when a run is cut; the next
  * one waits for it. One that the others do not count, or that just joins, holds nothing that they have not.
  */
-export const leave: Step = async (cluster, member) => {
+export const leave: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const others = (await serving(cluster)).filter((name) => name !== member.name);
   const letters = await lettersBy(cluster, others, member.name);
@@ -28,12 +28,12 @@ export const leave: Step = async (cluster, member) => {
     if (now !== "LEAVING") await handOver(cluster, member, others, now === "DECOMMISSION_FAILED");
     await waitUntilOut(guest);
   }
-  await mark(guest, cluster.want.owner, member, { hasHadData: true, left: true });
+  await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
   await guest.run(sh`systemctl disable --quiet ${unit}`);
   await stop(guest);
   const present = await serving(cluster);
   if (present.length === 0) return;
-  const except = everyone(cluster).filter((name) => ![...present, member.name].includes(name));
+  const except = allMemberNames(cluster).filter((name) => ![...present, member.name].includes(name));
   await gate(cluster, present, await cluster.guest(present[0]!), { except });
 };
 
@@ -45,7 +45,7 @@ async function handOver(cluster: Cassandra, member: Member, others: string[], ha
   const guest = await cluster.guest(member.name);
   if (hasFailed) await gate(cluster, others, guest, { except: [member.name] });
   else await gate(cluster, [...others, member.name], guest, { idle: true });
-  await mark(guest, cluster.want.owner, member, { hasHadData: true, left: false });
+  await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await forgetEarlierTries(cluster, guest, member);
   await finish(guest, "hand over its rows", ["decommission"]);
 }
@@ -62,7 +62,7 @@ async function forgetEarlierTries({ authority }: Cassandra, guest: Guest, member
 const waitUntilOut = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to hand over its rows`,
-    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => progressOn(guest) },
+    { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
     async () => {
       await refuseFailed(guest);
       const mode = await modeOf(guest);
@@ -75,9 +75,9 @@ const waitUntilOut = (guest: Guest): Promise<void> =>
   );
 
 /** Stops a member until its cluster is started again. It is marked first, so that no boot in between starts it. */
-export const hold: Step = async (cluster, member) => {
+export const hold: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await guarded(cluster, guest, member.address);
-  await holdVolume(guest, cluster.want.owner, member);
+  await holdVolume(guest, cluster.spec.owner, member);
   await stop(guest);
 };

@@ -5,7 +5,7 @@ import { missingPackages } from "../../guest/packages";
 import { assignments } from "../../guest/shell";
 import { isDown, stateOf } from "../../guest/unit";
 import { mountPoint } from "../../guest/volume";
-import { everyone } from "../../member/cluster";
+import { allMemberNames } from "../../member/runContext";
 import { spaceOn } from "../../member/data";
 import {
   certificatesIn,
@@ -16,7 +16,7 @@ import {
   tellUnheld,
 } from "../../member/observe";
 import { isUpgraded, tellUpgraded } from "../../member/upgrade";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import {
   accounts,
   dataDirectory,
@@ -37,7 +37,7 @@ import { closedAmong, nameOf } from "./gates";
 import { answerTo, ask, copiesIn, type Told } from "./nodetool";
 import { tellRetry } from "./retry";
 import { seedsOf } from "./seeds";
-import type { Prepared, Sight, View } from "./sight";
+import type { Prepared, Status, View } from "./status";
 import { isJoining } from "./streams";
 import { unit } from "./unit";
 
@@ -54,9 +54,9 @@ echo "files=$(cat "$root/${filesMark}" 2>/dev/null)"`;
 const settleSeconds = 90;
 
 /** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
-export async function observe(cluster: Cassandra, member: Member): Promise<Sight> {
+export async function observe(cluster: Cassandra, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const { state, told, why } = await (cluster.glance ? serverOf(guest) : settled(cluster, guest));
+  const { state, told, why } = await (cluster.passive ? serverOf(guest) : settled(cluster, guest));
   const down = isDown(state);
   const volume = await lookAtOwnVolume(guest, cluster, member, {
     below: lookAtData,
@@ -159,7 +159,7 @@ async function serverOf(guest: Guest): Promise<Server> {
 /** What the server says. One that is just starting gets time to find the others, and they get time to find it. */
 async function settled(cluster: Cassandra, guest: Guest): Promise<Server> {
   let last: Server = { state: "", why: "" };
-  await eventually("Cassandra to be in its ring, or down", { seconds: settleSeconds, say: guest.say }, async () => {
+  await eventually("Cassandra to be in its ring, or down", { seconds: settleSeconds, log: guest.log }, async () => {
     last = await serverOf(guest);
     if (!last.told) return isDown(last.state) || `it is ${last.state}: ${last.why}`;
     const coming = await comingBack(cluster, last.told);
@@ -175,7 +175,7 @@ async function comingBack(cluster: Cassandra, { ring }: Told): Promise<string[]>
   const down = Object.keys(ring)
     .filter((address) => ring[address]!.letters === "DN")
     .map((address) => nameOf(cluster, address))
-    .filter((name) => everyone(cluster).includes(name));
+    .filter((name) => allMemberNames(cluster).includes(name));
   const comes = async (name: string) => {
     const guest = await cluster.guest(name);
     if ((await stateOf(guest, unit)) === "activating") return !(await isJoining(guest));
@@ -187,10 +187,10 @@ async function comingBack(cluster: Cassandra, { ring }: Told): Promise<string[]>
 
 /** Looks at a member's packages, settings and certificates. `hasHadData`: whether it may be one of its own seeds. */
 async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasHadData: boolean) {
-  const { want, authority } = cluster;
+  const { spec, authority } = cluster;
   const missing = await missingPackages(guest, packages);
   const answers = assignments(
-    await guest.look(
+    await guest.probe(
       [
         tellInstalled(server.name),
         tellUnheld([server.name]),
@@ -208,10 +208,10 @@ async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasH
     ...packagesIn(answers, missing, cluster),
     configured:
       !answers.keyless &&
-      decoded(answers.options) === optionsText(want, member, authority, seedsOf(want.members, member, hasHadData)) &&
-      decoded(answers.rack) === rackText(want.options, member.name),
+      decoded(answers.options) === optionsText(spec, member, authority, seedsOf(spec.members, member, hasHadData)) &&
+      decoded(answers.rack) === rackText(spec.options, member.name),
     hasRetry: answers.retry === "yes",
-    current: answers.running === header(want.options) && isUpgraded(answers, cluster),
+    current: answers.running === header(spec.options) && isUpgraded(answers, cluster),
     ...certificatesIn(answers, cluster),
   };
 }

@@ -8,7 +8,7 @@ import { isDown, stateOf } from "../../guest/unit";
 import { lookAtVolume } from "../../guest/volume";
 import { installVersion } from "../../member/prepare";
 import type { Step as Planned } from "../../planning/step";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import {
   folder,
   identityFile,
@@ -26,13 +26,13 @@ import type { Cassandra } from "./cql";
 import { liveChanges } from "./live";
 import { nodetool } from "./nodetool";
 import type { Options } from "./options";
-import type { Do } from "./plan";
+import type { Action } from "./plan";
 import { refuseUnfitOptions } from "./refusals";
 import { seedsOf } from "./seeds";
 import { guarded, unit } from "./unit";
 
 /** What is done on one member. */
-export type Step = (cluster: Cassandra, member: Member, step: Planned<Do>) => Promise<void>;
+export type ActionHandler = (cluster: Cassandra, member: Member, step: Planned<Action>) => Promise<void>;
 
 /** Where the packages come from, unless the arguments or the image say so: Apache's own repository. */
 const apache = ({ version = "5.0" }: Pick<Options, "version">) => ({
@@ -43,19 +43,19 @@ const apache = ({ version = "5.0" }: Pick<Options, "version">) => ({
 /** What is upgraded with the server. */
 export const own = { server, families: [server.name], unit };
 
-export const install: Step = async (cluster, member) => {
-  const { options } = cluster.want;
+export const install: ActionHandler = async (cluster, member) => {
+  const { options } = cluster.spec;
   const guest = await cluster.guest(member.name);
   await sparePackages(guest, [server.name]);
   await spareUnit(guest, unit);
   await guarded(cluster, guest, member.address);
-  const isOffered = (await guest.look(offeredVersion(server.name))).trim() !== "";
+  const isOffered = (await guest.probe(offeredVersion(server.name))).trim() !== "";
   if (!options.packages && !isOffered) await addSource(guest, apache(options));
   await installVersion(cluster, member, {
     ...own,
     packages: () => packages,
     prefer: (to, version) => preferVersion(to, [server.name], `${version}.*`),
-    offers: async (from) => [(await from.look(offeredVersion(server.name))).trim()].filter(Boolean),
+    offers: async (from) => [(await from.probe(offeredVersion(server.name))).trim()].filter(Boolean),
   });
 };
 
@@ -63,7 +63,7 @@ export const install: Step = async (cluster, member) => {
  * Gives a member its settings and certificates. A server that runs reads its certificates and seeds anew; all else counts
  * from its next start.
  */
-export const configure: Step = async (cluster, member, step) => {
+export const configure: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   await refuseUnfitOptions(cluster, guest);
   const owner = "cassandra:cassandra";
@@ -72,7 +72,7 @@ export const configure: Step = async (cluster, member, step) => {
   const { authority, anew } = await writeCertificates(
     guest,
     member,
-    { wanted: cluster.authority, step: step.what },
+    { wanted: cluster.authority, step: step.argument },
     { folder, owner, shared: owner },
   );
   await guest.run(sh`umask 077; cat ${folder}/server.key ${folder}/server.pem >${identityFile}.new
@@ -91,13 +91,13 @@ export async function writeOptions(
   member: Member,
   authority: Authority = cluster.authority,
 ): Promise<void> {
-  const { want } = cluster;
+  const { spec } = cluster;
   const guest = await cluster.guest(member.name);
-  const [{ hasHadData }] = await lookAtVolume(guest, want.owner, member, ":");
-  const seeds = seedsOf(want.members, member, hasHadData);
+  const [{ hasHadData }] = await lookAtVolume(guest, spec.owner, member, ":");
+  const seeds = seedsOf(spec.members, member, hasHadData);
   const file = { mode: "600", owner: "cassandra:cassandra" };
-  await guest.write(rackFile, rackText(want.options, member.name), file);
-  const text = optionsText(want, member, authority, seeds);
+  await guest.write(rackFile, rackText(spec.options, member.name), file);
+  const text = optionsText(spec, member, authority, seeds);
   const isRunning = !isDown(await stateOf(guest, unit));
   // The file comes last: a run that was cut before it tells the server again.
   if (isRunning) await changeLive(guest, text);
@@ -107,7 +107,7 @@ export async function writeOptions(
 
 /** Gives a server that runs the settings of a new options file, as far as it takes them so. */
 async function changeLive(guest: Guest, text: string): Promise<void> {
-  const former = await guest.look(sh`cat ${optionsFile} 2>/dev/null || true`);
+  const former = await guest.probe(sh`cat ${optionsFile} 2>/dev/null || true`);
   const changes = liveChanges(settingsIn(former), settingsIn(text)).map((words) => nodetool(...words));
   if (changes.length > 0) await guest.run(changes.join("\n"));
 }

@@ -39,13 +39,13 @@ java ${jvmOptions} "$folder/Queries.java"`;
  * If that fails, the `nodetool` command decides: it also works with another JMX port, or a Java without a compiler.
  */
 export async function runQuery(guest: Guest, query: Query): Promise<QueryResult> {
-  const reply = await guest.look(sharedJvm(), `${query}\n`, { keep: true }).catch((error: unknown) => {
+  const reply = await guest.probe(sharedJvm(), `${query}\n`, { keep: true }).catch((error: unknown) => {
     if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return "failed\n";
   });
   if (reply.startsWith("ok ")) return { output: Buffer.from(reply.slice(3), "base64").toString() };
   if (reply === "timeout\n") return { output: "", error: `nodetool got no answer within ${seconds} s` };
-  const printed = await guest.look(
+  const printed = await guest.probe(
     sh`{ error=$(timeout ${seconds} nodetool ${query} 2>&1 >&3); } 3>&1 || echo "--- failed: $error"`,
   );
   const [output = "", error] = printed.split("--- failed: ");

@@ -15,10 +15,10 @@ export async function refuseUnfitOptions(cluster: Cassandra, guest: Guest): Prom
 
 /** Refuses a heap that a member's memory cannot hold. A flavor that is still to come was judged by the preview. */
 async function refuseLargeHeap(cluster: Cassandra, guest: Guest): Promise<void> {
-  const { heap } = cluster.want.options;
+  const { heap } = cluster.spec.options;
   if (heap === undefined) return;
-  const mib = Math.floor(Number(await guest.look("awk '/^MemTotal:/ { print $2 }' /proc/meminfo")) / 1024);
-  if (mibOf(heap) < mib || (await cluster.due?.())?.resize[guest.name] !== undefined) return;
+  const mib = Math.floor(Number(await guest.probe("awk '/^MemTotal:/ { print $2 }' /proc/meminfo")) / 1024);
+  if (mibOf(heap) < mib || (await cluster.pendingServerChanges?.())?.resize[guest.name] !== undefined) return;
   throw new Refused(
     "`heap` must fit into a member's memory",
     `heap is ${heap}, and ${guest.name} has ${mib} MiB`,
@@ -30,9 +30,9 @@ async function refuseLargeHeap(cluster: Cassandra, guest: Guest): Promise<void> 
  * Refuses other tokens, or another data center or rack, than a running server has. The preview refuses these too, but
  * after a failed run its state does not tell which values the servers got.
  */
-async function refuseOtherPlacement({ want: { options } }: Cassandra, guest: Guest): Promise<void> {
+async function refuseOtherPlacement({ spec: { options } }: Cassandra, guest: Guest): Promise<void> {
   if (isDown(await stateOf(guest, unit))) return;
-  const read = (file: string) => guest.look(sh`cat ${file} 2>/dev/null || true`);
+  const read = (file: string) => guest.probe(sh`cat ${file} 2>/dev/null || true`);
   const { dc, rack } = assignments(await read(rackFile));
   const changed = [
     { argument: "numTokens", has: settingsIn(await read(runningFile)).num_tokens, wanted: String(options.numTokens) },

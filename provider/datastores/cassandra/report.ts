@@ -2,7 +2,7 @@ import type { Guest } from "../../guest/guest";
 import { releaseOf, versionOn } from "../../guest/packages";
 import { isDown, stateOf } from "../../guest/unit";
 import { reportIfHeld } from "../../member/report";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import type { Reading, Report } from "../datastore";
 import { server } from "./configuration";
 import { accountLines, administrator, cqlsh, execute, type Account, type Cassandra } from "./cql";
@@ -15,7 +15,7 @@ export async function report(cluster: Cassandra, { name, address }: Member): Pro
   const guest = await cluster.guest(name);
   const state = await stateOf(guest, unit);
   const version = releaseOf(await versionOn(guest, server.name));
-  const held = await reportIfHeld(guest, { unit: state, server: "Cassandra", wanted: cluster.want.state });
+  const held = await reportIfHeld(guest, { unit: state, server: "Cassandra", wanted: cluster.spec.state });
   if (held) return { ...held, version };
   if (isDown(state)) return { role: "down", state, version, wrong: { what: `Cassandra on ${name} is ${state}` } };
   const { told, why } = await ask(guest);
@@ -64,7 +64,7 @@ export async function reads(cluster: Cassandra, guest: Guest): Promise<Reading> 
 }
 
 async function administratorOn(cluster: Cassandra, guest: Guest): Promise<{ member: Member; account: Account }> {
-  const member = [...cluster.want.members, ...cluster.leaving].find(({ name }) => name === guest.name)!;
+  const member = [...cluster.spec.members, ...cluster.leaving].find(({ name }) => name === guest.name)!;
   const account = await administrator(guest, member, cluster.authority);
   if (!account)
     throw new Error(`Cassandra on ${guest.name} does not let in the provider's own account: run \`pulumi up\``);

@@ -7,35 +7,35 @@ import {
   othersServe,
   type Rule as RuleOf,
 } from "../../member/rules";
-import { namesOf, namesWhere, sightsWhere, type Sights as SightsOf } from "../../member/sight";
-import type { Situation as SituationOf } from "../../member/situation";
-import { madeAnew, type Hop } from "../../planning/versions";
+import { namesOf, namesWhere, sightsWhere, type Statuses as SightsOf } from "../../member/status";
+import type { Membership as SituationOf } from "../../member/membership";
+import { madeAnew, type MajorUpgrade } from "../../planning/versions";
 import {
   copiesOf,
-  evidence,
+  describeMembers,
   hasPlace,
   lettersIn,
   serves,
   standingsOf,
-  ups,
-  type Sight,
+  runningMembers,
+  type Status,
   type Standing,
-  type Up,
-} from "./sight";
+  type RunningStatus,
+} from "./status";
 
-interface Situation extends SituationOf<Sight> {
+interface Membership extends SituationOf<Status> {
   /** Members whose server is about to be made again. */
   replaced: string[];
 }
 
-type Rule = RuleOf<Situation>;
+type Rule = RuleOf<Membership>;
 
 /** The first rule that forbids any plan: they are in order of what a person has to mend first. */
-export function unsafe(situation: Situation): Refused | undefined {
+export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
-    () => allAreSeen(situation, evidence, (sight) => isRestarted(sight, situation)),
-    () => noVolumeIsForeign(situation.counted, evidence),
-    () => noDataVanished(situation, evidence, namesAre(situation.counted, "serves", "returns")),
+    () => allAreSeen(membership, describeMembers, (status) => isRestarted(status, membership)),
+    () => noVolumeIsForeign(membership.counted, describeMembers),
+    () => noDataVanished(membership, describeMembers, namesAre(membership.counted, "serves", "returns")),
     theyAreOneRing,
     nobodyDeadIsUnknown,
     nobodyForgottenRuns,
@@ -49,31 +49,31 @@ export function unsafe(situation: Situation): Refused | undefined {
     othersHaveRoom,
     allOthersServe,
   ];
-  return firstRefusal(rules, situation);
+  return firstRefusal(rules, membership);
 }
 
 /** Whether the plan itself brings a silent member back. */
-const isRestarted = (sight: Sight, { staying }: Situation): boolean =>
-  "withdrawn" in sight && staying.some(([, each]) => each === sight);
+const isRestarted = (status: Status, { staying }: Membership): boolean =>
+  "withdrawn" in status && staying.some(([, each]) => each === status);
 
 /** The members that are one of these to the ring. */
-function namesAre(sights: SightsOf<Sight>, ...those: Standing[]): string[] {
-  const standings = standingsOf(sights);
-  return namesOf(sights).filter((name) => those.includes(standings.get(name)!));
+function namesAre(statuses: SightsOf<Status>, ...those: Standing[]): string[] {
+  const standings = standingsOf(statuses);
+  return namesOf(statuses).filter((name) => those.includes(standings.get(name)!));
 }
 
 /**
  * The members whose place in the ring is there without their rows: those that are to be forgotten too. None are told while
  * others only have to be started, for that comes first, and what these hold counts.
  */
-const missingIn = ({ counted, forgotten }: Situation): string[] =>
+const missingIn = ({ counted, forgotten }: Membership): string[] =>
   namesAre(counted, "returns").length > 0
     ? []
     : [...namesAre(counted, "lost"), ...forgotten.filter((name) => hasPlace(counted, name))];
 
 /** Refuses while a ring has a member that runs and is none of ours, or members are in rings that differ. */
 const theyAreOneRing: Rule = ({ counted, forgotten }) => {
-  const serving = ups(counted).filter(([, view]) => serves(view));
+  const serving = runningMembers(counted).filter(([, view]) => serves(view));
   const known = [...namesOf(counted), ...forgotten];
   const strange = serving.filter(
     ([, { ring }]) =>
@@ -83,7 +83,7 @@ const theyAreOneRing: Rule = ({ counted, forgotten }) => {
   if (strange.length === 0) return undefined;
   return new Refused(
     "members that run must be one ring of nobody else",
-    evidence(strange),
+    describeMembers(strange),
     "if members are just finding each other, run `pulumi up` again; else a run that was killed may have let others in: set the arguments to what that run wanted, run `pulumi up` to its end, and change them then",
   );
 };
@@ -91,7 +91,7 @@ const theyAreOneRing: Rule = ({ counted, forgotten }) => {
 /** Refuses while a place in the ring is that of a dead server which nobody knows: only a person can say that it is gone. */
 const nobodyDeadIsUnknown: Rule = ({ counted, forgotten }) => {
   const known = [...namesOf(counted), ...forgotten];
-  const witnesses = ups(counted).filter(
+  const witnesses = runningMembers(counted).filter(
     ([, view]) => serves(view) && Object.keys(view.ring).some((name) => !known.includes(name)),
   );
   const [witness] = witnesses;
@@ -99,7 +99,7 @@ const nobodyDeadIsUnknown: Rule = ({ counted, forgotten }) => {
   const strangers = Object.keys(witness[1].ring).filter((name) => !known.includes(name));
   return new Refused(
     "a ring has no members but those that are known",
-    evidence([witness]),
+    describeMembers([witness]),
     `bring ${strangers.join(", ")} back if it is a member. If it is gone for ever, ${takenOut(strangers, witness[0])}`,
   );
 };
@@ -115,7 +115,7 @@ const nobodyForgottenRuns: Rule = ({ counted, forgotten }) => {
     alive.length > 0 &&
     new Refused(
       "a member is forgotten only once its ring sees it down",
-      `${evidence(counted)}; ${alive.join(", ")} cannot be seen from here, and is up to the others`,
+      `${describeMembers(counted)}; ${alive.join(", ")} cannot be seen from here, and is up to the others`,
       `power it off with \`openstack server stop\`, then run \`pulumi up\` again; or mend its network and take it out of \`forget\`: then it hands over its rows`,
     )
   );
@@ -127,16 +127,16 @@ const nobodyForgottenRuns: Rule = ({ counted, forgotten }) => {
  */
 const noRingBesideData: Rule = ({ counted, staying }) => {
   if (namesAre(counted, "serves", "returns").length > 0) return undefined;
-  const isBare = (sight: Sight) => sight.is === "down" && !sight.data;
+  const isBare = (status: Status) => status.is === "down" && !status.data;
   const [first] = staying;
-  const holders = sightsWhere(counted, (sight) => !isBare(sight));
+  const holders = sightsWhere(counted, (status) => !isBare(status));
   // Who was joining has no mark yet either.
-  const isUnmarked = (sight: Sight) => "hasHadData" in sight && !sight.hasHadData;
-  const began = first !== undefined && !isBare(first[1]) && holders.every(([, sight]) => isUnmarked(sight));
+  const isUnmarked = (status: Status) => "hasHadData" in status && !status.hasHadData;
+  const began = first !== undefined && !isBare(first[1]) && holders.every(([, status]) => isUnmarked(status));
   if (holders.length === 0 || began) return undefined;
   return new Refused(
     "a ring is begun only where no other member runs or has data",
-    evidence(counted),
+    describeMembers(counted),
     `bring back a member of the ring that ${namesOf(holders).join(", ")} belonged to: start its server, or attach its volume. If the rows may go, delete the servers and volumes of ${namesOf(holders).join(", ")}, \`openstack server delete\` and \`openstack volume delete\`, then \`pulumi refresh\` and \`pulumi up\``,
   );
 };
@@ -145,32 +145,32 @@ const noRingBesideData: Rule = ({ counted, staying }) => {
  * Refuses while so many members have lost their data that a row may have been on these alone. A write counts as done once
  * most of the members that hold its row have it: of three two, so that one may be lost.
  */
-const mostOfEachRowIsThere: Rule = (situation) => {
-  const { counted } = situation;
-  const lost = missingIn(situation);
+const mostOfEachRowIsThere: Rule = (membership) => {
+  const { counted } = membership;
+  const lost = missingIn(membership);
   // One that has data was being given them when this rule allowed it, or joined and has all: a cut came before its mark.
-  const holdsSome = (sight: Sight) => sight.is !== "down" || sight.data;
+  const holdsSome = (status: Status) => status.is !== "down" || status.data;
   const isHalfway = lost.length === 1 && namesWhere(counted, holdsSome).includes(lost[0]!);
-  const serving = ups(counted).filter(([, sight]) => serves(sight));
+  const serving = runningMembers(counted).filter(([, status]) => serves(status));
   const copies = Math.min(...serving.map(([, { fewest = Infinity, own }]) => Math.min(fewest, own)));
   if (lost.length === 0 || isHalfway || lost.length <= Math.floor(copies / 2)) return undefined;
   const held = copies === 1 ? "one member" : `${copies} members`;
   return new Refused(
     "members get their rows again only while most of those that held a row are there",
-    `${evidence(counted)}; the data of ${lost.join(", ")} are gone, and there are rows of which ${held} had a copy`,
+    `${describeMembers(counted)}; the data of ${lost.join(", ")} are gone, and there are rows of which ${held} had a copy`,
     `attach the volumes that hold their data. If they are lost, so may be writes that were acknowledged: restore a backup in a new cluster. Or go on with what the others have: ${takenOut(lost, serving[0]![0])}`,
   );
 };
 
 /** Refuses to mend a ring while a member leaves it: that one waits for the lost one, and this for the end of that. */
-const nobodyLeavesMeanwhile: Rule = (situation) => {
-  const { counted } = situation;
-  const lost = missingIn(situation);
-  const halfOut = namesWhere(counted, (sight) => sight.is === "up" && sight.state === "leaving");
+const nobodyLeavesMeanwhile: Rule = (membership) => {
+  const { counted } = membership;
+  const lost = missingIn(membership);
+  const halfOut = namesWhere(counted, (status) => status.is === "up" && status.state === "leaving");
   if (lost.length === 0 || halfOut.length === 0) return undefined;
   return new Refused(
     "a lost member gets its rows again only while nobody leaves",
-    evidence(counted),
+    describeMembers(counted),
     `on ${halfOut.join(", ")} run \`sudo systemctl restart cassandra\`: it is in the ring as before then, and hands its rows over later. Then run \`pulumi up\` again`,
   );
 };
@@ -179,16 +179,16 @@ const nobodyLeavesMeanwhile: Rule = (situation) => {
  * Refuses to mend a ring while a member that runs is down to another: it would be left out when they compare their rows,
  * and what it alone has of a write would be lost with the one that is gone.
  */
-const theyCompareWithAll: Rule = (situation) => {
-  const { counted } = situation;
-  const lost = missingIn(situation);
-  const isHidden = (sight: Sight, name: string) =>
-    serves(sight) && lettersIn(counted, name).some((letters) => !letters.startsWith("U"));
+const theyCompareWithAll: Rule = (membership) => {
+  const { counted } = membership;
+  const lost = missingIn(membership);
+  const isHidden = (status: Status, name: string) =>
+    serves(status) && lettersIn(counted, name).some((letters) => !letters.startsWith("U"));
   const hidden = namesWhere(counted, isHidden);
   if (lost.length === 0 || hidden.length === 0) return undefined;
   return new Refused(
     "a lost member gets its rows again only while all others see each other",
-    evidence(counted),
+    describeMembers(counted),
     `run \`pulumi up\` again if ${hidden.join(", ")} has just started; else let members reach each other at port 7000: \`sudo nodetool status\` on each shows whom it sees`,
   );
 };
@@ -199,12 +199,12 @@ const theyCompareWithAll: Rule = (situation) => {
  */
 const oneAtMostWasLeftBehind: Rule = ({ counted, staying }) => {
   const left = namesAre(counted, "left");
-  const behind = sightsWhere(staying, (sight, name) => left.includes(name) && sight.is === "down" && !sight.left);
+  const behind = sightsWhere(staying, (status, name) => left.includes(name) && status.is === "down" && !status.left);
   if (behind.length < 2) return undefined;
   const [running] = namesAre(counted, "serves");
   return new Refused(
     "members with data that the ring does not know are not taken in",
-    `${evidence(counted)}; the ring of ${running} does not have ${namesOf(behind).join(", ")}`,
+    `${describeMembers(counted)}; the ring of ${running} does not have ${namesOf(behind).join(", ")}`,
     `find out whose rows are right: \`sudo nodetool status\` on ${running} shows the ring that runs. If it is that, ${madeAnew}, one member after another. If it is not, stop it with \`sudo systemctl stop cassandra\`, and move /var/lib/datastore/cassandra aside there`,
   );
 };
@@ -215,18 +215,18 @@ const nobodyIsForgottenByNone: Rule = ({ counted, forgotten }) =>
   namesAre(counted, "serves", "returns").length === 0 &&
   new Refused(
     "a member is forgotten only by a ring that runs",
-    `${evidence(counted)}; ${forgotten.join(", ")} cannot be seen`,
+    `${describeMembers(counted)}; ${forgotten.join(", ")} cannot be seen`,
     `start the server of ${forgotten.join(", ")}, or bring back another member that has data: what it held may be all that is left`,
   );
 
 /** Refuses to have fewer members than each row is to be on. */
 const eachRowKeepsItsCopies: Rule = ({ counted, staying, leaving }) => {
   const copies = copiesOf(counted);
-  const isInIt = (_: Sight, name: string) => hasPlace(counted, name);
+  const isInIt = (_: Status, name: string) => hasPlace(counted, name);
   if (namesWhere(leaving, isInIt).length === 0 || staying.length >= copies) return undefined;
   return new Refused(
     "a cluster has at least as many members as a keyspace has copies of each row",
-    `a keyspace has ${copies} copies, and ${staying.length} ${staying.length === 1 ? "member is" : "members are"} wanted; ${evidence(counted)}`,
+    `a keyspace has ${copies} copies, and ${staying.length} ${staying.length === 1 ? "member is" : "members are"} wanted; ${describeMembers(counted)}`,
     `keep ${copies} members; or run \`sudo nodetool repair --full\` on each member, lower the replication of the keyspace with ALTER KEYSPACE, and \`pulumi refresh\``,
   );
 };
@@ -236,15 +236,16 @@ const eachRowKeepsItsCopies: Rule = ({ counted, staying, leaving }) => {
  * has any: Cassandra keeps the copies of a row in different racks.
  */
 const othersHaveRoom: Rule = ({ staying, leaving }) => {
-  const heirs = ups(staying).filter(([, view]) => serves(view));
+  const heirs = runningMembers(staying).filter(([, view]) => serves(view));
   const comes = new Map<string, number>();
-  for (const [, { rack, space }] of ups(leaving).filter(([, view]) => serves(view))) {
+  for (const [, { rack, space }] of runningMembers(leaving).filter(([, view]) => serves(view))) {
     const sameRack = heirs.filter(([, heir]) => heir.rack === rack);
     const takers = sameRack.length > 0 ? sameRack : heirs;
     for (const [name] of takers) comes.set(name, (comes.get(name) ?? 0) + (space?.held ?? 0) / takers.length);
   }
   // Compaction needs as much again for a moment.
-  const isFull = ([name, { space }]: [string, Up]) => space !== undefined && space.free < 2 * (comes.get(name) ?? 0);
+  const isFull = ([name, { space }]: [string, RunningStatus]) =>
+    space !== undefined && space.free < 2 * (comes.get(name) ?? 0);
   const full = heirs.filter(isFull);
   if (full.length === 0) return undefined;
   const rooms = full.map(
@@ -261,8 +262,8 @@ const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
 /** Refuses to take a server away while another member does not serve: a row would be left without most of its copies. */
 const allOthersServe: Rule = ({ counted, staying, replaced }) => {
-  const idle = namesWhere(staying, (sight, name) => !replaced.includes(name) && !serves(sight));
-  return replaced.length > 0 && othersServe(idle, evidence(counted));
+  const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
+  return replaced.length > 0 && othersServe(idle, describeMembers(counted));
 };
 
 /**
@@ -270,10 +271,10 @@ const allOthersServe: Rule = ({ counted, staying, replaced }) => {
  * the members that rows would come from or go to.
  */
 export function noStreamBetweenMajors(
-  { hop, counted }: { hop: Record<string, Hop>; counted: SightsOf<Sight> },
+  { upgrades: hop, counted }: { upgrades: Record<string, MajorUpgrade>; counted: SightsOf<Status> },
   movers: string[],
 ): Refused | undefined {
-  const serving = ups(counted).filter(([, sight]) => serves(sight));
+  const serving = runningMembers(counted).filter(([, status]) => serves(status));
   const versions = new Set(serving.flatMap(([, { version }]) => version ?? []));
   const isMixed = versions.size > 1;
   const changes = namesOf(serving).flatMap((name) => (hop[name] ? [`${name} would get ${hop[name].to}`] : []));

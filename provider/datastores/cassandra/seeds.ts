@@ -29,8 +29,8 @@ export function spreadAccounts(from: number, to: number, on: string): Step<"secu
     return {
       do: "secure",
       on: [on],
-      what: String(copies),
-      words: copies === 1 ? "accounts on 1 member" : `accounts on ${copies} members`,
+      argument: String(copies),
+      note: copies === 1 ? "accounts on 1 member" : `accounts on ${copies} members`,
     };
   });
 }

@@ -6,14 +6,14 @@ import { sh, startedAtBoots } from "../../guest/shell";
 import { traffic } from "../../guest/traffic";
 import { hasEnded, stateOf } from "../../guest/unit";
 import { lookAtVolume, mark, release } from "../../guest/volume";
-import { everyone } from "../../member/cluster";
+import { allMemberNames } from "../../member/runContext";
 import { refuseOtherThanOthers } from "../../member/versions";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { dataPath, optionsFile, optionsText, server } from "./configuration";
 import type { Cassandra } from "./cql";
 import { noteFirstFiles } from "./files";
 import { gate, listening, refuseFailed, startSeconds } from "./gates";
-import { writeOptions, type Step } from "./prepare";
+import { writeOptions, type ActionHandler } from "./prepare";
 import { stillSeconds } from "./streams";
 import { onceFile, unit } from "./unit";
 
@@ -36,16 +36,16 @@ export async function startServer(guest: Guest, once = ""): Promise<void> {
 export async function markAsMember(cluster: Cassandra, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   await noteFirstFiles(guest);
-  await mark(guest, cluster.want.owner, member, { hasHadData: true, left: false });
+  await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await writeOptions(cluster, member);
 }
 
 /** Begins a ring of one member, which is its own seed, once no other runs or has data. */
-export const bootstrap: Step = async (cluster, member) => {
+export const bootstrap: ActionHandler = async (cluster, member) => {
   await refuseWhileAnyIsUp(cluster, member.name);
   const guest = await cluster.guest(member.name);
   await refuseOtherThanOthers(cluster, member, server);
-  await guest.write(optionsFile, optionsText(cluster.want, member, cluster.authority, [member]), {
+  await guest.write(optionsFile, optionsText(cluster.spec, member, cluster.authority, [member]), {
     mode: "600",
     owner: "cassandra:cassandra",
   });
@@ -56,10 +56,10 @@ export const bootstrap: Step = async (cluster, member) => {
 
 /** Refuses to begin a ring while another member runs or has rows: a second ring beside it would take writes. */
 async function refuseWhileAnyIsUp(cluster: Cassandra, first: string): Promise<void> {
-  for (const other of [...cluster.want.members, ...cluster.leaving].filter(({ name }) => name !== first)) {
+  for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => name !== first)) {
     const guest = await cluster.guest(other.name);
     const state = await stateOf(guest, unit);
-    const [{ hasHadData }] = await lookAtVolume(guest, cluster.want.owner, other, ":");
+    const [{ hasHadData }] = await lookAtVolume(guest, cluster.spec.owner, other, ":");
     if (!hasEnded(state) || hasHadData)
       throw new Refused(
         "no ring is begun while another member runs or has data",
@@ -70,14 +70,14 @@ async function refuseWhileAnyIsUp(cluster: Cassandra, first: string): Promise<vo
 }
 
 /** Starts a member that has its rows. */
-export const start: Step = async (cluster, member) => {
+export const start: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await refuseOtherThanOthers(cluster, member, server);
-  await release(guest, cluster.want.owner, member);
+  await release(guest, cluster.spec.owner, member);
   await writeOptions(cluster, member);
   await startServer(guest);
   await waitForStart(guest);
-  const others = everyone(cluster).filter((name) => name !== member.name);
+  const others = allMemberNames(cluster).filter((name) => name !== member.name);
   await gate(cluster, [member.name], guest, { except: others });
   // The others may take it for down for a while yet.
   const present = await listening(cluster);
@@ -88,7 +88,7 @@ export const start: Step = async (cluster, member) => {
 const waitForStart = (guest: Guest): Promise<void> =>
   eventually(
     `Cassandra on ${guest.name} to start`,
-    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => traffic(guest) },
+    { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => traffic(guest) },
     async () => {
       await refuseFailed(guest);
       return (await stateOf(guest, unit)) === "active" || "it does not listen for clients yet";

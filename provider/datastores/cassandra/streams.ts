@@ -34,7 +34,7 @@ export async function progressOn(guest: Guest): Promise<Progress> {
 export const waitForStreams = (guest: Guest): Promise<void> =>
   eventually(
     `the streams of ${guest.name} to end`,
-    { seconds: stillSeconds, every: 5000, say: guest.say, progress: () => progressOn(guest) },
+    { seconds: stillSeconds, every: 5000, log: guest.log, progress: () => progressOn(guest) },
     async () => {
       const answer = await netstats(guest);
       if (answer === "")

@@ -50,7 +50,7 @@ WantedBy=multi-user.target
 
 /** Writes the unit, which starts a server only where it may. On one that runs it changes nothing until then. */
 export async function guarded(cluster: Cassandra, guest: Guest, address: string): Promise<void> {
-  await guest.write(`/etc/systemd/system/${unit}`, unitText(cluster.want.options.heap, address));
+  await guest.write(`/etc/systemd/system/${unit}`, unitText(cluster.spec.options.heap, address));
   const first = `mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}`;
   await guardUnit(guest, unit, {
     server: server.name,

@@ -2,11 +2,11 @@ import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { stateOf } from "../../guest/unit";
-import { everyone } from "../../member/cluster";
+import { allMemberNames } from "../../member/runContext";
 import { noteUpgradedFiles } from "./files";
 import { gate, serving } from "./gates";
 import { surplusFile } from "./observe";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { progressOn, stillSeconds } from "./streams";
 
 const job = "datastores-upkeep.service";
@@ -15,7 +15,7 @@ const job = "datastores-upkeep.service";
 const toRest = (guest: Guest, what: string): Promise<void> =>
   eventually(
     `${guest.name} to ${what}`,
-    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => progressOn(guest) },
+    { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
     async () => (["active", "activating"].includes(await stateOf(guest, job)) ? "it is at it" : true),
   );
 
@@ -31,7 +31,7 @@ systemd-run --quiet --no-block --unit=${job} --service-type=oneshot nodetool ${w
   if ((await stateOf(guest, job)) !== "failed") return;
   // `nodetool` says why it failed before its stack trace.
   const noise = `^\\s|^-- StackTrace|^$|${job}`;
-  const log = await guest.look(sh`journalctl -q -o cat -n 200 -u ${job} | grep -vE ${noise} | tail -n 3 || true`);
+  const log = await guest.probe(sh`journalctl -q -o cat -n 200 -u ${job} | grep -vE ${noise} | tail -n 3 || true`);
   throw new Error(`${guest.name} could not ${what}: ${log.trim()}. Run \`pulumi up\` again once that is mended`);
 }
 
@@ -45,15 +45,15 @@ export const dropSurplus = (guest: Guest): Promise<void> =>
  * Compares a member's rows with those of all others that are up, and gives each what it missed. One that another takes
  * for down would be left out without a word, so they all see each other first.
  */
-export const repair: Step = async (cluster, { name }) => {
+export const repair: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   const present = await serving(cluster);
-  await gate(cluster, present, guest, { except: everyone(cluster).filter((each) => !present.includes(each)) });
+  await gate(cluster, present, guest, { except: allMemberNames(cluster).filter((each) => !present.includes(each)) });
   await compareRows(guest);
 };
 
 /** Drops the rows that later members hold now. */
-export const tidy: Step = async (cluster, { name }) => {
+export const tidy: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await gate(cluster, await serving(cluster), guest);
   await dropSurplus(guest);
@@ -61,18 +61,18 @@ export const tidy: Step = async (cluster, { name }) => {
 };
 
 /** Writes a member's files anew, in the format of its version. */
-export const upgrade: Step = async (cluster, { name }) => {
+export const upgrade: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await finish(guest, "write its files in the format of its version", ["upgradesstables"]);
   await noteUpgradedFiles(guest);
 };
 
 /** Gives the place of a member that is gone for good to the others. */
-export const remove: Step = async (cluster, { name }, { what = "" }) => {
+export const remove: ActionHandler = async (cluster, { name }, { argument: what = "" }) => {
   const guest = await cluster.guest(name);
   await toRest(guest, "end what an earlier run began");
-  const { address } = [...cluster.want.members, ...cluster.leaving].find((member) => member.name === what)!;
-  const line = await guest.look(sh`nodetool status | grep -E "^[UD?][NLJM] +${address} " || true`);
+  const { address } = [...cluster.spec.members, ...cluster.leaving].find((member) => member.name === what)!;
+  const line = await guest.probe(sh`nodetool status | grep -E "^[UD?][NLJM] +${address} " || true`);
   const [id] = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/.exec(line) ?? [];
   if (id === undefined) return;
   if (!line.startsWith("D"))
@@ -80,7 +80,7 @@ export const remove: Step = async (cluster, { name }, { what = "" }) => {
   await finish(guest, `take ${what} out of the ring`, ["removenode", id]);
   await gate(
     cluster,
-    (await serving(cluster)).filter((each) => everyone(cluster).includes(each) && each !== what),
+    (await serving(cluster)).filter((each) => allMemberNames(cluster).includes(each) && each !== what),
     guest,
   );
 };

@@ -1,25 +1,25 @@
 import { withVersion } from "../../planning/versions";
 import { differing } from "../../document/unknowns";
 import type { Change } from "../datastore";
-import { needsRestart } from "./live";
+import { needsRestart } from "./settings/live";
 import type { Options } from "./options";
-import { apart } from "./replication";
-import { normalized, optionOf, settingLine } from "./spelling";
-import type { Sight } from "./sight";
+import { apart } from "./settings/replication";
+import { normalized, optionOf, settingLine } from "./settings/spelling";
+import type { Status } from "./status";
 
 /**
  * What is seen of a member once there are to be other members, all of whom its options name, other settings, or other
  * passwords.
  */
-export function outdated(sight: Sight, { passwords, ...change }: Change<Options>): Sight {
-  const now = reconfigured(sight, change);
+export function withPendingChange(status: Status, { passwords, ...change }: Change<Options>): Status {
+  const now = reconfigured(status, change);
   return passwords === undefined || now.is !== "up" ? now : { ...now, secured: false, passwords };
 }
 
-function reconfigured(sight: Sight, { members, options }: Change<Options>): Sight {
+function reconfigured(status: Status, { members, options }: Change<Options>): Status {
   const settings = options ? changed(options.was, options.wanted) : [];
-  if (!("configured" in sight)) return sight;
-  const now = withVersion(sight, options?.was);
+  if (!("configured" in status)) return status;
+  const now = withVersion(status, options?.was);
   if (!(members || settings.length > 0)) return now;
   const vendor = options?.wanted.vendor;
   const words = settings.map((key) => `${key} ${needsRestart(key, vendor) ? "at a restart" : "live"}`).join(", ");
@@ -27,8 +27,8 @@ function reconfigured(sight: Sight, { members, options }: Change<Options>): Sigh
     ...now,
     configured: false,
     ...(words !== "" && { settings: words }),
-    ...(sight.is === "up" && {
-      current: sight.current !== false && !settings.some((key) => needsRestart(key, vendor)),
+    ...(status.is === "up" && {
+      current: status.current !== false && !settings.some((key) => needsRestart(key, vendor)),
     }),
   };
 }

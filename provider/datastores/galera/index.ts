@@ -1,55 +1,55 @@
 import type { Datastore } from "../datastore";
 import { approval } from "./approval";
-import { outdated } from "./change";
-import { doubts } from "./doubts";
+import { withPendingChange } from "./change";
+import { unknownSettings } from "./settings/unknownSettings";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
-import type { Galera } from "./gates";
-import { lasting } from "./lasting";
-import { needs } from "./machine";
-import { model } from "./memory";
-import { pauseRecovery } from "./pause";
-import { mayBeAway, plan, type Do } from "./plan";
-import type { Step } from "./prepare";
-import { report } from "./report";
-import type { Sight } from "./sight";
+import type { Galera } from "./actions/gates";
+import { lasting } from "./settings/lasting";
+import { needs } from "./requirements";
+import { model } from "./model";
+import { pauseRecovery } from "./recovery/pause";
+import { disruptionLimit, plan, type Action } from "./plan";
+import type { ActionHandler } from "./actions/prepare";
+import { report } from "./report/report";
+import type { Status } from "./status";
 import { command, reads } from "./sql";
-import { steps } from "./steps";
-import { withVendor } from "./vendor";
+import { handlers } from "./actions/handlers";
+import { withVendor } from "./vendors/vendor";
 
 /** Has the guests of a cluster know whose server they have. */
 const served = (cluster: Galera): Galera => ({
   ...cluster,
-  guest: async (name) => withVendor(await cluster.guest(name), cluster.want.options.vendor),
+  guest: async (name) => withVendor(await cluster.guest(name), cluster.spec.options.vendor),
 });
 
-export const galera: Datastore<Options, Sight, Do> = {
+export const galera: Datastore<Options, Status, Action> = {
   options: {
     schema: options,
     passwordArgument: "rootPassword",
     immutable: ["vendor"],
     checkChange: lasting,
-    unknownSettings: doubts,
-    withPendingChange: outdated,
+    unknownSettings,
+    withPendingChange,
   },
   requirements: needs,
   observe: (cluster, member) => observe(served(cluster), member),
   model,
   plan,
-  disruption: { maxUnavailable: mayBeAway },
+  disruption: { maxUnavailable: disruptionLimit },
   actions: {
     handlers: Object.fromEntries(
-      Object.entries(steps).map(([act, step]): [string, Step] => [
+      Object.entries(handlers).map(([act, step]): [string, ActionHandler] => [
         act,
         (cluster, ...rest) => step(served(cluster), ...rest),
       ]),
-    ) as typeof steps,
+    ) as typeof handlers,
     approval,
     pauseRecovery,
   },
   cli: {
     report: (cluster, member) => report(served(cluster), member),
-    command: (cluster, guest, words) => command(cluster, withVendor(guest, cluster.want.options.vendor), words),
-    stdinCommand: (cluster, guest) => reads(cluster, withVendor(guest, cluster.want.options.vendor)),
+    command: (cluster, guest, words) => command(cluster, withVendor(guest, cluster.spec.options.vendor), words),
+    stdinCommand: (cluster, guest) => reads(cluster, withVendor(guest, cluster.spec.options.vendor)),
   },
 };

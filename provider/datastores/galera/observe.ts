@@ -14,18 +14,18 @@ import {
   tellUnheld,
 } from "../../member/observe";
 import { isUpgraded, tellUpgraded } from "../../member/upgrade";
-import type { Member } from "../../planning/topology";
-import { tellRecovery } from "./agent";
-import { hasOlderDefaults } from "./alike";
-import { certificates, droppedFile, optionsText, positionFile, runningFile } from "./configuration";
-import { askPosition, dataOf, lookAtData, positionUnit, type Files } from "./data";
-import type { Galera } from "./gates";
-import { accountsOf } from "./accountsOn";
-import { saysLockedOut } from "./logins";
-import { differing, fixedOf } from "./settings";
-import { isKnown, tellsPosition, type Data, type Prepared, type Sight } from "./sight";
+import type { Member } from "../../planning/spec";
+import { tellRecovery } from "./recovery/agent";
+import { hasOlderDefaults } from "./upgrade/alike";
+import { certificates, droppedFile, optionsText, positionFile, runningFile } from "./settings/configuration";
+import { askPosition, dataOf, lookAtData, positionUnit, type Files } from "./recovery/data";
+import type { Galera } from "./actions/gates";
+import { accountsOf } from "./accounts/secure";
+import { saysLockedOut } from "./accounts/logins";
+import { differing, fixedOf } from "./settings/settings";
+import { isKnown, tellsPosition, type Data, type Prepared, type Status } from "./status";
 import { ask, receives, unitState, type Wsrep } from "./sql";
-import { vendorOf } from "./vendor";
+import { vendorOf } from "./vendors/vendor";
 
 /** Seconds for members to find each other again after all of them lost power, before anything else is thought of. */
 export const reformSeconds = 60;
@@ -33,9 +33,9 @@ export const reformSeconds = 60;
 const positionSeconds = 900;
 
 /** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
-export async function observe(cluster: Galera, member: Member): Promise<Sight> {
+export async function observe(cluster: Galera, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const server = await (cluster.glance ? serverOf(guest) : settled(guest));
+  const server = await (cluster.passive ? serverOf(guest) : settled(guest));
   const down = isDown(server.state);
   const volume = await lookAtOwnVolume(guest, cluster, member, {
     below: lookAtData,
@@ -48,7 +48,7 @@ export async function observe(cluster: Galera, member: Member): Promise<Sight> {
   const prepared: Prepared = { ...installed, ...volume.marks, ...(tables && { tables }) };
   if (down) {
     const data = dataOf(files, prepared.hasHadData);
-    return { is: "down", data: await positioned(guest, data, prepared, cluster.glance), ...prepared };
+    return { is: "down", data: await positioned(guest, data, prepared, cluster.passive), ...prepared };
   }
   const options = { running: running ?? wanted, wanted, upgraded };
   if (!server.view) return unanswered(vendorOf(guest).title, server, prepared, options);
@@ -92,7 +92,7 @@ interface Software {
 }
 
 /** What is seen of a member whose server runs and does not answer root. */
-function unanswered(title: string, { state, why }: Server, prepared: Prepared, { running, wanted }: Software): Sight {
+function unanswered(title: string, { state, why }: Server, prepared: Prepared, { running, wanted }: Software): Status {
   if (["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
   // One that has no connection left for us is not starting: it may well run in the cluster.
   return {
@@ -136,7 +136,7 @@ async function settled(guest: Guest): Promise<Server> {
   let last: Server = { state: "", why: "" };
   await eventually(
     `${vendorOf(guest).title} to be in the cluster, or down`,
-    { seconds: reformSeconds, say: guest.say },
+    { seconds: reformSeconds, log: guest.log },
     async () => {
       last = await serverOf(guest);
       const { state, view, why } = last;
@@ -155,12 +155,12 @@ async function settled(guest: Guest): Promise<Server> {
  * start would, in a unit that a lost connection does not cut. What it said holds until the server starts, which removes
  * it. A glance lets it replay nothing.
  */
-async function positioned(guest: Guest, data: Data, { installed, mounted }: Prepared, glance = false): Promise<Data> {
+async function positioned(guest: Guest, data: Data, { installed, mounted }: Prepared, passive = false): Promise<Data> {
   if (!tellsPosition(data) || data.seqno >= 0 || !installed || !mounted) return data;
-  if (!glance) await letTell(guest);
+  if (!passive) await letTell(guest);
   const position = await toldPosition(guest);
   if (position !== undefined && (position.uuid === data.uuid || !isKnown(data.uuid))) return { ...data, ...position };
-  return glance ? { ...data, asked: false } : data;
+  return passive ? { ...data, asked: false } : data;
 }
 
 /** In `WSREP: Recovered position: 5a3a…-8b:42,0-1-7` a GTID may stand before or after. */
@@ -168,19 +168,19 @@ const recovered = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a
 
 /** The history and the position that MariaDB has told; undefined where it told none. */
 async function toldPosition(guest: Guest): Promise<{ uuid: string; seqno: number } | undefined> {
-  const answer = await guest.look(sh`cat ${positionFile} 2>/dev/null || true`);
+  const answer = await guest.probe(sh`cat ${positionFile} 2>/dev/null || true`);
   const [, uuid = "", seqno] = recovered.exec(answer) ?? [];
   return isKnown(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
 }
 
 /** Waits until MariaDB has said in the position file what it holds. The file stays empty where it cannot open that. */
 export async function letTell(guest: Guest): Promise<void> {
-  await guest.look(askPosition(vendorOf(guest)));
+  await guest.probe(askPosition(vendorOf(guest)));
   await eventually(
     `${vendorOf(guest).title} to tell its position`,
-    { seconds: positionSeconds, say: guest.say, progress: () => traffic(guest) },
+    { seconds: positionSeconds, log: guest.log, progress: () => traffic(guest) },
     async () =>
-      ["active", "activating"].includes((await guest.look(sh`systemctl is-active ${positionUnit} || true`)).trim())
+      ["active", "activating"].includes((await guest.probe(sh`systemctl is-active ${positionUnit} || true`)).trim())
         ? "it replays its log"
         : true,
   );
@@ -195,16 +195,16 @@ async function software(
   cluster: Galera,
   member: Member,
 ): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & Omit<Software, "running"> & { running?: string }> {
-  const { want, authority } = cluster;
+  const { spec, authority } = cluster;
   const vendor = vendorOf(guest);
   const missing = await missingPackages(guest, vendor.packages);
-  const answer = await guest.look(
+  const answer = await guest.probe(
     [
       tellInstalled(vendor.server),
       `! ${hasOlderDefaults} || echo older=yes`,
       tellUnheld(vendor.families),
       tellUpgraded,
-      tellRecovery(guest, want, member),
+      tellRecovery(guest, spec, member),
       `echo "options=$(base64 -w 0 ${vendor.optionsFile} 2>/dev/null)"`,
       tellCertificates(certificates, vendor.optionsFile, "Certificates of the authority"),
       `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${droppedFile})"`,
@@ -214,7 +214,7 @@ async function software(
   const [head = "", running] = answer.split(/^---\n([^]*)/m);
   const answers = assignments(head);
   const present = Buffer.from(answers.options ?? "", "base64").toString();
-  const wanted = optionsText(want, member, authority, present);
+  const wanted = optionsText(spec, member, authority, present);
   return {
     wanted,
     upgraded: isUpgraded(answers, cluster),

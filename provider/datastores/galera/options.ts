@@ -1,9 +1,9 @@
 import { z } from "zod";
 import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
-import { isDropped } from "./dropped";
-import { versionsOfPercona, wrongInPercona } from "./optionsOfPercona";
-import { container, wrongParts } from "./replication";
-import { optionOf, unquoted } from "./spelling";
+import { isDropped } from "./join/dropped";
+import { versionsOfPercona, wrongInPercona } from "./vendors/perconaOptions";
+import { container, wrongParts } from "./settings/replication";
+import { optionOf, unquoted } from "./settings/spelling";
 
 /** Settings that the package itself decides, and why: another value would break the cluster or its safety. */
 const ours: [string, string][] = [

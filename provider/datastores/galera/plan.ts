@@ -1,19 +1,25 @@
-import { outlookOf, prepareMembers, restartsOf, waitsForImage, type Outlook as OutlookOf } from "../../member/outlook";
-import { namesWhere, type Sights as SightsOf } from "../../member/sight";
-import { situationOf, type Situation } from "../../member/situation";
-import { abreast, mostAway, oneByOne, restartsOfSilent, together, told, type Step } from "../../planning/step";
-import { rest } from "../../planning/stopping";
-import type { Wanted } from "../../planning/topology";
-import { drops, only } from "../../security/authorities";
-import { isGivenUp } from "./decision";
-import { adopts, hops } from "./hops";
-import { letIn } from "./lockout";
-import { model } from "./memory";
-import { startAsDecided, startOf, startOver, type Start } from "./origin";
-import { noFullTransfer, unsafe } from "./rules";
+import {
+  planContextOf,
+  prepareMembers,
+  restartsOf,
+  waitsForImage,
+  type PlanContext as OutlookOf,
+} from "../../member/planContext";
+import { namesWhere, type Statuses as SightsOf } from "../../member/status";
+import { membershipOf, type Membership } from "../../member/membership";
+import { inBatches, mostAway, oneByOne, restartsOfSilent, together, noteFor, type Step } from "../../planning/step";
+import { planShutdown } from "../../planning/stopping";
+import type { Desired } from "../../planning/spec";
+import { drops, defaultAuthorities } from "../../security/authorities";
+import { isGivenUp } from "./recovery/decision";
+import { adopts, upgradePaths } from "./upgrade/upgradePaths";
+import { letIn } from "./accounts/lockout";
+import { model } from "./model";
+import { startAsDecided, startOf, startOver, type Start } from "./recovery/origin";
+import { noFullTransfer, checkSafety } from "./rules";
 import {
   differingAccounts,
-  evidence,
+  describeMembers,
   historyOf,
   isAlive,
   isLockedOut,
@@ -21,11 +27,11 @@ import {
   runs,
   tellsPosition,
   type Prepared,
-  type Sight,
-  type Sights,
-} from "./sight";
+  type Status,
+  type Statuses,
+} from "./status";
 
-export type Do =
+export type Action =
   | "install"
   | "mount"
   | "configure"
@@ -44,7 +50,7 @@ export type Do =
   | "verify";
 
 /** What the phases of a plan go by, once nothing forbids one. */
-interface Outlook extends OutlookOf<Sight> {
+interface PlanContext extends OutlookOf<Status> {
   /** Members that run in the cluster. */
   running: string[];
   /** Wanted members whose server runs and does not answer. */
@@ -58,7 +64,7 @@ interface Outlook extends OutlookOf<Sight> {
   /** Wanted members that are neither in the cluster nor silent, nor start it. */
   joining: string[];
   /** Members whose guests this plan prepares. */
-  guests: SightsOf<Sight & Prepared>;
+  guests: SightsOf<Status & Prepared>;
 }
 
 /**
@@ -67,108 +73,108 @@ interface Outlook extends OutlookOf<Sight> {
  * restart in the middle then finds a member that knows fewer than there will be. Who leaves is prepared only if the
  * cluster starts from it.
  */
-export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = situationOf(wanted, seen, model.afterServerReplaced);
-  const { counted } = situation;
-  if (wanted.state === "stopped") return stopInOrder(wanted.members, counted, seen);
-  const refusal = unsafe({ ...situation, replaced: wanted.replace ?? [], recovery: wanted.recovery });
+export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
+  const membership = membershipOf(desired, observed, model.afterServerReplaced);
+  const { counted } = membership;
+  if (desired.state === "stopped") return stopInOrder(desired.members, counted, observed);
+  const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [], recovery: desired.recovery });
   if (refusal) throw refusal;
   const locked = namesWhere(counted, isLockedOut);
-  const { vendor = "mariadb" } = wanted;
+  const { vendor = "mariadb" } = desired;
   if (locked.length > 0) return letIn(counted, locked, vendor === "percona" ? "mysql" : "mariadb");
 
-  const common = outlookOf(wanted, seen, situation, hops[vendor as keyof typeof hops]);
-  const lost = lostOf(situation);
+  const common = planContextOf(desired, observed, membership, upgradePaths[vendor as keyof typeof upgradePaths]);
+  const lost = lostOf(membership);
   // They had their time to find each other and did not. What each holds is seen once it is down; who starts, then too.
   if (lost.length > 0) return [{ do: "stop", on: lost }, announce(startOver(counted))];
 
-  const outlook = withStart(common);
-  const { guests, running } = outlook;
-  const preparation = prepareMembers(outlook, { guests, inTurn: running, mayRun, evidence });
-  const look = lookAgain(outlook);
+  const context = withStart(common);
+  const { guests, running } = context;
+  const preparation = prepareMembers(context, { guests, inTurn: running, mayRun, evidence: describeMembers });
+  const look = lookAgain(context);
   if (look.length > 0) return [...preparation, ...look];
-  const refused = noFullTransfer(wanted.version, running, outlook.joining, new Map(counted));
+  const refused = noFullTransfer(desired.version, running, context.joining, new Map(counted));
   if (refused) throw refused;
 
   const steps = [
-    ...stopOutsiders(outlook),
+    ...stopOutsiders(context),
     ...preparation,
-    ...startCluster(outlook),
-    ...secureAccounts(outlook),
-    ...cleanJoining(outlook),
-    ...joinMembers(outlook),
-    ...restartsOfSilent(outlook.unconfigured),
-    ...upgradeRunning(outlook),
-    ...restartMembers(outlook),
-    ...letLeave(outlook),
-    ...adopts(wanted, seen, outlook.hop),
+    ...startCluster(context),
+    ...secureAccounts(context),
+    ...cleanJoining(context),
+    ...joinMembers(context),
+    ...restartsOfSilent(context.unconfigured),
+    ...upgradeRunning(context),
+    ...restartMembers(context),
+    ...letLeave(context),
+    ...adopts(desired, observed, context.upgrades),
   ];
-  return [...steps, ...verifyAfter(steps, outlook)];
+  return [...steps, ...verifyAfter(steps, context)];
 }
 
 /** Ends every plan that changes something. By itself, it repairs the members' markers and their recovery agents. */
-function verifyAfter(steps: Step<Do>[], outlook: Outlook): Step<"verify">[] {
-  const verify = { do: "verify" as const, on: outlook.wanted.members };
-  if (steps.length > 0 || isUntidy(outlook)) return [verify];
-  const isRecoveryOff = outlook.guests.some(([, { recoveryOff }]) => recoveryOff);
-  return isRecoveryOff ? [{ ...verify, words: "switches automatic recovery on" }] : [];
+function verifyAfter(steps: Step<Action>[], context: PlanContext): Step<"verify">[] {
+  const verify = { do: "verify" as const, on: context.desired.members };
+  if (steps.length > 0 || isUntidy(context)) return [verify];
+  const isRecoveryOff = context.guests.some(([, { recoveryOff }]) => recoveryOff);
+  return isRecoveryOff ? [{ ...verify, note: "switches automatic recovery on" }] : [];
 }
 
 /** A step on whom is seen only after the steps before. */
-const announce = (act: Do): Step<Do> => ({ do: act, on: [] });
+const announce = (act: Action): Step<Action> => ({ do: act, on: [] });
 
-const stopInOrder = (members: string[], counted: Sights, seen: Record<string, Sight>): Step<"hold">[] =>
-  rest({
+const stopInOrder = (members: string[], counted: Statuses, observed: Record<string, Status>): Step<"hold">[] =>
+  planShutdown({
     members,
     sights: counted,
-    evidence: evidence(counted),
-    isIn: (sight) => sight.is === "up" && runs(sight) && sight.size === members.length,
-    inOrder: (waiting) => inOrder(waiting, seen),
+    evidence: describeMembers(counted),
+    isIn: (status) => status.is === "up" && runs(status) && status.size === members.length,
+    inOrder: (waiting) => inOrder(waiting, observed),
   });
 
 /** Who is in nobody's quorum first; then one after another, so that who is last has all of the writes, and says so. */
-function inOrder(waiting: string[], seen: Record<string, Sight>): string[][] {
-  const outside = waiting.filter((name) => !runs(seen[name]!));
+function inOrder(waiting: string[], observed: Record<string, Status>): string[][] {
+  const outside = waiting.filter((name) => !runs(observed[name]!));
   const inside = waiting.filter((name) => !outside.includes(name));
   return [outside, ...inside.map((name) => [name])];
 }
 
-const isSilent = ({ is }: Sight): boolean => is === "silent";
+const isSilent = ({ is }: Status): boolean => is === "silent";
 
 /** Members that are up or starting while no cluster runs. A silent one may be in a cluster. */
-const lostOf = ({ counted, staying }: Situation<Sight>): string[] =>
+const lostOf = ({ counted, staying }: Membership<Status>): string[] =>
   [...namesWhere(counted, runs), ...namesWhere(staying, isSilent)].length > 0 ? [] : namesWhere(counted, isAlive);
 
 /** Adds to an outlook who runs, and how the cluster begins where nobody does. */
-function withStart(outlook: OutlookOf<Sight>): Outlook {
-  const { wanted, staying, counted } = outlook;
+function withStart(context: OutlookOf<Status>): PlanContext {
+  const { desired, staying, counted } = context;
   const running = namesWhere(counted, runs);
   const silent = namesWhere(staying, isSilent);
-  const start = running.length + silent.length > 0 ? undefined : chooseStart(wanted, counted);
+  const start = running.length + silent.length > 0 ? undefined : chooseStart(desired, counted);
   const seed = start ? [start.on] : [];
-  const isHandled = (sight: Sight, name: string) =>
-    [...wanted.members, ...seed].includes(name) ||
+  const isHandled = (status: Status, name: string) =>
+    [...desired.members, ...seed].includes(name) ||
     // Where the cluster starts is seen only once all that may tell their position can.
-    (running.length === 0 && !start && sight.is === "down" && tellsPosition(sight.data));
+    (running.length === 0 && !start && status.is === "down" && tellsPosition(status.data));
   return {
-    ...outlook,
+    ...context,
     running,
     silent,
-    unconfigured: namesWhere(staying, (sight) => sight.is === "silent" && !sight.configured),
+    unconfigured: namesWhere(staying, (status) => status.is === "silent" && !status.configured),
     start,
     seed,
-    joining: wanted.members.filter((name) => ![...running, ...seed, ...silent].includes(name)),
-    guests: counted.flatMap(([name, sight]) =>
-      "installed" in sight && isHandled(sight, name) ? [[name, sight] as const] : [],
-    ) as SightsOf<Sight & Prepared>,
+    joining: desired.members.filter((name) => ![...running, ...seed, ...silent].includes(name)),
+    guests: counted.flatMap(([name, status]) =>
+      "installed" in status && isHandled(status, name) ? [[name, status] as const] : [],
+    ) as SightsOf<Status & Prepared>,
   };
 }
 
-const chooseStart = ({ recovery }: Wanted, counted: Sights): Start | undefined =>
+const chooseStart = ({ recovery }: Desired, counted: Statuses): Start | undefined =>
   recovery ? startAsDecided(recovery, counted) : startOf(counted);
 
 /** What follows the preparation where more can be seen after it: then all else is planned. */
-function lookAgain({ running, silent, unconfigured, start, counted }: Outlook): Step<Do>[] {
+function lookAgain({ running, silent, unconfigured, start, counted }: PlanContext): Step<Action>[] {
   // Nobody tells yet what runs, or who has no room is given some: once they answer, more can be seen.
   if ((running.length === 0 && silent.length > 0) || unconfigured.length < silent.length)
     return [...restartsOfSilent(unconfigured), announce("verify")];
@@ -180,91 +186,100 @@ function lookAgain({ running, silent, unconfigured, start, counted }: Outlook): 
  * Stops members outside of the cluster that runs. They had their time to find back, are in nobody's quorum, and join
  * anew.
  */
-const stopOutsiders = ({ staying }: Outlook): Step<"stop">[] =>
+const stopOutsiders = ({ staying }: PlanContext): Step<"stop">[] =>
   together(
     "stop",
-    namesWhere(staying, (sight) => sight.is === "up" && !sight.primary),
+    namesWhere(staying, (status) => status.is === "up" && !status.primary),
   );
 
-const startCluster = ({ start, seed }: Outlook): Step<"bootstrap" | "recover">[] =>
+const startCluster = ({ start, seed }: PlanContext): Step<"bootstrap" | "recover">[] =>
   together(start?.do ?? "bootstrap", seed).map((step) => ({
     ...step,
-    ...(start?.over && { what: JSON.stringify(start.over) }),
+    ...(start?.over && { argument: JSON.stringify(start.over) }),
   }));
 
-const secureAccounts = ({ start, seed, counted, running }: Outlook): Step<"secure">[] =>
+const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"secure">[] =>
   together("secure", start?.do === "bootstrap" ? seed : toSecure(counted, running)).map((step) => ({
     ...step,
-    ...(differingAccounts(counted) && { words: "accounts that not all members know" }),
-    ...told("passwords", counted),
+    ...(differingAccounts(counted) && { note: "accounts that not all members know" }),
+    ...noteFor("passwords", counted),
   }));
 
 /** One of those that run, for all of them: one that is not secured itself, if it can be. */
-function toSecure(sights: Sights, running: string[]): string[] {
-  const open = namesWhere(sights, (sight) => sight.is === "up" && !sight.secured);
-  if (open.length === 0) return differingAccounts(sights) ? running.slice(0, 1) : [];
+function toSecure(statuses: Statuses, running: string[]): string[] {
+  const open = namesWhere(statuses, (status) => status.is === "up" && !status.secured);
+  if (open.length === 0) return differingAccounts(statuses) ? running.slice(0, 1) : [];
   return [...open.filter((name) => running.includes(name)), ...running].slice(0, 1);
 }
 
 /** Puts aside what joining members hold and the cluster goes on without. */
-function cleanJoining({ seen, counted, running, seed, start, joining }: Outlook): Step<"clean">[] {
-  const history = historyOf(seen[running[0] ?? seed[0]!]!);
+function cleanJoining({ observed, counted, running, seed, start, joining }: PlanContext): Step<"clean">[] {
+  const history = historyOf(observed[running[0] ?? seed[0]!]!);
   const origin = counted.filter(([name]) => [...running, ...seed].includes(name));
-  const givenUp = joining.filter((name) => (start?.over ? name in start.over : isGivenUp(origin, name, seen[name]!)));
-  const strange = joining.filter((name) => !givenUp.includes(name) && leftWithAnother(history, seen[name]!));
+  const givenUp = joining.filter((name) =>
+    start?.over ? name in start.over : isGivenUp(origin, name, observed[name]!),
+  );
+  const strange = joining.filter((name) => !givenUp.includes(name) && leftWithAnother(history, observed[name]!));
   return [
     ...together("clean", strange),
-    ...together("clean", givenUp).map((step) => ({ ...step, what: "given-up", words: "what is there is kept aside" })),
+    ...together("clean", givenUp).map((step) => ({
+      ...step,
+      argument: "given-up",
+      note: "what is there is kept aside",
+    })),
   ];
 }
 
 /** Holds data that it took along when it left, and that are not what the cluster runs on now. */
-const leftWithAnother = (history: string | undefined, sight: Sight): boolean =>
-  sight.is === "down" &&
-  sight.left &&
-  sight.data.is !== "none" &&
-  historyOf(sight) !== undefined &&
-  historyOf(sight) !== history;
+const leftWithAnother = (history: string | undefined, status: Status): boolean =>
+  status.is === "down" &&
+  status.left &&
+  status.data.is !== "none" &&
+  historyOf(status) !== undefined &&
+  historyOf(status) !== history;
 
-const joinMembers = (outlook: Outlook): Step<"join" | "upgrade">[] =>
-  outlook.joining.flatMap((name) => [...together("join", [name]), ...upgradeUnlessWaiting(outlook, name)]);
+const joinMembers = (context: PlanContext): Step<"join" | "upgrade">[] =>
+  context.joining.flatMap((name) => [...together("join", [name]), ...upgradeUnlessWaiting(context, name)]);
 
-const upgradeRunning = (outlook: Outlook): Step<"upgrade">[] =>
-  [...outlook.running, ...outlook.seed]
-    .filter((name) => outlook.wanted.members.includes(name))
-    .flatMap((name) => upgradeUnlessWaiting(outlook, name));
+const upgradeRunning = (context: PlanContext): Step<"upgrade">[] =>
+  [...context.running, ...context.seed]
+    .filter((name) => context.desired.members.includes(name))
+    .flatMap((name) => upgradeUnlessWaiting(context, name));
 
-const upgradeUnlessWaiting = (outlook: Outlook, name: string): Step<"upgrade">[] =>
-  waitsForImage(outlook, name) ? [] : upgradeTables(outlook, name);
+const upgradeUnlessWaiting = (context: PlanContext, name: string): Step<"upgrade">[] =>
+  waitsForImage(context, name) ? [] : upgradeTables(context, name);
 
 /**
  * Upgrades the system tables of a member that gets another version, or has one that they are not of. Percona's server
  * does that itself when it starts.
  */
-function upgradeTables({ wanted, seen, hop }: Outlook, name: string): Step<"upgrade">[] {
-  if (wanted.vendor === "percona") return [];
-  const { version: installed, tables } = seen[name] as Partial<Prepared>;
-  const version = hop[name]?.to ?? (installed && (wanted.version ?? installed));
+function upgradeTables({ desired, observed, upgrades: hop }: PlanContext, name: string): Step<"upgrade">[] {
+  if (desired.vendor === "percona") return [];
+  const { version: installed, tables } = observed[name] as Partial<Prepared>;
+  const version = hop[name]?.to ?? (installed && (desired.version ?? installed));
   const isDue = hop[name] !== undefined || (tables !== undefined && tables !== version);
-  return version !== undefined && isDue ? [{ do: "upgrade", on: [name], words: `system tables of ${version}` }] : [];
+  return version !== undefined && isDue ? [{ do: "upgrade", on: [name], note: `system tables of ${version}` }] : [];
 }
 
 /** Restarts members of the cluster that wait for it, or gives their servers what is due. */
-function restartMembers(outlook: Outlook): Step<Do>[] {
-  const { wanted, staying, due } = outlook;
-  const { members, authorities = only, maxUnavailable = 1 } = wanted;
+function restartMembers(context: PlanContext): Step<Action>[] {
+  const { desired, staying, pending } = context;
+  const { members, authorities = defaultAuthorities, maxUnavailable = 1 } = desired;
   const old = staying.filter(
-    ([name, sight]) =>
-      sight.is === "up" &&
-      sight.primary &&
-      (sight.current === false || hasToForget(authorities, sight) || name in due.resize || name in due.rebuild),
+    ([name, status]) =>
+      status.is === "up" &&
+      status.primary &&
+      (status.current === false ||
+        hasToForget(authorities, status) ||
+        name in pending.resize ||
+        name in pending.rebuild),
   );
   // Alone it has no cluster to join.
   const start = members.length === 1 ? "recover" : "join";
-  const comesBack = (name: string): Step<Do>[] => [{ do: start, on: [name] }, ...upgradeTables(outlook, name)];
-  return abreast(
-    restartsOf(byWrites(old), outlook, comesBack).map((round) => [round]),
-    Math.min(maxUnavailable, mayBeAway(members).most),
+  const comesBack = (name: string): Step<Action>[] => [{ do: start, on: [name] }, ...upgradeTables(context, name)];
+  return inBatches(
+    restartsOf(byWrites(old), context, comesBack).map((round) => [round]),
+    Math.min(maxUnavailable, disruptionLimit(members).most),
     ["join", "upgrade"],
   );
 }
@@ -273,27 +288,27 @@ function restartMembers(outlook: Outlook): Step<Do>[] {
  * Galera reads who else is to be trusted while it runs; whom it trusts already it forgets at a start alone. Of one that
  * was never verified nobody has to forget anything.
  */
-const hasToForget = (authorities: string[], sight: Prepared): boolean =>
-  sight.hasHadData && (sight.remembers === true || drops(authorities, sight));
+const hasToForget = (authorities: string[], status: Prepared): boolean =>
+  status.hasHadData && (status.remembers === true || drops(authorities, status));
 
 /** The one that clients write to comes last: they have to find another only once. */
-const byWrites = (sights: Sights): string[] =>
-  sights
-    .map(([name, sight]) => ({ name, written: (sight.is === "up" && sight.written) || 0 }))
+const byWrites = (statuses: Statuses): string[] =>
+  statuses
+    .map(([name, status]) => ({ name, written: (status.is === "up" && status.written) || 0 }))
     .sort((a, b) => a.written - b.written)
     .map(({ name }) => name);
 
-const letLeave = ({ wanted, counted, seed }: Outlook): Step<"leave">[] =>
+const letLeave = ({ desired, counted, seed }: PlanContext): Step<"leave">[] =>
   oneByOne(
     "leave",
-    namesWhere(counted, (sight, name) => !wanted.members.includes(name) && (mayRun(sight) || seed.includes(name))),
+    namesWhere(counted, (status, name) => !desired.members.includes(name) && (mayRun(status) || seed.includes(name))),
   );
 
 /** Whether a member's marks are not those of a verified cluster that runs. */
-const isUntidy = ({ guests }: Outlook): boolean =>
+const isUntidy = ({ guests }: PlanContext): boolean =>
   guests.some(
     ([, { hasHadData, left, chosenOver, held }]) => !hasHadData || left || chosenOver !== undefined || held === true,
   );
 
 /** How many members may be away at a time, and why no more. */
-export const mayBeAway = (members: string[]): { most: number; because: string } => mostAway(members.length);
+export const disruptionLimit = (members: string[]): { most: number; because: string } => mostAway(members.length);

@@ -1,9 +1,9 @@
 import type { Guest } from "../../guest/guest";
 import { assignments, sh } from "../../guest/shell";
 import { stateOf } from "../../guest/unit";
-import { dataPath } from "./configuration";
-import type { Cluster } from "../../member/cluster";
-import { vendorOf } from "./vendor";
+import { dataPath } from "./settings/configuration";
+import type { RunContext } from "../../member/runContext";
+import { vendorOf } from "./vendors/vendor";
 
 /** What a member itself says of the cluster. */
 export interface Wsrep {
@@ -37,21 +37,21 @@ export const execute = (guest: Guest, statements: string): Promise<string> =>
   guest.run(`${clientOn(guest)} --connect-timeout=5`, statements);
 
 /** The same, as a person reads what they answer. */
-export const command = async (_: Cluster<unknown>, guest: Guest, words: string[]): Promise<string> =>
+export const command = async (_: RunContext<unknown>, guest: Guest, words: string[]): Promise<string> =>
   (await guest.run(`${vendorOf(guest).client} --table --connect-timeout=5`, words.join(" "))).trimEnd();
 
 /** What does the statements of a dump, with rows as long as a server may take, and stops at the first that fails. */
-export const reads = async (_: Cluster<unknown>, guest: Guest) => ({
+export const reads = async (_: RunContext<unknown>, guest: Guest) => ({
   command: `${vendorOf(guest).client} --max-allowed-packet=1G --connect-timeout=5`,
 });
 
 /** The rows of what changes nothing, their columns between tabs. */
 export const query = (guest: Guest, statements: string): Promise<string> =>
-  guest.look(`${clientOn(guest)} --connect-timeout=5`, statements);
+  guest.probe(`${clientOn(guest)} --connect-timeout=5`, statements);
 
 /** The member's own view, or why its server does not tell it. */
 export async function ask(guest: Guest): Promise<{ view?: Wsrep; why: string }> {
-  const rows = await guest.look(
+  const rows = await guest.probe(
     `${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>&1 || true`,
   );
   return viewIn(rows);
@@ -77,7 +77,7 @@ export const unitState = (guest: Guest): Promise<string> => stateOf(guest, vendo
 /** Whether it has ever been ready since it was last begun to be started. */
 export async function hasStarted(guest: Guest): Promise<boolean> {
   const { ActiveEnterTimestampMonotonic: ready = 0, InactiveExitTimestampMonotonic: begun = 0 } = assignments(
-    await guest.look(
+    await guest.probe(
       `systemctl show -p ActiveEnterTimestampMonotonic -p InactiveExitTimestampMonotonic ${vendorOf(guest).unit}`,
     ),
   );
@@ -86,4 +86,4 @@ export async function hasStarted(guest: Guest): Promise<boolean> {
 
 /** Whether a state transfer is under way, which may take hours and has found the cluster already. */
 export const receives = async (guest: Guest): Promise<boolean> =>
-  (await guest.look(`[ ! -e ${dataPath}/sst_in_progress ] || echo yes`)) !== "";
+  (await guest.probe(`[ ! -e ${dataPath}/sst_in_progress ] || echo yes`)) !== "";

@@ -2,7 +2,7 @@ import type { Guest } from "../../guest/guest";
 import type { MongoDb } from "./configuration";
 import { primaryOf } from "./gates";
 import { keyOf } from "./key";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { roleOf } from "./roles";
 import { asAdministrator, asOwnUser, attempt, letsIn, majority, ownUser, succeeded, tell } from "./shell";
 
@@ -29,4 +29,5 @@ async function makeUser(primary: Guest, name: string, password: string): Promise
   else succeeded(primary, create, reply);
 }
 
-export const secure: Step = async (cluster, { name }) => makeUsers(cluster, (await primaryOf(cluster, name)).guest);
+export const secure: ActionHandler = async (cluster, { name }) =>
+  makeUsers(cluster, (await primaryOf(cluster, name)).guest);

@@ -1,8 +1,8 @@
 import { commonRules, disruptive, irreversible, unrestricted, type ApprovalRules } from "../../planning/approval";
-import type { Do } from "./plan";
+import type { Action } from "./plan";
 
 /** Says for each step whether a run may perform it only if its preview listed it. */
-export const approval: ApprovalRules<Do> = {
+export const approval: ApprovalRules<Action> = {
   ...commonRules,
   // A member starts on its own data, as it does at a boot.
   start: unrestricted,
@@ -11,7 +11,7 @@ export const approval: ApprovalRules<Do> = {
   add: unrestricted,
   pause: unrestricted,
   resume: unrestricted,
-  remove: { ...disruptive, coveredBy: ["leave"], affects: "what" },
+  remove: { ...disruptive, coveredBy: ["leave"], affects: "argument" },
   drain: { ...disruptive, coveredBy: ["leave"] },
   // A forced reconfiguration gives up the writes that only the lost members had.
   recover: irreversible,

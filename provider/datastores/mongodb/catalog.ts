@@ -1,5 +1,5 @@
 import { find, type Command, type Found } from "./shell";
-import type { Sharding } from "./sight";
+import type { Sharding } from "./status";
 
 /** A document of `config.shards`. */
 export interface ShardEntry {

@@ -3,31 +3,31 @@ import { withVersion } from "../../planning/versions";
 import type { Change } from "../datastore";
 import type { Options } from "./options";
 import type { Role } from "./roles";
-import type { Sight, Up } from "./sight";
+import type { Status, RunningStatus } from "./status";
 
 const roles: Role[] = ["config", "shard", "router"];
 
 /** What is seen of a member once there are to be other settings, or another password. */
-export function outdated(sight: Sight, { members, options, passwords }: Change<Options>): Sight {
-  if (!("configured" in sight)) return sight;
-  const concerned = sight.is === "up" ? [roleIn(sight)] : roles;
+export function withPendingChange(status: Status, { members, options, passwords }: Change<Options>): Status {
+  if (!("configured" in status)) return status;
+  const concerned = status.is === "up" ? [roleIn(status)] : roles;
   const settings = options ? concerned.flatMap((role) => changes(role, options.was, options.wanted)) : [];
   return {
-    ...withVersion(sight, options?.was),
-    ...namingMembers(sight, members),
+    ...withVersion(status, options?.was),
+    ...namingMembers(status, members),
     ...(settings.length > 0 && { configured: false, settings: [...new Set(settings)].join(", ") }),
-    ...(sight.is === "up" && settings.length > 0 && { current: false }),
-    ...(sight.is === "up" && !isRouter(sight) && passwords !== undefined && { secured: false, passwords }),
+    ...(status.is === "up" && settings.length > 0 && { current: false }),
+    ...(status.is === "up" && !isRouter(status) && passwords !== undefined && { secured: false, passwords }),
   };
 }
 
-const isRouter = (sight: Sight): boolean => sight.is === "up" && sight.state === "routes";
+const isRouter = (status: Status): boolean => status.is === "up" && status.state === "routes";
 
 /** A router's file names the config servers, which may be among the members that change. */
-const namingMembers = (sight: Sight, haveChanged: boolean): { configured?: false } =>
-  haveChanged && isRouter(sight) ? { configured: false } : {};
+const namingMembers = (status: Status, haveChanged: boolean): { configured?: false } =>
+  haveChanged && isRouter(status) ? { configured: false } : {};
 
-function roleIn({ state, sharding }: Up): Role {
+function roleIn({ state, sharding }: RunningStatus): Role {
   if (state === "routes") return "router";
   return sharding ? "config" : "shard";
 }

@@ -1,14 +1,14 @@
 import { createHash } from "node:crypto";
 import type { Authority } from "../../document/inputs";
 import { mountPoint } from "../../guest/volume";
-import type { Cluster } from "../../member/cluster";
-import type { Member, Topology } from "../../planning/topology";
+import type { RunContext } from "../../member/runContext";
+import type { Member, ClusterSpec } from "../../planning/spec";
 import { bundle } from "../../security/bundle";
-import { ports } from "./machine";
+import { ports } from "./requirements";
 import type { Options } from "./options";
 import { groupOf, roleOf } from "./roles";
 
-export type MongoDb = Cluster<Options>;
+export type MongoDb = RunContext<Options>;
 
 /** Below the volume's root, beside the marker. */
 export const dataDirectory = "mongodb";
@@ -32,8 +32,8 @@ export const hostOf = ({ name, address }: Pick<Member, "name" | "address">): str
   `${address}:${ports[roleOf(name)]}`;
 
 /** The name of the member at a host. A host that is no member stands for itself. */
-export const nameOf = ({ want, leaving }: MongoDb, host: string): string =>
-  [...want.members, ...leaving].find((member) => hostOf(member) === host)?.name ?? host;
+export const nameOf = ({ spec, leaving }: MongoDb, host: string): string =>
+  [...spec.members, ...leaving].find((member) => hostOf(member) === host)?.name ?? host;
 
 /** A replica set as MongoDB's commands and settings take it: `name/host,host`. */
 export const seedListOf = (members: Member[]): string => `${groupOf(members[0]!.name)}/${members.map(hostOf).join()}`;
@@ -46,7 +46,7 @@ export function header({ configuration, restartTrigger = "", upgradeTrigger = ""
 
 /** The options file of one member. JSON is YAML too. */
 export function optionsText(
-  { members, options }: Topology<Options>,
+  { members, options }: ClusterSpec<Options>,
   self: Member,
   authority: Pick<Authority, "certificate" | "trusted">,
 ): string {

@@ -1,21 +1,21 @@
 import { Refused } from "../../errors";
-import { namesOf } from "../../member/sight";
-import type { Recovery } from "../../planning/topology";
+import { namesOf } from "../../member/status";
+import type { Recovery } from "../../planning/spec";
 import { hashOf, holding } from "./evidence";
 import { groupOf } from "./roles";
 import { newest, type ReplicaSet } from "./sets";
-import { evidence, serves, ups, type Sight, type Up } from "./sight";
+import { describeMembers, serves, runningMembers, type Status, type RunningStatus } from "./status";
 
 /** A replica set without a primary: the member with the newest data, who votes in its set, and who of them is there. */
 interface Votes {
-  best: [name: string, view: Up];
+  best: [name: string, view: RunningStatus];
   voters: string[];
   there: string[];
 }
 
 /** Undefined for a replica set that has a primary, or was never begun. */
-export function votesWithoutPrimary({ sights, primary }: ReplicaSet): Votes | undefined {
-  const views = ups(sights).filter(([, view]) => view.set !== undefined && view.state !== "removed");
+export function votesWithoutPrimary({ sights: statuses, primary }: ReplicaSet): Votes | undefined {
+  const views = runningMembers(statuses).filter(([, view]) => view.set !== undefined && view.state !== "removed");
   const best = newest(views);
   if (primary || !best) return undefined;
   const { voters } = best[1];
@@ -31,7 +31,7 @@ export function hasLostMajority(set: ReplicaSet): boolean {
 /** The members that a person may choose: they have all data, and none has newer ones. */
 function choicesIn(set: ReplicaSet): string[] {
   const { best, there } = votesWithoutPrimary(set)!;
-  return namesOf(set.sights.filter(([name, sight]) => there.includes(name) && holding(sight) === holding(best[1])));
+  return namesOf(set.sights.filter(([name, status]) => there.includes(name) && holding(status) === holding(best[1])));
 }
 
 /** Voters that nobody sees. They may run, be a majority and take writes: a decision would make a second primary. */
@@ -47,7 +47,7 @@ export function waysOn(set: ReplicaSet): string {
   if (unseen.length > 0)
     return `${first}. Or delete the servers of ${unseen.join(", ")}, want them as members again, and run \`pulumi refresh\`: then it says how to go on without their data`;
   if (from === undefined) return first;
-  if (!set.sights.some(([name, sight]) => name === from && sight.is === "up" && sight.optime))
+  if (!set.sights.some(([name, status]) => name === from && status.is === "up" && status.optime))
     return `${first}. \`pulumi refresh\` shows how far the data of ${from} are, and how to go on with them`;
   return `${first}. Or go on with what ${from} has, the newest of all: \`recovery: { from: "${from}", evidence: "${hashOf(set)}" }\``;
 }
@@ -59,18 +59,18 @@ export function chosenBy(recovery: Recovery | undefined, sets: ReplicaSet[]): st
   if (recovery.evidence !== hashOf(set))
     throw new Refused(
       "a decision counts only for what was seen when it was made",
-      `${evidence(set.sights)}, in short ${hashOf(set)}, and \`recovery.evidence\` is "${recovery.evidence}"`,
+      `${describeMembers(set.sights)}, in short ${hashOf(set)}, and \`recovery.evidence\` is "${recovery.evidence}"`,
       waysOn(set),
     );
   if (!choicesIn(set).includes(recovery.from))
-    throw new Refused("`recovery.from` names a member with the newest data", evidence(set.sights), waysOn(set));
+    throw new Refused("`recovery.from` names a member with the newest data", describeMembers(set.sights), waysOn(set));
   return recovery.from;
 }
 
 /** What is seen once a member is the primary of its replica set, and its only voter. */
-export function ledBy(chosen: string, seen: Record<string, Sight>): Record<string, Sight> {
-  const self = seen[chosen] as Up;
+export function ledBy(chosen: string, observed: Record<string, Status>): Record<string, Status> {
+  const self = observed[chosen] as RunningStatus;
   const others = [...self.voters, ...self.others].filter((name) => name !== chosen);
-  const away = others.filter((name) => seen[name]?.is !== "up");
-  return { ...seen, [chosen]: { ...self, state: "primary", voters: [chosen], others, away } };
+  const away = others.filter((name) => observed[name]?.is !== "up");
+  return { ...observed, [chosen]: { ...self, state: "primary", voters: [chosen], others, away } };
 }

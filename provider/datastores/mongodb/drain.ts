@@ -3,11 +3,11 @@ import { eventually, type Progress } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { traffic } from "../../guest/traffic";
 import { mark } from "../../guest/volume";
-import { once } from "../../member/cluster";
-import { names } from "../../planning/topology";
+import { once } from "../../member/runContext";
+import { names } from "../../planning/spec";
 import type { MongoDb } from "./configuration";
 import { routerOf, stillSeconds } from "./gates";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { groupOf, roleOf } from "./roles";
 import { goOnWith, shardsOn } from "./sharding";
 import { ask, attempt, succeeded, type Reply } from "./shell";
@@ -23,19 +23,19 @@ interface Removal extends Reply {
 }
 
 /** Moves all data of a shard to the others, and removes it. The balancer goes on with that when a run is cut. */
-export const drain: Step = once(async (cluster, members, { what: shard = "" }) => {
+export const drain: ActionHandler = once(async (cluster, members, { argument: shard = "" }) => {
   const router = await routerOf(cluster);
   await refuseJumboChunks(router, shard);
   for (const member of members)
-    await mark(await cluster.guest(member.name), cluster.want.owner, member, { hasHadData: true, left: true });
+    await mark(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
   const giver = await cluster.guest(members[0]!.name);
   const chunks = { most: 0, left: 0 };
   const progress = async (): Promise<Progress> => ({
     "chunks moved": chunks.most - chunks.left,
     ...(await traffic(giver)),
   });
-  const patience = { seconds: stillSeconds, every: 5000, say: router.say, progress };
-  await eventually(`the data of ${shard} to move`, patience, async () => {
+  const waitOptions = { seconds: stillSeconds, every: 5000, log: router.log, progress };
+  await eventually(`the data of ${shard} to move`, waitOptions, async () => {
     const command = { removeShard: shard };
     const reply = await attempt<Removal>(router, command);
     if (reply.codeName === "ShardNotFound" || succeeded(router, command, reply).state === "completed") return true;
@@ -73,7 +73,7 @@ async function moveUnsharded(cluster: MongoDb, router: Guest, removal: Removal):
 /** The shard that stays and holds least. */
 async function emptiestShard(cluster: MongoDb, router: Guest): Promise<string> {
   const shards = await shardsOn(router);
-  const staying = names(cluster.want)
+  const staying = names(cluster.spec)
     .filter((name) => roleOf(name) === "shard")
     .map(groupOf)
     .filter((shard) => shards[shard] === "serves");

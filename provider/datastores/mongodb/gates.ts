@@ -3,7 +3,7 @@ import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { hasEnded, stateOf } from "../../guest/unit";
-import { names } from "../../planning/topology";
+import { names } from "../../planning/spec";
 import { nameOf, type MongoDb } from "./configuration";
 import {
   hasAllData,
@@ -53,9 +53,9 @@ const primaryAmong = (all: Map<string, Told>): [string, Told] | undefined =>
 
 /** Waits until the replica set of a member has a primary. */
 export async function primaryOf(cluster: MongoDb, member: string): Promise<Primary> {
-  const { say } = await cluster.guest(member);
+  const { log } = await cluster.guest(member);
   let found: [string, Told] | undefined;
-  await eventually(`${groupOf(member)} to have a primary`, { seconds: gateSeconds, every: 2000, say }, async () => {
+  await eventually(`${groupOf(member)} to have a primary`, { seconds: gateSeconds, every: 2000, log }, async () => {
     const all = await toldByAll(cluster, setOf(cluster, member));
     found = primaryAmong(all);
     return found !== undefined || [...all].map(([name, told]) => wordsOf(name, told)).join("; ");
@@ -72,10 +72,10 @@ export const wordsOf = (name: string, { state, status }: Told): string =>
  * closely, and that they have one configuration.
  */
 export async function gate(cluster: MongoDb, member: string): Promise<void> {
-  const { say } = await cluster.guest(member);
+  const { log } = await cluster.guest(member);
   const members = setOf(cluster, member);
-  const patience = { seconds: gateSeconds, steady: 2, every: 1000, say };
-  await eventually(`${groupOf(member)} to be one replica set`, patience, async () => {
+  const waitOptions = { seconds: gateSeconds, steady: 2, every: 1000, log };
+  await eventually(`${groupOf(member)} to be one replica set`, waitOptions, async () => {
     const all = await toldByAll(cluster, members);
     const primary = [...all.values()].find(({ state, config }) => state === "primary" && config);
     if (!primary) return `no primary: ${[...all].map(([name, told]) => wordsOf(name, told)).join("; ")}`;
@@ -99,7 +99,7 @@ function wrongWith(name: string, told: Told | undefined, primary: Told): string[
 
 /** A router that runs: commands about the whole cluster go there. */
 export async function routerOf(cluster: MongoDb): Promise<Guest> {
-  const routers = names(cluster.want).filter((name) => !hasVolume(name));
+  const routers = names(cluster.spec).filter((name) => !hasVolume(name));
   for (const name of routers) {
     const guest = await cluster.guest(name);
     if ((await stateOf(guest, unitOf(name))) === "active") return guest;
@@ -114,7 +114,7 @@ export async function refuseFailed(guest: Guest): Promise<void> {
   const grave = '"s":"[EF]"|^[A-Za-z ]*(Error|BadValue|Unrecognized)|not started';
   // What a server writes while it aborts follows the reason, and does not name it.
   const noise = "Writing fatal message|Fatal assertion|aborting after";
-  const log = await guest.look(
+  const log = await guest.probe(
     sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E ${grave} | grep -vE ${noise} | tail -n 2 | cut -c -500 || true`,
   );
   throw new Error(

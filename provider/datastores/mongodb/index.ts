@@ -1,28 +1,28 @@
 import type { Datastore } from "../datastore";
 import { approval } from "./approval";
-import { outdated } from "./change";
-import { needs } from "./machine";
-import { model } from "./memory";
+import { withPendingChange } from "./change";
+import { needs } from "./requirements";
+import { model } from "./model";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
-import { mayBeAway, plan, type Do } from "./plan";
+import { disruptionLimit, plan, type Action } from "./plan";
 import { command, report } from "./report";
-import type { Sight } from "./sight";
-import { steps } from "./steps";
+import type { Status } from "./status";
+import { handlers } from "./handlers";
 
-export const mongodb: Datastore<Options, Sight, Do> = {
+export const mongodb: Datastore<Options, Status, Action> = {
   // There is no `unknownSettings`, because the `configure` step has the server itself validate them.
   options: {
     schema: options,
     passwordArgument: "password",
     immutable: ["vendor"],
-    withPendingChange: outdated,
+    withPendingChange,
   },
   requirements: needs,
   observe,
   model,
   plan,
-  disruption: { maxUnavailable: mayBeAway },
-  actions: { handlers: steps, approval },
+  disruption: { maxUnavailable: disruptionLimit },
+  actions: { handlers, approval },
   cli: { report, command },
 };

@@ -4,12 +4,12 @@ import type { Guest } from "../../guest/guest";
 import { traffic } from "../../guest/traffic";
 import { hasEnded, stateOf } from "../../guest/unit";
 import { lookAtVolume, mark } from "../../guest/volume";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { makeUsers } from "./accounts";
 import { hostOf, type MongoDb } from "./configuration";
 import { gateSeconds, primaryOf, refuseFailed, stillSeconds, wordsOf } from "./gates";
 import { lookAtData } from "./observe";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { hasAllData, lagOf, mostLag, setOf, toldOn } from "./replication";
 import { groupOf, roleOf } from "./roles";
 import { ask, attempt, succeeded, type Reply } from "./shell";
@@ -18,11 +18,11 @@ import { unitOf } from "./vendor";
 import { seat, seatOf } from "./votes";
 
 /** From now on a member starts at boots, and never with an empty data folder. */
-export const markAsMember = async ({ guest, want }: MongoDb, member: Member): Promise<boolean> =>
-  mark(await guest(member.name), want.owner, member, { hasHadData: true, left: false });
+export const markAsMember = async ({ guest, spec }: MongoDb, member: Member): Promise<boolean> =>
+  mark(await guest(member.name), spec.owner, member, { hasHadData: true, left: false });
 
 /** Begins a replica set of one member, and makes its administrator. */
-export const initiate: Step = async (cluster, member) => {
+export const initiate: ActionHandler = async (cluster, member) => {
   await refuseBesideData(cluster, member);
   await startServer(cluster, member);
   const guest = await cluster.guest(member.name);
@@ -30,7 +30,7 @@ export const initiate: Step = async (cluster, member) => {
   const command = { replSetInitiate: { ...config, ...(roleOf(member.name) === "config" && { configsvr: true }) } };
   const reply = await attempt(guest, command);
   if (reply.codeName !== "AlreadyInitialized") succeeded(guest, command, reply);
-  await eventually(`${guest.name} to take writes`, { seconds: gateSeconds, say: guest.say }, async () => {
+  await eventually(`${guest.name} to take writes`, { seconds: gateSeconds, log: guest.log }, async () => {
     const [hello] = await ask<[Reply & { isWritablePrimary?: boolean }]>(guest, { hello: 1 });
     return hello.isWritablePrimary === true || (hello.errmsg ?? "it is not primary yet");
   });
@@ -41,9 +41,9 @@ export const initiate: Step = async (cluster, member) => {
 /** Refuses to begin a replica set while another of its members has data, or is in a set: there would be two. */
 async function refuseBesideData(cluster: MongoDb, first: Member): Promise<void> {
   const others = setOf(cluster, first.name).filter((name) => name !== first.name);
-  for (const other of [...cluster.want.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {
+  for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {
     const guest = await cluster.guest(other.name);
-    const [{ hasHadData }, data] = await lookAtVolume(guest, cluster.want.owner, other, lookAtData);
+    const [{ hasHadData }, data] = await lookAtVolume(guest, cluster.spec.owner, other, lookAtData);
     const isDown = hasEnded(await stateOf(guest, unitOf(other.name)));
     if (!hasHadData && (isDown ? data === "" : (await toldOn(guest)).state === "new")) continue;
     throw new Refused(
@@ -58,7 +58,7 @@ async function refuseBesideData(cluster: MongoDb, first: Member): Promise<void> 
  * Brings a member into its replica set. It has no vote while it lacks data: with its vote a member that has missed an
  * acknowledged write could become primary.
  */
-export const join: Step = async (cluster, member) => {
+export const join: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const isRunning = (await stateOf(guest, unitOf(member.name))) === "active";
   if (!isRunning || !hasAllData(await toldOn(guest))) {
@@ -76,7 +76,7 @@ export const join: Step = async (cluster, member) => {
 const waitForData = (cluster: MongoDb, guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to get all data`,
-    { seconds: stillSeconds, every: 2000, say: guest.say, progress: () => traffic(guest) },
+    { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => traffic(guest) },
     async () => {
       await refuseFailed(guest);
       const told = await toldOn(guest);

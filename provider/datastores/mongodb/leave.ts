@@ -2,7 +2,7 @@ import { sh } from "../../guest/shell";
 import { mark } from "../../guest/volume";
 import { hostOf } from "./configuration";
 import { gate, primaryOf, routerOf } from "./gates";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { groupOf, hasVolume } from "./roles";
 import { shardsOn } from "./sharding";
 import { stop } from "./start";
@@ -10,7 +10,7 @@ import { unitOf } from "./vendor";
 import { seat, stepDown } from "./votes";
 
 /** Takes a member out of its replica set, and stops it for good. A shard that goes as a whole keeps its members. */
-export const leave: Step = async (cluster, member, { what }) => {
+export const leave: ActionHandler = async (cluster, member, { argument: what }) => {
   const guest = await cluster.guest(member.name);
   if (what === "shard") {
     const shard = groupOf(member.name);
@@ -21,13 +21,13 @@ export const leave: Step = async (cluster, member, { what }) => {
     await stepDown(cluster, member);
     await seat(cluster, member, "none");
   }
-  if (hasVolume(member.name)) await mark(guest, cluster.want.owner, member, { hasHadData: true, left: true });
+  if (hasVolume(member.name)) await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
   await guest.run(sh`systemctl disable --quiet ${unitOf(member.name)}`);
   await stop(guest);
 };
 
 /** Takes a member that is gone for good out of its replica set. */
-export const remove: Step = async (cluster, { name }, { what }) => {
+export const remove: ActionHandler = async (cluster, { name }, { argument: what }) => {
   const gone = cluster.leaving.find((member) => member.name === what)!;
   const { guest, told } = await primaryOf(cluster, name);
   if (told.status.members!.some((each) => each.name === hostOf(gone) && each.health === 1))

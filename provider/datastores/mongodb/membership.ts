@@ -1,16 +1,16 @@
-import { namesOf, namesWhere } from "../../member/sight";
-import { abreast, oneByOne, together, type Step } from "../../planning/step";
+import { namesOf, namesWhere } from "../../member/status";
+import { inBatches, oneByOne, together, type Step } from "../../planning/step";
 import { groupOf } from "./roles";
 import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
-import { ups, type Sharding, type Sights } from "./sight";
+import { runningMembers, type Sharding, type Statuses } from "./status";
 
 /** Who is in which replica set, which shards the cluster has, and who is wanted. */
 interface Membership {
   sets: ReplicaSet[];
   /** Undefined before there are config servers. */
   sharding?: Sharding;
-  staying: Sights;
-  leaving: Sights;
+  staying: Statuses;
+  leaving: Statuses;
 }
 
 /** The steps that bring the wanted members into a replica set. */
@@ -22,11 +22,11 @@ export function cleanReturned(membership: Membership): Step<"leave" | "clean">[]
   const retired = sets.filter((set) => isRetired(set, sharding)).flatMap((set) => set.staying);
   const running = namesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
   const former = formerMembers(membership);
-  const stopping = namesOf(ups(former));
-  const left = namesWhere([...staying, ...former], (sight) => sight.is === "down" && sight.left);
+  const stopping = namesOf(runningMembers(former));
+  const left = namesWhere([...staying, ...former], (status) => status.is === "down" && status.left);
   return [
-    ...together("leave", stopping).map((step) => ({ ...step, what: "shard" })),
-    ...together("leave", running).map((step) => ({ ...step, what: "shard", words: "they join anew" })),
+    ...together("leave", stopping).map((step) => ({ ...step, argument: "shard" })),
+    ...together("leave", running).map((step) => ({ ...step, argument: "shard", note: "they join anew" })),
     ...together("clean", [...running, ...stopping, ...left]),
   ];
 }
@@ -35,7 +35,7 @@ export function cleanReturned(membership: Membership): Step<"leave" | "clean">[]
  * Returns the unwanted members of shards that the cluster has removed and that are now initiated again with fewer
  * members. They must stop and set their data aside first, because no replica set is initiated beside a member with data.
  */
-function formerMembers({ sets, sharding, leaving }: Membership): Sights {
+function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
   const isRemoved = (set: ReplicaSet) => set.isShard && sharding !== undefined && !(set.name in sharding.shards);
   const returning = sets
     .filter((set) => set.staying.length > 0 && isRemoved(set) && (isRetired(set, sharding) || !set.primary))
@@ -50,12 +50,12 @@ function formerMembers({ sets, sharding, leaving }: Membership): Sights {
 export function fillSets({ sets, sharding }: Membership): Step<Filling>[] {
   const queueOf = (set: ReplicaSet) => fillSet(isRetired(set, sharding) ? { ...set, primary: undefined } : set);
   const [config, shards] = [false, true].map((isShard) => sets.filter((set) => set.isShard === isShard).map(queueOf));
-  return [config!, shards!].flatMap((queues) => abreast(queues, Infinity, []));
+  return [config!, shards!].flatMap((queues) => inBatches(queues, Infinity, []));
 }
 
 /** Rounds in which a replica set is begun or mended, and grows. */
 function fillSet(set: ReplicaSet): Step<Filling>[][] {
-  const { isShard, primary, sights, staying } = set;
+  const { isShard, primary, sights: statuses, staying } = set;
   const voters = votersIn(set);
   const known = entriesIn(set);
   const missing = staying.filter((name) => !voters.includes(name));
@@ -66,12 +66,17 @@ function fillSet(set: ReplicaSet): Step<Filling>[][] {
       ...oneByOne<Filling>("join", others),
     ].map((step) => [step]);
   }
-  const alive = namesWhere(sights, ({ is }) => is === "up");
+  const alive = namesWhere(statuses, ({ is }) => is === "up");
   const dead = known.filter((name) => !staying.includes(name) && !alive.includes(name));
   const lost = missing.filter((name) => known.includes(name));
   return [
-    ...dead.map((name) => ({ do: "remove" as const, on: [primary[0]], what: name, words: `${name} is gone for good` })),
-    ...oneByOne("join", lost).map((step) => ({ ...step, words: "gets all data from the others" })),
+    ...dead.map((name) => ({
+      do: "remove" as const,
+      on: [primary[0]],
+      argument: name,
+      note: `${name} is gone for good`,
+    })),
+    ...oneByOne("join", lost).map((step) => ({ ...step, note: "gets all data from the others" })),
     ...oneByOne(
       "join",
       missing.filter((name) => !lost.includes(name)),
@@ -86,8 +91,8 @@ export const addShards = ({ sets, sharding }: Membership): Step<"add">[] =>
     .map(({ name, staying }) => ({
       do: "add",
       on: staying,
-      what: name,
-      words: sharding?.shards[name] === "drains" ? `shard ${name} stays` : `shard ${name}`,
+      argument: name,
+      note: sharding?.shards[name] === "drains" ? `shard ${name} stays` : `shard ${name}`,
     }));
 
 /** Members that are no longer wanted leave: of a replica set in turn, its primary last; a shard once others have its data. */
@@ -104,16 +109,16 @@ export function letLeave(membership: Membership): Step<"drain" | "leave">[] {
       ...alone.filter((name) => !primaries.includes(name)),
       ...alone.filter((name) => primaries.includes(name)),
     ]),
-    ...shards.flatMap(({ name, sights }) => {
-      const on = namesOf(ups(sights));
+    ...shards.flatMap(({ name, sights: statuses }) => {
+      const on = namesOf(runningMembers(statuses));
       const drains = sharding !== undefined && name in sharding.shards;
       return [
         ...together("drain", drains ? on : []).map((step) => ({
           ...step,
-          what: name,
-          words: "their data go to the other shards",
+          argument: name,
+          note: "their data go to the other shards",
         })),
-        ...together("leave", on).map((step) => ({ ...step, what: "shard" })),
+        ...together("leave", on).map((step) => ({ ...step, argument: "shard" })),
       ];
     }),
   ];

@@ -16,7 +16,7 @@ import {
   type Unseen,
 } from "../../member/observe";
 import { isUpgraded, tellUpgraded } from "../../member/upgrade";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { isSecured } from "./accounts";
 import { aboutCluster, shardingIn, type Catalog } from "./catalog";
 import {
@@ -39,12 +39,12 @@ import {
   primaryHostIn,
   toldBy,
   type Configured,
-  type Status,
+  type ReplSetStatus,
   type Told,
 } from "./replication";
 import { hasVolume, roleOf } from "./roles";
 import { ask, knock, type Reply } from "./shell";
-import type { Prepared, Sight, View } from "./sight";
+import type { Prepared, Status, View } from "./status";
 import { softwareOf, unitOf } from "./vendor";
 
 /** Prints something if there are data below the volume's root. */
@@ -54,9 +54,9 @@ export const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}" 2>/dev/null)" 
 const settleSeconds = 45;
 
 /** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
-export async function observe(cluster: MongoDb, member: Member): Promise<Sight> {
+export async function observe(cluster: MongoDb, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const server = await (cluster.glance ? serverOf(guest) : settled(guest));
+  const server = await (cluster.passive ? serverOf(guest) : settled(guest));
   const { unit, told } = server;
   const volume = await volumeOf(guest, cluster, member, unit);
   if ("is" in volume) return volume;
@@ -74,7 +74,7 @@ async function volumeOf(guest: Guest, cluster: MongoDb, member: Member, unit: st
       below: lookAtData,
       ...(!isDown(unit) && { server: `MongoDB is ${unit}` }),
     });
-  const isHeld = (await guest.look(sh`[ ! -e ${heldFile} ] || echo held`)) !== "";
+  const isHeld = (await guest.probe(sh`[ ! -e ${heldFile} ] || echo held`)) !== "";
   return { marks: { mounted: false, hasHadData: false, left: false, ...(isHeld && { held: true }) }, answer: "" };
 }
 
@@ -98,7 +98,7 @@ export async function serverOf(guest: Guest): Promise<Server> {
     return { unit, told: { status, state: status.ok === 1 ? "routes" : undefined } };
   }
   const isConfig = roleOf(guest.name) === "config";
-  const [status, config, features, ...catalog] = await ask<[Status, Configured, Features, ...Catalog]>(
+  const [status, config, features, ...catalog] = await ask<[ReplSetStatus, Configured, Features, ...Catalog]>(
     guest,
     ...aboutSet,
     { getParameter: 1, featureCompatibilityVersion: 1 },
@@ -112,8 +112,8 @@ export async function serverOf(guest: Guest): Promise<Server> {
 /** What the server says. One that starts, or whose replica set elects a primary, gets time for that. */
 async function settled(guest: Guest): Promise<Server> {
   let last!: Server;
-  const patience = { seconds: settleSeconds, every: 2000, say: guest.say };
-  await eventually("MongoDB to serve, or to be down", patience, async () => {
+  const waitOptions = { seconds: settleSeconds, every: 2000, log: guest.log };
+  await eventually("MongoDB to serve, or to be down", waitOptions, async () => {
     last = await serverOf(guest);
     if (!last.told) return isDown(last.unit) || `it is ${last.unit}`;
     return last.told.state !== "secondary" || primaryHostIn(last.told) !== undefined || "it has no primary";
@@ -159,11 +159,11 @@ function setIn(
 
 /** Looks at a member's packages, settings and certificates. */
 async function installationOf(guest: Guest, cluster: MongoDb, member: Member) {
-  const { want, authority } = cluster;
-  const { server, families, packages } = softwareOf(want.options, member.name);
+  const { spec, authority } = cluster;
+  const { server, families, packages } = softwareOf(spec.options, member.name);
   const missing = await missingPackages(guest, packages);
   const answers = assignments(
-    await guest.look(
+    await guest.probe(
       [
         tellInstalled(server.name),
         tellUnheld(families),
@@ -178,8 +178,8 @@ async function installationOf(guest: Guest, cluster: MongoDb, member: Member) {
   const options = Buffer.from(answers.options ?? "", "base64").toString();
   return {
     ...packagesIn(answers, missing, cluster),
-    configured: !answers.keyless && options === optionsText(want, member, authority),
-    current: answers.running === header(want.options, member.name) && isUpgraded(answers, cluster),
+    configured: !answers.keyless && options === optionsText(spec, member, authority),
+    current: answers.running === header(spec.options, member.name) && isUpgraded(answers, cluster),
     ...certificatesIn(answers, cluster),
   };
 }

@@ -1,30 +1,30 @@
-import { outlookOf, prepareMembers, type Outlook as OutlookOf } from "../../member/outlook";
-import { namesWhere, type Sights as SightsOf } from "../../member/sight";
-import { situationOf, type Situation } from "../../member/situation";
-import { announced, restartsOfSilent, together, told, type Step } from "../../planning/step";
-import { rest } from "../../planning/stopping";
-import type { Wanted } from "../../planning/topology";
+import { planContextOf, prepareMembers, type PlanContext as OutlookOf } from "../../member/planContext";
+import { namesWhere, type Statuses as SightsOf } from "../../member/status";
+import { membershipOf, type Membership } from "../../member/membership";
+import { announced, restartsOfSilent, together, noteFor, type Step } from "../../planning/step";
+import { planShutdown } from "../../planning/stopping";
+import type { Desired } from "../../planning/spec";
 import { chosenBy, hasLostMajority, ledBy } from "./decision";
-import { hops } from "./hops";
+import { upgradePaths } from "./upgradePaths";
 import { addShards, cleanReturned, fillSets, letLeave } from "./membership";
-import { model } from "./memory";
+import { model } from "./model";
 import { balance, changeInTurn } from "./restarts";
 import { groupOf, hasVolume, roleOf, type Role } from "./roles";
-import { unsafe, unsound } from "./rules";
+import { checkSafety, unsound } from "./rules";
 import { entriesIn, setsOf, shardingOf, type ReplicaSet } from "./sets";
 import {
-  evidence,
+  describeMembers,
   returns,
   serves,
-  ups,
+  runningMembers,
   type Prepared,
   type Sharding,
-  type Sight,
-  type Sights,
-  type Up,
-} from "./sight";
+  type Status,
+  type Statuses,
+  type RunningStatus,
+} from "./status";
 
-export type Do =
+export type Action =
   | "install"
   | "mount"
   | "configure"
@@ -69,7 +69,7 @@ export type Do =
   | "verify";
 
 /** What the phases of a plan go by, once nothing forbids one. */
-interface Outlook extends OutlookOf<Sight> {
+interface PlanContext extends OutlookOf<Status> {
   sets: ReplicaSet[];
   /** Undefined before there are config servers. */
   sharding?: Sharding;
@@ -81,72 +81,80 @@ interface Outlook extends OutlookOf<Sight> {
  * Pure: the steps from what is seen to a cluster of the wanted members. Whoever has data serves them first. Then the
  * config servers come, then shards, then routers; who is no longer wanted leaves last.
  */
-export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = withoutVolumes(situationOf(wanted, seen, model.afterServerReplaced));
-  const { counted, staying } = situation;
-  if (wanted.state === "stopped") return stopInOrder(wanted.members, counted);
-  const refusal = unsafe({ ...situation, replaced: wanted.replace ?? [] });
+export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
+  const membership = withoutVolumes(membershipOf(desired, observed, model.afterServerReplaced));
+  const { counted, staying } = membership;
+  if (desired.state === "stopped") return stopInOrder(desired.members, counted);
+  const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [] });
   if (refusal) throw refusal;
 
-  const outlook = withSets(outlookOf(wanted, seen, situation, hops));
-  const { guests } = outlook;
+  const context = withSets(planContextOf(desired, observed, membership, upgradePaths));
+  const { guests } = context;
   const inTurn = namesWhere(counted, serves);
-  const preparation = prepareMembers(outlook, { guests, inTurn, mayRun: ({ is }) => is !== "down", evidence });
-  const returning = [...namesWhere(counted, returns), ...stillNeeded(outlook)];
+  const preparation = prepareMembers(context, {
+    guests,
+    inTurn,
+    mayRun: ({ is }) => is !== "down",
+    evidence: describeMembers,
+  });
+  const returning = [...namesWhere(counted, returns), ...stillNeeded(context)];
   const silent = namesWhere(staying, ({ is }) => is === "silent");
   // What a replica set has, and who leads it, is told by members that run: all else is planned then.
   if (returning.length > 0 || silent.length > 0)
     return [
       ...preparation,
-      ...startInOrder([...returning, ...routersAfter(outlook)]),
+      ...startInOrder([...returning, ...routersAfter(context)]),
       ...restartsOfSilent(silent),
-      ...lookAgain(outlook),
+      ...lookAgain(context),
     ];
-  const chosen = chosenBy(wanted.recovery, outlook.sets);
-  if (chosen !== undefined) return recoverFrom(chosen, outlook);
-  const refused = unsound(outlook);
+  const chosen = chosenBy(desired.recovery, context.sets);
+  if (chosen !== undefined) return recoverFrom(chosen, context);
+  const refused = unsound(context);
   if (refused) throw refused;
 
   const steps = [
     ...preparation,
-    ...secureSets(outlook),
-    ...cleanReturned(outlook),
-    ...fillSets(outlook),
-    ...startInOrder(downRouters(outlook)),
-    ...addShards(outlook),
-    ...changeInTurn(outlook, mayBeAway(wanted.members).most),
-    ...letLeave(outlook),
-    ...commitVersion(outlook),
+    ...secureSets(context),
+    ...cleanReturned(context),
+    ...fillSets(context),
+    ...startInOrder(downRouters(context)),
+    ...addShards(context),
+    ...changeInTurn(context, disruptionLimit(desired.members).most),
+    ...letLeave(context),
+    ...commitVersion(context),
   ];
-  return steps.length > 0 || isUntidy(outlook) ? [...steps, { do: "verify", on: wanted.members }] : [];
+  return steps.length > 0 || isUntidy(context) ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
 /** Has a replica set go on from one member. Each other set that has lost its majority needs a decision of its own. */
-function recoverFrom(chosen: string, outlook: Outlook): Step<Do>[] {
-  const { wanted, seen, sets } = outlook;
+function recoverFrom(chosen: string, context: PlanContext): Step<Action>[] {
+  const { desired, observed, sets } = context;
   const isLast = sets.filter(hasLostMajority).length === 1;
-  const then = isLast ? plan(wanted, ledBy(chosen, seen)) : lookAgain(outlook);
-  return [{ do: "recover", on: [chosen], words: "writes that only the others had are given up" }, ...then];
+  const then = isLast ? plan(desired, ledBy(chosen, observed)) : lookAgain(context);
+  return [{ do: "recover", on: [chosen], note: "writes that only the others had are given up" }, ...then];
 }
 
 /** Takes routers for members whose volume lacks nothing, and has no data: they have none. */
-function withoutVolumes(situation: Situation<Sight>): Situation<Sight> {
+function withoutVolumes(membership: Membership<Status>): Membership<Status> {
   const own = { mounted: true, data: false, hasHadData: false, left: false };
-  const asMounted = (sights: Sights): Sights =>
-    sights.map(([name, sight]) => [name, hasVolume(name) || !("installed" in sight) ? sight : { ...sight, ...own }]);
-  const { staying, leaving, counted } = situation;
-  return { ...situation, staying: asMounted(staying), leaving: asMounted(leaving), counted: asMounted(counted) };
+  const asMounted = (statuses: Statuses): Statuses =>
+    statuses.map(([name, status]) => [
+      name,
+      hasVolume(name) || !("installed" in status) ? status : { ...status, ...own },
+    ]);
+  const { staying, leaving, counted } = membership;
+  return { ...membership, staying: asMounted(staying), leaving: asMounted(leaving), counted: asMounted(counted) };
 }
 
-function withSets(outlook: OutlookOf<Sight>): Outlook {
-  const { wanted, counted } = outlook;
-  const sets = setsOf(wanted.members, counted);
+function withSets(context: OutlookOf<Status>): PlanContext {
+  const { desired, counted } = context;
+  const sets = setsOf(desired.members, counted);
   return {
-    ...outlook,
+    ...context,
     sets,
     sharding: shardingOf(sets),
-    guests: counted.flatMap(([name, sight]): SightsOf<Prepared> =>
-      "installed" in sight && (wanted.members.includes(name) || returns(sight)) ? [[name, sight]] : [],
+    guests: counted.flatMap(([name, status]): SightsOf<Prepared> =>
+      "installed" in status && (desired.members.includes(name) || returns(status)) ? [[name, status]] : [],
     ),
   };
 }
@@ -155,14 +163,14 @@ function withSets(outlook: OutlookOf<Sight>): Outlook {
  * Members that are down and were to leave with their shard, and that the cluster still has: power was lost before others
  * had all of its data.
  */
-const stillNeeded = ({ sets, sharding }: Outlook): string[] =>
+const stillNeeded = ({ sets, sharding }: PlanContext): string[] =>
   sets
     .filter(({ name }) => sharding !== undefined && name in sharding.shards)
     .flatMap((set) =>
       namesWhere(
         set.sights,
-        (sight, name) =>
-          sight.is === "down" && sight.data && sight.left && (!set.primary || entriesIn(set).includes(name)),
+        (status, name) =>
+          status.is === "down" && status.data && status.left && (!set.primary || entriesIn(set).includes(name)),
       ),
     );
 
@@ -177,26 +185,26 @@ const startInOrder = (names: string[]): Step<"start">[] =>
     ),
   );
 
-const hadData = (sight: Sight): boolean => "hasHadData" in sight && sight.hasHadData;
+const hadData = (status: Status): boolean => "hasHadData" in status && status.hasHadData;
 
-const downRouters = ({ staying }: Outlook): string[] =>
+const downRouters = ({ staying }: PlanContext): string[] =>
   namesWhere(staying, ({ is }, name) => is === "down" && !hasVolume(name));
 
 /** Routers that can start once all that have data did: not before it is known that the config servers have a majority. */
-const routersAfter = (outlook: Outlook): string[] =>
-  outlook.staying.every(
-    ([name, sight]) => roleOf(name) !== "config" || serves(sight) || (returns(sight) && hadData(sight)),
+const routersAfter = (context: PlanContext): string[] =>
+  context.staying.every(
+    ([name, status]) => roleOf(name) !== "config" || serves(status) || (returns(status) && hadData(status)),
   )
-    ? downRouters(outlook)
+    ? downRouters(context)
     : [];
 
 /** In the opposite order, with the balancer first: no data are on their way between shards, and no client writes. */
-function stopInOrder(members: string[], counted: Sights): Step<"pause" | "hold">[] {
+function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold">[] {
   const sets = setsOf(members, counted);
-  const holds = rest({
+  const holds = planShutdown({
     members,
     sights: counted,
-    evidence: evidence(counted),
+    evidence: describeMembers(counted),
     isIn: serves,
     inOrder: (running) => [...inOrder].reverse().map((role) => running.filter((name) => roleOf(name) === role)),
   });
@@ -205,48 +213,50 @@ function stopInOrder(members: string[], counted: Sights): Step<"pause" | "hold">
 }
 
 /** Announces a look at the cluster, and what is due after that. */
-function lookAgain(outlook: Outlook): Step<Do>[] {
-  const { staying, leaving, due, hop, sharding } = outlook;
-  const isAny = (holds: (sight: Sight, name: string) => boolean) => namesWhere(staying, holds).length > 0;
-  const needed = stillNeeded(outlook);
+function lookAgain(context: PlanContext): Step<Action>[] {
+  const { staying, leaving, pending, upgrades: hop, sharding } = context;
+  const isAny = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
+  const needed = stillNeeded(context);
   // Before the config servers run nobody tells whether the cluster still has a shard.
-  const mayBeNeeded = (name: string, sight: Sight) =>
-    needed.includes(name) || (sharding === undefined && sight.is === "down" && sight.data);
-  const isBegun = [...staying, ...leaving].some(([, sight]) => hadData(sight));
+  const mayBeNeeded = (name: string, status: Status) =>
+    needed.includes(name) || (sharding === undefined && status.is === "down" && status.data);
+  const isBegun = [...staying, ...leaving].some(([, status]) => hadData(status));
   return announced({
     verify: true,
     bootstrap: !isBegun,
-    clean: isAny((sight) => "left" in sight && sight.left),
-    restart: isAny((sight) => sight.is === "up" && !sight.current),
-    resize: isAny(({ is }, name) => is !== "down" && name in due.resize),
-    rebuild: isAny(({ is }, name) => is !== "down" && name in due.rebuild),
-    leave: leaving.some(([name, sight]) => sight.is !== "down" || returns(sight) || mayBeNeeded(name, sight)),
-    commit: Object.keys(hop).length > 0 || isAny((sight, name) => sight.is === "up" && isBehind(name, sight)),
+    clean: isAny((status) => "left" in status && status.left),
+    restart: isAny((status) => status.is === "up" && !status.current),
+    resize: isAny(({ is }, name) => is !== "down" && name in pending.resize),
+    rebuild: isAny(({ is }, name) => is !== "down" && name in pending.rebuild),
+    leave: leaving.some(([name, status]) => status.is !== "down" || returns(status) || mayBeNeeded(name, status)),
+    commit: Object.keys(hop).length > 0 || isAny((status, name) => status.is === "up" && isBehind(name, status)),
   });
 }
 
-const isUnsecured = ([, { secured }]: [string, Up]): boolean => !secured;
+const isUnsecured = ([, { secured }]: [string, RunningStatus]): boolean => !secured;
 
 /** Administrators are those of a replica set: its primary changes them for all. */
-const secureSets = ({ sets, counted }: Outlook): Step<"secure">[] =>
+const secureSets = ({ sets, counted }: PlanContext): Step<"secure">[] =>
   together(
     "secure",
-    sets.flatMap(({ primary, sights }) => (primary && ups(sights).some(isUnsecured) ? [primary[0]] : [])),
-  ).map((step) => ({ ...step, ...told("passwords", counted) }));
+    sets.flatMap(({ primary, sights: statuses }) =>
+      primary && runningMembers(statuses).some(isUnsecured) ? [primary[0]] : [],
+    ),
+  ).map((step) => ({ ...step, ...noteFor("passwords", counted) }));
 
 /**
  * Whether data do not use the features of a version yet, as a config server says: a new shard has older ones until it is
  * added.
  */
-const isBehind = (name: string, { features, version }: Pick<Up, "features" | "version">): boolean =>
+const isBehind = (name: string, { features, version }: Pick<RunningStatus, "features" | "version">): boolean =>
   roleOf(name) === "config" && features !== undefined && version !== undefined && features !== version;
 
 /**
  * Lets data use the features of another major version, once all members have that. It is a step of its own and the last:
  * until then the former version can still open them.
  */
-function commitVersion({ wanted, staying, hop }: Outlook): Step<"commit">[] {
-  const running = ups(staying);
+function commitVersion({ desired, staying, upgrades: hop }: PlanContext): Step<"commit">[] {
+  const running = runningMembers(staying);
   const versions = new Set(running.map(([name, { version }]) => hop[name]?.to ?? version));
   const [version] = versions;
   const late = running.find(([name, { features }]) => isBehind(name, { features, version }));
@@ -255,15 +265,22 @@ function commitVersion({ wanted, staying, hop }: Outlook): Step<"commit">[] {
   const former = isKnown ? late?.[1].features : Object.values(hop)[0]?.from;
   if (versions.size !== 1 || former === undefined) return [];
   const words = `to the features of ${version}: there is no way back to ${former} after this`;
-  return [{ do: "commit", on: wanted.members.filter((name) => !hasVolume(name)).slice(0, 1), what: version, words }];
+  return [
+    {
+      do: "commit",
+      on: desired.members.filter((name) => !hasVolume(name)).slice(0, 1),
+      argument: version,
+      note: words,
+    },
+  ];
 }
 
 /** Whether a wanted member's marks are not those of a cluster that runs. */
-const isUntidy = ({ guests }: Outlook): boolean =>
+const isUntidy = ({ guests }: PlanContext): boolean =>
   guests.some(([name, { hasHadData, left, held }]) => (hasVolume(name) && !hasHadData) || left || held !== undefined);
 
 /** How many members may be away at a time, and why no more: a set of three has its majority without one of them. */
-export const mayBeAway = (members: string[]): { most: number; because: string } => ({
+export const disruptionLimit = (members: string[]): { most: number; because: string } => ({
   most: new Set(members.filter((name) => roleOf(name) === "shard").map(groupOf)).size,
   because: "one of each shard may be away",
 });

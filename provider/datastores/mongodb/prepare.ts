@@ -7,27 +7,27 @@ import { addSource } from "../../guest/sources";
 import { stateOf } from "../../guest/unit";
 import { installVersion } from "../../member/prepare";
 import type { Step as Planned } from "../../planning/step";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { folder, hostOf, identityFile, keyFile, optionsFile, optionsText, type MongoDb } from "./configuration";
 import { keyOf } from "./key";
-import type { Do } from "./plan";
+import type { Action } from "./plan";
 import { roleOf } from "./roles";
 import { tell } from "./shell";
 import { writeUnit } from "./unit";
 import { programOf, softwareOf, vendors } from "./vendor";
 
 /** What is done on one member. */
-export type Step = (cluster: MongoDb, member: Member, step: Planned<Do>) => Promise<void>;
+export type ActionHandler = (cluster: MongoDb, member: Member, step: Planned<Action>) => Promise<void>;
 
-export const install: Step = async (cluster, member) => {
-  const { options } = cluster.want;
+export const install: ActionHandler = async (cluster, member) => {
+  const { options } = cluster.spec;
   const { packages, ...own } = softwareOf(options, member.name);
   const guest = await cluster.guest(member.name);
   await sparePackages(guest, own.families);
   await spareUnit(guest, own.unit);
   await writeUnit(cluster, guest);
   await guest.write("/etc/mongosh.conf", "mongosh:\n  enableTelemetry: false\n");
-  const offers = async (from: Guest) => [(await from.look(offeredVersion(own.server.name))).trim()].filter(Boolean);
+  const offers = async (from: Guest) => [(await from.probe(offeredVersion(own.server.name))).trim()].filter(Boolean);
   if (!options.packages && (await offers(guest)).length === 0)
     await addSource(guest, vendors[options.vendor].repository(options.version ?? "8.0"));
   await installVersion(cluster, member, {
@@ -39,23 +39,23 @@ export const install: Step = async (cluster, member) => {
 };
 
 /** Gives a member its key, certificates and settings. A running server reads the certificates now, the rest at its next start. */
-export const configure: Step = async (cluster, member, step) => {
+export const configure: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  const { user, unit } = softwareOf(cluster.want.options, member.name);
+  const { user, unit } = softwareOf(cluster.spec.options, member.name);
   const owner = `${user}:${user}`;
   // Only the package of `mongod` makes the user: a router has none.
   await guest.run(sh`id ${user} >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin ${user}
 mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
   await writeUnit(cluster, guest);
   await guest.write(keyFile, await keyOf(cluster), { mode: "600", owner });
-  const certificates = { wanted: cluster.authority, step: step.what };
+  const certificates = { wanted: cluster.authority, step: step.argument };
   const { authority, anew } = await writeCertificates(guest, member, certificates, { folder, owner, shared: owner });
   await guest.run(sh`umask 077; cat ${folder}/server.key ${folder}/server.pem >${identityFile}.new
 chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
-  const text = optionsText(cluster.want, member, authority);
+  const text = optionsText(cluster.spec, member, authority);
   await refuseUnknownOptions(guest, text);
   await guest.write(optionsFile, text, { mode: "600", owner });
-  const isUnread = anew || (await guest.look(`${areRead(folder)} || echo unread`)) !== "";
+  const isUnread = anew || (await guest.probe(`${areRead(folder)} || echo unread`)) !== "";
   if (isUnread && (await stateOf(guest, unit)) === "active") {
     await tell(guest, { rotateCertificates: 1 });
     await showsCertificate(guest, authority, [`-connect ${hostOf(member)}`], { folder });
@@ -66,7 +66,7 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
 /** Has the server's program read options before they are written: with wrong ones it would not come back from a boot. */
 async function refuseUnknownOptions(guest: Guest, text: string): Promise<void> {
   const program = programOf(guest.name);
-  const said = await guest.look(
+  const said = await guest.probe(
     sh`file=$(mktemp); trap 'rm -f "$file"' EXIT; cat >"$file"
 said=$(${program} --config "$file" --outputConfig 2>&1) || echo "$said"`,
     text,

@@ -1,7 +1,7 @@
 import { Refused } from "../../errors";
 import { hostOf, nameOf } from "./configuration";
 import { primaryOf, toldByAll, wordsOf } from "./gates";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { hasAllData, optimeIn, setOf } from "./replication";
 import { compareOptimes } from "./sets";
 import { tell } from "./shell";
@@ -10,7 +10,7 @@ import { tell } from "./shell";
  * Makes a member the only voter of its replica set, by force. The others get their votes back as they join: with them
  * now, two that are behind could elect one of themselves.
  */
-export const recover: Step = async (cluster, member) => {
+export const recover: ActionHandler = async (cluster, member) => {
   const all = await toldByAll(cluster, setOf(cluster, member.name));
   const self = all.get(member.name)!;
   const voters = (self.config?.members ?? []).filter(({ votes }) => votes > 0).map(({ host }) => nameOf(cluster, host));

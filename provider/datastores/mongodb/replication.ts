@@ -1,9 +1,9 @@
 import type { Guest } from "../../guest/guest";
-import { everyone } from "../../member/cluster";
+import { allMemberNames } from "../../member/runContext";
 import type { MongoDb } from "./configuration";
 import { groupOf } from "./roles";
 import { ask, type Command, type Reply } from "./shell";
-import type { View } from "./sight";
+import type { View } from "./status";
 
 /** A member in the configuration of its replica set. */
 export interface Entry {
@@ -27,7 +27,7 @@ export interface Optime {
 }
 
 /** The reply to `replSetGetStatus`. A member's `name` is its host. */
-export interface Status extends Reply {
+export interface ReplSetStatus extends Reply {
   myState?: number;
   optimes?: { appliedOpTime: Optime };
   members?: { name: string; health: number; state: number; stateStr: string; optime?: Optime }[];
@@ -42,7 +42,7 @@ export interface Configured extends Reply {
 /** What a server says of its replica set. `state` is undefined if it does not answer. */
 export interface Told {
   state?: View["state"];
-  status: Status;
+  status: ReplSetStatus;
   config?: Config;
   /** The run has lost its connection to the guest. */
   isCutOff?: true;
@@ -53,9 +53,13 @@ export const aboutSet: Command[] = [{ replSetGetStatus: 1 }, { replSetGetConfig:
 /** MongoDB's numbers for the states of a member. */
 export const states = { startup: 0, primary: 1, secondary: 2, initialSync: 5, removed: 10 };
 
-export const toldBy = (status: Status, { config }: Configured): Told => ({ state: stateIn(status), status, config });
+export const toldBy = (status: ReplSetStatus, { config }: Configured): Told => ({
+  state: stateIn(status),
+  status,
+  config,
+});
 
-function stateIn({ ok, codeName, myState }: Status): Told["state"] {
+function stateIn({ ok, codeName, myState }: ReplSetStatus): Told["state"] {
   if (codeName === "NotYetInitialized") return "new";
   if (codeName === "InvalidReplicaSetConfig" || myState === states.removed) return "removed";
   if (ok !== 1) return undefined;
@@ -65,7 +69,7 @@ function stateIn({ ok, codeName, myState }: Status): Told["state"] {
 
 /** What a member says of its replica set. */
 export const toldOn = async (guest: Guest): Promise<Told> =>
-  toldBy(...(await ask<[Status, Configured]>(guest, ...aboutSet)));
+  toldBy(...(await ask<[ReplSetStatus, Configured]>(guest, ...aboutSet)));
 
 /** Whether a member has all data. */
 export const hasAllData = ({ state }: Told): boolean => state === "primary" || state === "secondary";
@@ -96,4 +100,4 @@ export function ownLagIn(told: Told): number | undefined {
 
 /** The members of the same replica set as this one, itself and those that leave among them. */
 export const setOf = (cluster: MongoDb, member: string): string[] =>
-  everyone(cluster).filter((name) => groupOf(name) === groupOf(member));
+  allMemberNames(cluster).filter((name) => groupOf(name) === groupOf(member));

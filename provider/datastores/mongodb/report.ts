@@ -3,7 +3,7 @@ import { releaseOf, versionOn } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import { isDown } from "../../guest/unit";
 import { reportIfHeld } from "../../member/report";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import type { Report } from "../datastore";
 import { nameOf, type MongoDb } from "./configuration";
 import { serverOf } from "./observe";
@@ -17,10 +17,10 @@ import { softwareOf } from "./vendor";
 export async function report(cluster: MongoDb, { name }: Member): Promise<Report> {
   const guest = await cluster.guest(name);
   const { unit, told } = await serverOf(guest);
-  const version = releaseOf(await versionOn(guest, softwareOf(cluster.want.options, name).server.name));
-  const held = await reportIfHeld(guest, { unit, server: "MongoDB", wanted: cluster.want.state });
+  const version = releaseOf(await versionOn(guest, softwareOf(cluster.spec.options, name).server.name));
+  const held = await reportIfHeld(guest, { unit, server: "MongoDB", wanted: cluster.spec.state });
   if (held) return { ...held, version };
-  if (isDown(unit) && !hasVolume(name) && cluster.want.state === "stopped")
+  if (isDown(unit) && !hasVolume(name) && cluster.spec.state === "stopped")
     return { role: "stopped", state: "held", version };
   if (!told) {
     const wrong = { what: `MongoDB on ${name} is ${unit}` };

@@ -1,9 +1,9 @@
 import { stateOf } from "../../guest/unit";
 import { fetchUpgrade } from "../../member/upgrade";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import type { MongoDb } from "./configuration";
 import { gate } from "./gates";
-import { configure, type Step } from "./prepare";
+import { configure, type ActionHandler } from "./prepare";
 import { hasVolume } from "./roles";
 import { knock } from "./shell";
 import { start, stop } from "./start";
@@ -20,9 +20,9 @@ async function stopInTurn(cluster: MongoDb, member: Member): Promise<void> {
 }
 
 /** Stops a member and starts it again: it then has its new settings, its new flavor or the newest release. */
-export const restart: Step = async (cluster, member, step) => {
-  if (step.what === "silent") return restartIfSilent(cluster, member, step);
-  const upgrade = await fetchUpgrade(cluster, member, softwareOf(cluster.want.options, member.name));
+export const restart: ActionHandler = async (cluster, member, step) => {
+  if (step.argument === "silent") return restartIfSilent(cluster, member, step);
+  const upgrade = await fetchUpgrade(cluster, member, softwareOf(cluster.spec.options, member.name));
   await stopInTurn(cluster, member);
   const failure = await upgrade();
   if (step.do === "resize") await cluster.resize!(member);
@@ -32,9 +32,9 @@ export const restart: Step = async (cluster, member, step) => {
 };
 
 /** Restarts a server that still answers nobody, with the wanted settings. It waits for no other member. */
-const restartIfSilent: Step = async (cluster, member, step) => {
+const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  const isRunning = (await stateOf(guest, softwareOf(cluster.want.options, member.name).unit)) === "active";
+  const isRunning = (await stateOf(guest, softwareOf(cluster.spec.options, member.name).unit)) === "active";
   if (isRunning && (await knock(guest)).ok === 1) return;
   await stop(guest);
   await configure(cluster, member, step);
@@ -42,11 +42,11 @@ const restartIfSilent: Step = async (cluster, member, step) => {
 };
 
 /** Gives a member's server another flavor, in the middle of a restart. One whose database is down is in nobody's way. */
-export const resize: Step = async (cluster, member, step) =>
-  step.what === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
+export const resize: ActionHandler = async (cluster, member, step) =>
+  step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
 /** Stops a member, and gives its server a new disk with its image. */
-export const rebuild: Step = async (cluster, member, step) => {
-  if (step.what !== "idle") await stopInTurn(cluster, member);
+export const rebuild: ActionHandler = async (cluster, member, step) => {
+  if (step.argument !== "idle") await stopInTurn(cluster, member);
   await cluster.rebuild!(member);
 };

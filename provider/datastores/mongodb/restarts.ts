@@ -1,22 +1,26 @@
-import { restartsOf, type Outlook } from "../../member/outlook";
-import { namesWhere } from "../../member/sight";
-import { abreast, together, type Step } from "../../planning/step";
+import { restartsOf, type PlanContext } from "../../member/planContext";
+import { namesWhere } from "../../member/status";
+import { inBatches, together, type Step } from "../../planning/step";
 import { hasVolume } from "./roles";
 import type { ReplicaSet } from "./sets";
-import type { Sharding, Sight } from "./sight";
+import type { Sharding, Status } from "./status";
 
 type Act = "pause" | "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "start" | "resume";
 
-interface Cluster extends Pick<Outlook<Sight>, "wanted" | "staying" | "hop" | "due"> {
+interface Cluster extends Pick<PlanContext<Status>, "desired" | "staying" | "upgrades" | "pending"> {
   sets: ReplicaSet[];
   sharding?: Sharding;
 }
 
 /** Stops the balancer, or puts it back as it was. */
-export const balance = <Do extends "pause" | "resume">(act: Do, members: string[], isDue: boolean): Step<Do>[] =>
+export const balance = <Action extends "pause" | "resume">(
+  act: Action,
+  members: string[],
+  isDue: boolean,
+): Step<Action>[] =>
   together(act, isDue ? members.filter((name) => !hasVolume(name)).slice(0, 1) : []).map((step) => ({
     ...step,
-    words: "the balancer",
+    note: "the balancer",
   }));
 
 /**
@@ -24,10 +28,10 @@ export const balance = <Do extends "pause" | "resume">(act: Do, members: string[
  * side by side as `most`, then the routers. No data move between shards meanwhile.
  */
 export function changeInTurn(cluster: Cluster, most: number): Step<Act>[] {
-  const { wanted, staying, due, sets, sharding } = cluster;
+  const { desired, staying, pending, sets, sharding } = cluster;
   const waiting = namesWhere(
     staying,
-    (sight, name) => sight.is === "up" && (!sight.current || name in due.resize || name in due.rebuild),
+    (status, name) => status.is === "up" && (!status.current || name in pending.resize || name in pending.rebuild),
   );
   const queuesOf = (ofShards: boolean) =>
     sets
@@ -36,16 +40,16 @@ export function changeInTurn(cluster: Cluster, most: number): Step<Act>[] {
       .filter((rounds) => rounds.length > 0);
   const routers = waiting.filter((name) => !hasVolume(name));
   const steps = [
-    ...abreast(queuesOf(false), 1, []),
-    ...abreast(queuesOf(true), Math.min(wanted.maxUnavailable ?? 1, most), []),
+    ...inBatches(queuesOf(false), 1, []),
+    ...inBatches(queuesOf(true), Math.min(desired.maxUnavailable ?? 1, most), []),
     ...restartsOf(routers, cluster, comesBack).flatMap((round) => round.filter((step) => step.do !== "mount")),
   ];
   const balancer = sharding?.balancer ?? "on";
   const isPaused = steps.length > 0 && balancer === "on";
   return [
-    ...balance("pause", wanted.members, isPaused),
+    ...balance("pause", desired.members, isPaused),
     ...steps,
-    ...balance("resume", wanted.members, isPaused || balancer === "paused"),
+    ...balance("resume", desired.members, isPaused || balancer === "paused"),
   ];
 }
 
@@ -58,7 +62,7 @@ function roundsOf({ staying, primary }: ReplicaSet, waiting: string[], cluster: 
   return restartsOf(inTurn, cluster, comesBack).map((round) =>
     round.map((step) =>
       step.do === "restart" && staying.length > 1 && step.on.some(isLast)
-        ? { ...step, words: "another takes over first" }
+        ? { ...step, note: "another takes over first" }
         : step,
     ),
   );

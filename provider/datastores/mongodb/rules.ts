@@ -1,31 +1,31 @@
 import { Refused } from "../../errors";
-import type { Outlook } from "../../member/outlook";
+import type { PlanContext } from "../../member/planContext";
 import { allAreSeen, noDataVanished, noVolumeIsForeign, othersServe } from "../../member/rules";
-import { namesOf, namesWhere } from "../../member/sight";
-import type { Situation as SituationOf } from "../../member/situation";
+import { namesOf, namesWhere } from "../../member/status";
+import type { Membership as SituationOf } from "../../member/membership";
 import { hasLostMajority, votesWithoutPrimary, waysOn } from "./decision";
 import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
-import { evidence, serves, ups, type Sharding, type Sight, type Sights } from "./sight";
+import { describeMembers, serves, runningMembers, type Sharding, type Status, type Statuses } from "./status";
 
-interface Situation extends SituationOf<Sight> {
+interface Membership extends SituationOf<Status> {
   /** Members whose server is about to be made again. */
   replaced: string[];
 }
 
 /** The first rule that forbids to touch any member. */
-export function unsafe(situation: Situation): Refused | undefined {
-  const { counted, staying, replaced } = situation;
-  const idle = namesWhere(staying, (sight, name) => !replaced.includes(name) && !serves(sight));
+export function checkSafety(membership: Membership): Refused | undefined {
+  const { counted, staying, replaced } = membership;
+  const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
   return (
-    allAreSeen(situation, evidence) ??
-    noVolumeIsForeign(counted, evidence) ??
-    noDataVanished(situation, evidence, namesWhere(counted, serves)) ??
-    (replaced.length > 0 ? othersServe(idle, evidence(counted)) : undefined)
+    allAreSeen(membership, describeMembers) ??
+    noVolumeIsForeign(counted, describeMembers) ??
+    noDataVanished(membership, describeMembers, namesWhere(counted, serves)) ??
+    (replaced.length > 0 ? othersServe(idle, describeMembers(counted)) : undefined)
   );
 }
 
 /** A cluster whose members run, as far as they have data. */
-interface Cluster extends Pick<Outlook<Sight>, "counted" | "forgotten" | "hop"> {
+interface Cluster extends Pick<PlanContext<Status>, "counted" | "forgotten" | "upgrades"> {
   sets: ReplicaSet[];
   /** Undefined before there are config servers. */
   sharding?: Sharding;
@@ -58,18 +58,18 @@ export function unsound(cluster: Cluster): Refused | undefined {
 function isOneSet(set: ReplicaSet, { counted, forgotten }: Cluster): Refused | undefined {
   const known = [...namesOf(counted), ...forgotten];
   const strangers = entriesIn(set).filter((name) => !known.includes(name));
-  const ids = new Set(ups(set.sights).flatMap(([, view]) => view.set ?? []));
+  const ids = new Set(runningMembers(set.sights).flatMap(([, view]) => view.set ?? []));
   const rule = "the members of a replica set are in one set, with nobody else";
   if (ids.size > 1)
     return new Refused(
       rule,
-      `${evidence(set.sights)}; their sets are ${[...ids].join(" and ")}`,
+      `${describeMembers(set.sights)}; their sets are ${[...ids].join(" and ")}`,
       "decide whose data are right, and on the others stop MongoDB and move its data aside",
     );
   if (strangers.length === 0) return undefined;
   return new Refused(
     rule,
-    evidence(set.sights),
+    describeMembers(set.sights),
     `a run that was killed may have let ${strangers.join(", ")} in: set the arguments to what that run wanted, run \`pulumi up\` to its end, and change them then; else take it out with \`rs.remove\` on ${set.primary![0]}`,
   );
 }
@@ -79,34 +79,39 @@ function isOneSet(set: ReplicaSet, { counted, forgotten }: Cluster): Refused | u
  * others had would be lost, and only a person may give them up.
  */
 function hasPrimary(set: ReplicaSet): Refused | undefined {
-  const { name, sights } = set;
+  const { name, sights: statuses } = set;
   const votes = votesWithoutPrimary(set);
   if (!votes) return undefined;
   if (!hasLostMajority(set))
     return new Refused(
       "a replica set is changed only while it has a primary",
-      evidence(sights),
+      describeMembers(statuses),
       `run \`pulumi up\` again: an election takes seconds. If ${name} still has none then, let its members reach each other`,
     );
   return new Refused(
     "a replica set that has lost most of its votes goes on only by a person's decision",
-    `${votes.there.length} of ${votes.voters.length} votes of ${name} are there; ${evidence(sights)}`,
+    `${votes.there.length} of ${votes.voters.length} votes of ${name} are there; ${describeMembers(statuses)}`,
     waysOn(set),
   );
 }
 
 /** Refuses to begin a replica set where there was one: the empty one would take the place of its data. */
-function hadNoData({ name, isShard, primary, sights }: ReplicaSet, { sets, sharding }: Cluster): Refused | undefined {
+function hadNoData(
+  { name, isShard, primary, sights: statuses }: ReplicaSet,
+  { sets, sharding }: Cluster,
+): Refused | undefined {
   // No shard is begun before the config servers are.
-  const others = sets.filter((set) => set.isShard && ups(set.sights).some(([, view]) => view.set !== undefined));
+  const others = sets.filter(
+    (set) => set.isShard && runningMembers(set.sights).some(([, view]) => view.set !== undefined),
+  );
   const hadSome = isShard ? sharding !== undefined && name in sharding.shards : others.length > 0;
   if (primary || !hadSome) return undefined;
   return new Refused(
     "a replica set is begun only where there was none",
     isShard
-      ? `the cluster has shard ${name}; ${evidence(sights)}`
-      : `shards have data: ${others.map((set) => set.name).join(", ")}; ${evidence(sights)}`,
-    `attach the volumes that hold the data of ${namesOf(sights).join(", ")}. If they are lost, restore a backup in a new cluster`,
+      ? `the cluster has shard ${name}; ${describeMembers(statuses)}`
+      : `shards have data: ${others.map((set) => set.name).join(", ")}; ${describeMembers(statuses)}`,
+    `attach the volumes that hold the data of ${namesOf(statuses).join(", ")}. If they are lost, restore a backup in a new cluster`,
   );
 }
 
@@ -137,8 +142,8 @@ function hasSevenVotesAtMost(set: ReplicaSet): Refused | undefined {
  * Refuses another major version while data do not use the features of the present one: the next one does not open what
  * is two behind.
  */
-function useTheirFeatures({ counted, hop }: Cluster): Refused | undefined {
-  const late = ups(counted).filter(
+function useTheirFeatures({ counted, upgrades: hop }: Cluster): Refused | undefined {
+  const late = runningMembers(counted).filter(
     ([name, { features }]) => features !== undefined && hop[name] !== undefined && features !== hop[name].from,
   );
   const [first] = late;
@@ -154,8 +159,8 @@ function useTheirFeatures({ counted, hop }: Cluster): Refused | undefined {
  * Refuses to change who is in a replica set while members have different major versions, which may judge that
  * differently (MongoDB: Replica Set Configuration).
  */
-function areOfOneVersion({ counted, sets, hop }: Cluster): Refused | undefined {
-  const versions = new Set(ups(counted).flatMap(([, { version }]) => version ?? []));
+function areOfOneVersion({ counted, sets, upgrades: hop }: Cluster): Refused | undefined {
+  const versions = new Set(runningMembers(counted).flatMap(([, { version }]) => version ?? []));
   // One that has lost its data is in its set as before.
   const movers = sets.flatMap((set) => {
     const known = entriesIn(set);
@@ -195,12 +200,14 @@ function dataHaveAWay(cluster: Cluster): Refused | undefined {
 
 /** Refuses to have a shard leave whose data have no room at the others. They are taken to be dealt evenly. */
 function othersHaveRoom(cluster: Cluster): Refused | undefined {
-  const spacesOf = (sights: Sights) => ups(sights).flatMap(([, { space }]) => space ?? []);
+  const spacesOf = (statuses: Statuses) => runningMembers(statuses).flatMap(([, { space }]) => space ?? []);
   const heirs = cluster.sets.filter(({ isShard, staying }) => isShard && staying.length > 0);
-  const leaving = leavingShards(cluster).map(({ sights }) => Math.max(0, ...spacesOf(sights).map(({ held }) => held)));
+  const leaving = leavingShards(cluster).map(({ sights: statuses }) =>
+    Math.max(0, ...spacesOf(statuses).map(({ held }) => held)),
+  );
   const share = leaving.reduce((sum, held) => sum + held, 0) / heirs.length;
-  const full = heirs.flatMap(({ name, sights }) => {
-    const free = Math.min(...spacesOf(sights).map((space) => space.free));
+  const full = heirs.flatMap(({ name, sights: statuses }) => {
+    const free = Math.min(...spacesOf(statuses).map((space) => space.free));
     return free < share ? [`${name} would get about ${gib(share)}, and has ${gib(free)} free`] : [];
   });
   if (full.length === 0) return undefined;

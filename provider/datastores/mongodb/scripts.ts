@@ -1,5 +1,5 @@
 import { authorityFile, keyFile } from "./configuration";
-import { ports } from "./machine";
+import { ports } from "./requirements";
 import { roleOf } from "./roles";
 
 /** Who logs in. Without `password` it is what the key file has. `source` is the database of the user. */

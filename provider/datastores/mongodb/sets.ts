@@ -1,6 +1,6 @@
-import { namesOf, namesWhere } from "../../member/sight";
+import { namesOf, namesWhere } from "../../member/status";
 import { groupOf, hasVolume, roleOf } from "./roles";
-import { serves, ups, type Sharding, type Sights, type Up } from "./sight";
+import { serves, runningMembers, type Sharding, type Statuses, type RunningStatus } from "./status";
 
 /** A replica set: the config servers, or a shard. */
 export interface ReplicaSet {
@@ -8,16 +8,16 @@ export interface ReplicaSet {
   name: string;
   isShard: boolean;
   /** Its members, also those that are to leave. */
-  sights: Sights;
+  sights: Statuses;
   /** Those of them that are wanted: none where the whole shard is to leave. */
   staying: string[];
   /** Its primary, which knows who is in it. */
-  primary?: [name: string, view: Up];
+  primary?: [name: string, view: RunningStatus];
 }
 
 /** The replica sets of these members: the config servers first, then the shards by their numbers. */
-export function setsOf(wanted: string[], sights: Sights): ReplicaSet[] {
-  const members = sights.filter(([name]) => hasVolume(name));
+export function setsOf(wanted: string[], statuses: Statuses): ReplicaSet[] {
+  const members = statuses.filter(([name]) => hasVolume(name));
   const isShard = (name: string) => roleOf(`${name}-1`) === "shard";
   const names = [...new Set(namesOf(members).map(groupOf))].sort(
     (a, b) => Number(isShard(a)) - Number(isShard(b)) || a.localeCompare(b, "en", { numeric: true }),
@@ -29,13 +29,13 @@ export function setsOf(wanted: string[], sights: Sights): ReplicaSet[] {
       isShard: isShard(name),
       sights: own,
       staying: namesOf(own).filter((member) => wanted.includes(member)),
-      primary: newest(ups(own).filter(([, { state }]) => state === "primary")),
+      primary: newest(runningMembers(own).filter(([, { state }]) => state === "primary")),
     };
   });
 }
 
 /** The member whose data are the newest. Who was primary and does not know yet that another is has an older term. */
-export const newest = (views: [name: string, view: Up][]): [name: string, view: Up] | undefined =>
+export const newest = (views: [name: string, view: RunningStatus][]): [name: string, view: RunningStatus] | undefined =>
   [...views].sort(([, a], [, b]) => compareOptimes(b.optime, a.optime))[0];
 
 /** Positive where `a` is later than `b`. Who tells none has the oldest. */
@@ -45,8 +45,8 @@ export function compareOptimes(a: number[] = [0, 0, 0], b: number[] = [0, 0, 0])
 }
 
 /** Members of a set that have all data and vote. */
-export const votersIn = ({ primary, sights }: ReplicaSet): string[] =>
-  namesWhere(sights, (sight, name) => serves(sight) && primary !== undefined && primary[1].voters.includes(name));
+export const votersIn = ({ primary, sights: statuses }: ReplicaSet): string[] =>
+  namesWhere(statuses, (status, name) => serves(status) && primary !== undefined && primary[1].voters.includes(name));
 
 /** All that a set has, whether they vote or not. */
 export const entriesIn = ({ primary }: ReplicaSet): string[] =>
@@ -60,5 +60,8 @@ export const shardingOf = (sets: ReplicaSet[]): Sharding | undefined =>
  * Whether a shard has handed over its data and is out of the cluster, by our word: what it still has is nobody's, and
  * MongoDB does not take it in again with that.
  */
-export const isRetired = ({ name, isShard, sights }: ReplicaSet, sharding: Sharding | undefined): boolean =>
-  isShard && sharding !== undefined && !(name in sharding.shards) && ups(sights).some(([, { left }]) => left);
+export const isRetired = ({ name, isShard, sights: statuses }: ReplicaSet, sharding: Sharding | undefined): boolean =>
+  isShard &&
+  sharding !== undefined &&
+  !(name in sharding.shards) &&
+  runningMembers(statuses).some(([, { left }]) => left);

@@ -1,13 +1,13 @@
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
-import { once } from "../../member/cluster";
+import { once } from "../../member/runContext";
 import { seedListOf } from "./configuration";
 import { gate, routerOf, stillSeconds } from "./gates";
 import { markAsMember } from "./join";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { ask, attempt, find, majority, succeeded, tell, type Command, type Found, type Reply } from "./shell";
 import { pauseNote, shardsIn, type ShardEntry } from "./catalog";
-import type { Sharding } from "./sight";
+import type { Sharding } from "./status";
 
 /** The shards that the cluster has, as a router says. */
 export async function shardsOn(router: Guest): Promise<Sharding["shards"]> {
@@ -17,7 +17,7 @@ export async function shardsOn(router: Guest): Promise<Sharding["shards"]> {
 }
 
 /** Adds a shard to the cluster, or ends its removal. */
-export const add: Step = once(async (cluster, members, { what: shard = "" }) => {
+export const add: ActionHandler = once(async (cluster, members, { argument: shard = "" }) => {
   await gate(cluster, members[0]!.name);
   const router = await routerOf(cluster);
   await defaultToMajority(router);
@@ -50,24 +50,24 @@ export async function goOnWith(router: Guest, command: Command): Promise<true | 
 }
 
 const finish = (router: Guest, what: string, command: Command): Promise<void> =>
-  eventually(what, { seconds: stillSeconds, every: 2000, say: router.say }, () => goOnWith(router, command));
+  eventually(what, { seconds: stillSeconds, every: 2000, log: router.log }, () => goOnWith(router, command));
 
 /** Stops the balancer. The note comes first: a balancer that is off without it stays off. */
-export const pause: Step = async (cluster, { name }) => {
+export const pause: ActionHandler = async (cluster, { name }) => {
   const router = await cluster.guest(name);
   const updates = [{ q: pauseNote.document, u: pauseNote.document, upsert: true }];
   await tell(router, { update: pauseNote.collection, updates, ...majority });
   await finish(router, "the balancer to end its moves", { balancerStop: 1 });
 };
 
-export const resume: Step = async (cluster, { name }) => {
+export const resume: ActionHandler = async (cluster, { name }) => {
   const router = await cluster.guest(name);
   await tell(router, { balancerStart: 1 });
   await tell(router, { delete: pauseNote.collection, deletes: [{ q: pauseNote.document, limit: 1 }], ...majority });
 };
 
 /** Lets data use the features of a major version. The former version does not open them after that. */
-export const commit: Step = async (cluster, { name }, { what }) =>
+export const commit: ActionHandler = async (cluster, { name }, { argument: what }) =>
   finish(await cluster.guest(name), `all to use the features of ${what}`, {
     setFeatureCompatibilityVersion: what,
     confirm: true,

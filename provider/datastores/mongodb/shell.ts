@@ -20,7 +20,7 @@ export interface Found<Document> extends Reply {
 }
 
 /** Seconds after which a server that hangs is not waited for. A look at a guest ends after 60. */
-const patience = { look: 50, run: 150 };
+const waitOptions = { probe: 50, run: 150 };
 
 /** The words before the shell, by which it leaves no log and no history. It opens its input by name, which takes a pipe. */
 export const mongosh = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
@@ -50,30 +50,30 @@ export interface Request {
 }
 
 /** What the shell prints of a request. A shell needs a second to start, so one is kept for all looks of a run. */
-async function printed(guest: Guest, way: "look" | "run", request: Request): Promise<string> {
+async function printed(guest: Guest, way: "probe" | "run", request: Request): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval ${answering(guest.name)}`;
-  const line = `${JSON.stringify({ ...request, milliseconds: patience[way] * 1000 })}\n`;
+  const line = `${JSON.stringify({ ...request, milliseconds: waitOptions[way] * 1000 })}\n`;
   if (way === "run")
-    return guest.run(`${raisePriority} ${mongosh} timeout ${patience.run} ${shell} 2>&1 || true`, line);
-  return guest.look(`${raisePriority} ${mongosh} ${shell}`, line, { keep: true }).catch((error) => {
+    return guest.run(`${raisePriority} ${mongosh} timeout ${waitOptions.run} ${shell} 2>&1 || true`, line);
+  return guest.probe(`${raisePriority} ${mongosh} ${shell}`, line, { keep: true }).catch((error) => {
     if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return error.stderr;
   });
 }
 
 /** Has the shell log in and send commands. If it cannot log in, each reply says why. */
-async function send(guest: Guest, way: "look" | "run", request: Request): Promise<Reply[]> {
+async function send(guest: Guest, way: "probe" | "run", request: Request): Promise<Reply[]> {
   const text = await printed(guest, way, request);
   const lines = text.split("\n").filter(Boolean);
   const answer = lines.find((line) => line.startsWith("[{"));
   const replies = answer ? (JSON.parse(answer) as Reply[]) : [];
-  const unanswered = { ok: 0, errmsg: replies.at(-1)?.errmsg ?? lines[0] ?? `no answer within ${patience[way]} s` };
+  const unanswered = { ok: 0, errmsg: replies.at(-1)?.errmsg ?? lines[0] ?? `no answer within ${waitOptions[way]} s` };
   return request.commands.map((_, index) => replies[index] ?? unanswered);
 }
 
 /** The replies of a member's server to commands that change nothing. */
 export async function ask<Replies extends Reply[]>(guest: Guest, ...commands: Command[]): Promise<Replies> {
-  return (await send(guest, "look", { login: asProvider(guest.name), commands })) as Replies;
+  return (await send(guest, "probe", { login: asProvider(guest.name), commands })) as Replies;
 }
 
 /** The reply to a command that changes something, also if the server refuses it. */
@@ -99,11 +99,11 @@ export function succeeded<Answer extends Reply>(guest: Guest, command: Command, 
 const ping = { ping: 1 };
 
 /** What a server answers to somebody who does not log in. */
-export const knock = async (guest: Guest): Promise<Reply> => (await send(guest, "look", { commands: [ping] }))[0]!;
+export const knock = async (guest: Guest): Promise<Reply> => (await send(guest, "probe", { commands: [ping] }))[0]!;
 
 /** Whether a server accepts a login. Throws where it does not say. */
 export async function letsIn(guest: Guest, login: Login): Promise<boolean> {
-  const reply = (await send(guest, "look", { login, commands: [ping], anew: true }))[0]!;
+  const reply = (await send(guest, "probe", { login, commands: [ping], anew: true }))[0]!;
   return !reply.errmsg?.includes("Authentication failed") && succeeded(guest, ping, reply).ok === 1;
 }
 

@@ -6,12 +6,12 @@ import { sh, startedAtBoots } from "../../guest/shell";
 import { traffic } from "../../guest/traffic";
 import { stateOf } from "../../guest/unit";
 import { hold as holdVolume, lookAtVolume, mark } from "../../guest/volume";
-import { once } from "../../member/cluster";
+import { once } from "../../member/runContext";
 import { refuseOtherThanOthers } from "../../member/versions";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { dataPath, heldFile, type MongoDb } from "./configuration";
 import { gateSeconds, refuseFailed, stillSeconds, toldByAll, wordsOf } from "./gates";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { hasAllData, optimeIn, primaryHostIn, states, toldOn } from "./replication";
 import { groupOf, hasVolume } from "./roles";
 import { softwareOf, unitOf } from "./vendor";
@@ -22,7 +22,7 @@ export const electionSeconds = 60;
 /** Has systemd start a member's server, now and at each boot, and waits until it listens. */
 export async function startServer(cluster: MongoDb, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
-  const { server, user, unit } = softwareOf(cluster.want.options, member.name);
+  const { server, user, unit } = softwareOf(cluster.spec.options, member.name);
   await refuseOtherThanOthers(cluster, member, server);
   const makeRoom = sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 750 ${dataPath}`;
   await guest.run(
@@ -34,21 +34,21 @@ export async function startServer(cluster: MongoDb, member: Member): Promise<voi
     ].join("\n"),
   );
   const seconds = hasVolume(member.name) ? stillSeconds : gateSeconds;
-  const patience = { seconds, every: 1000, say: guest.say, progress: () => traffic(guest) };
-  await eventually(`MongoDB on ${guest.name} to start`, patience, async () => {
+  const waitOptions = { seconds, every: 1000, log: guest.log, progress: () => traffic(guest) };
+  await eventually(`MongoDB on ${guest.name} to start`, waitOptions, async () => {
     await refuseFailed(guest);
     return (await stateOf(guest, unit)) === "active" || "it replays its journal, or waits for the config servers";
   });
 }
 
 /** Starts a member on what it has. Whether its replica set has a primary then is for the next plan to judge. */
-export const start: Step = async (cluster, member) => {
+export const start: ActionHandler = async (cluster, member) => {
   if (!hasVolume(member.name)) return startServer(cluster, member);
   const guest = await cluster.guest(member.name);
-  const [{ hasHadData }] = await lookAtVolume(guest, cluster.want.owner, member, ":");
-  await mark(guest, cluster.want.owner, member, { hasHadData, left: false });
+  const [{ hasHadData }] = await lookAtVolume(guest, cluster.spec.owner, member, ":");
+  await mark(guest, cluster.spec.owner, member, { hasHadData, left: false });
   await startServer(cluster, member);
-  await eventually(`${guest.name} to find its primary`, { seconds: electionSeconds, say: guest.say }, async () => {
+  await eventually(`${guest.name} to find its primary`, { seconds: electionSeconds, log: guest.log }, async () => {
     const told = await toldOn(guest);
     const isOutside = told.state === "new" || told.state === "removed" || told.status.myState === states.initialSync;
     return isOutside || (hasAllData(told) && primaryHostIn(told) !== undefined) || wordsOf(guest.name, told);
@@ -61,14 +61,14 @@ export const start: Step = async (cluster, member) => {
 export const stop = (guest: Guest): Promise<string> => guest.run(sh`systemctl stop ${unitOf(guest.name)}`);
 
 /** Stops members until their cluster is started again. They are marked first, so that no boot in between starts them. */
-export const hold: Step = once(async (cluster, members) => {
+export const hold: ActionHandler = once(async (cluster, members) => {
   const sets = new Set(members.filter(({ name }) => hasVolume(name)).map(({ name }) => groupOf(name)));
   const namesIn = (set: string) => members.map(({ name }) => name).filter((name) => groupOf(name) === set);
   await Promise.all([...sets].map((set) => catchUp(cluster, namesIn(set))));
   await Promise.all(
     members.map(async (member) => {
       const guest = await cluster.guest(member.name);
-      await (hasVolume(member.name) ? holdVolume(guest, cluster.want.owner, member) : guest.write(heldFile, ""));
+      await (hasVolume(member.name) ? holdVolume(guest, cluster.spec.owner, member) : guest.write(heldFile, ""));
       await stop(guest);
     }),
   );
@@ -79,8 +79,8 @@ async function catchUp(cluster: MongoDb, set: string[]): Promise<void> {
   const primary = [...(await toldByAll(cluster, set)).values()].find(({ state }) => state === "primary");
   if (!primary) return;
   const [, second, write] = optimeIn(primary)!;
-  const { say } = await cluster.guest(set[0]!);
-  await eventually(`${set.join(", ")} to have the same writes`, { seconds: gateSeconds, say }, async () => {
+  const { log } = await cluster.guest(set[0]!);
+  await eventually(`${set.join(", ")} to have the same writes`, { seconds: gateSeconds, log }, async () => {
     const behind = [...(await toldByAll(cluster, set))].filter(([, told]) => {
       const [, ownSecond = 0, ownWrite = 0] = optimeIn(told) ?? [];
       return told.state === "secondary" && (ownSecond - second || ownWrite - write) < 0;

@@ -3,7 +3,7 @@ import { guard, guardUnit } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { dataDirectory, heldFile, optionsFile, runningFile, type MongoDb } from "./configuration";
-import { ports } from "./machine";
+import { ports } from "./requirements";
 import { hasVolume, roleOf } from "./roles";
 import { programOf, softwareOf } from "./vendor";
 
@@ -51,9 +51,9 @@ refuse() { echo "not started: $1"; exit 1; }
 `;
 
 /** Writes the unit, which starts a server only where it may. On one that runs it changes nothing until then. */
-export async function writeUnit({ want }: MongoDb, guest: Guest): Promise<void> {
+export async function writeUnit({ spec }: MongoDb, guest: Guest): Promise<void> {
   const { name } = guest;
-  const { server, user, unit } = softwareOf(want.options, name);
+  const { server, user, unit } = softwareOf(spec.options, name);
   await guest.write(`/etc/systemd/system/${unit}`, unitText(name, user, hasVolume(name) ? [] : ofRouter));
   if (hasVolume(name)) {
     const start = { server: server.name, user, configured: optionsFile, data: dataDirectory, first: noteOptions };

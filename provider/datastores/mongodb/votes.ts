@@ -1,5 +1,5 @@
 import { eventually } from "../../eventually";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { hostOf, type MongoDb } from "./configuration";
 import { gateSeconds, primaryOf } from "./gates";
 import { toldOn, type Config, type Configured, type Entry } from "./replication";
@@ -42,10 +42,10 @@ const passing = [
  * writes that were acknowledged under the former. `by` is a member of the set that can be reached.
  */
 export async function seat(cluster: MongoDb, member: Member, wanted: Seat, by = member.name): Promise<void> {
-  const { say } = await cluster.guest(by);
+  const { log } = await cluster.guest(by);
   const what = wanted === "none" ? "without" : `with ${member.name}`;
   const goal = `${groupOf(by)} to be ${what} ${wanted === "none" ? member.name : wanted}`;
-  await eventually(goal, { seconds: gateSeconds, every: 1000, say }, async () => {
+  await eventually(goal, { seconds: gateSeconds, every: 1000, log }, async () => {
     const { guest, config } = await primaryOf(cluster, by);
     if (seatOf(config, member) !== wanted) {
       const command = { replSetReconfig: withSeat(config, member, wanted), maxTimeMS: 60_000 };
@@ -61,7 +61,7 @@ export async function seat(cluster: MongoDb, member: Member, wanted: Seat, by = 
 /** Has another member take over from this one, if it is primary and not the only voter. It is never forced to. */
 export async function stepDown(cluster: MongoDb, { name }: Member): Promise<void> {
   const guest = await cluster.guest(name);
-  await eventually(`another to take over from ${name}`, { seconds: gateSeconds, say: guest.say }, async () => {
+  await eventually(`another to take over from ${name}`, { seconds: gateSeconds, log: guest.log }, async () => {
     const { state, status, config } = await toldOn(guest);
     if (state === undefined) return status.errmsg!;
     if (state !== "primary" || config?.members.filter(({ votes }) => votes > 0).length === 1) return true;

@@ -1,31 +1,31 @@
 import type { Datastore } from "../datastore";
 import { approval } from "./approval";
-import { outdated } from "./change";
-import { command } from "./client";
-import { doubts } from "./doubts";
-import { needs } from "./machine";
-import { model } from "./memory";
+import { withPendingChange } from "./change";
+import { command } from "./cluster/client";
+import { unknownSettings } from "./settings/unknownSettings";
+import { needs } from "./requirements";
+import { model } from "./model";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
-import { mayBeAway, plan, type Do } from "./plan";
+import { disruptionLimit, plan, type Action } from "./plan";
 import { report } from "./report";
 import { stillNeeded } from "./rules";
-import type { Sight } from "./sight";
-import { steps } from "./steps";
+import type { Status } from "./status";
+import { handlers } from "./actions/handlers";
 
-export const redis: Datastore<Options, Sight, Do> = {
+export const redis: Datastore<Options, Status, Action> = {
   options: {
     schema: options,
     passwordArgument: "password",
     immutable: ["vendor", "persistence"],
-    unknownSettings: doubts,
-    withPendingChange: outdated,
+    unknownSettings,
+    withPendingChange,
   },
   requirements: needs,
   observe,
   model,
   plan,
-  disruption: { maxUnavailable: mayBeAway, checkReplaceable: stillNeeded },
-  actions: { handlers: steps, approval },
+  disruption: { maxUnavailable: disruptionLimit, checkReplaceable: stillNeeded },
+  actions: { handlers, approval },
   cli: { report, command },
 };

@@ -14,8 +14,8 @@ import {
   tellUnheld,
 } from "../../member/observe";
 import { isUpgraded, tellUpgraded } from "../../member/upgrade";
-import type { Member } from "../../planning/topology";
-import { isEstranged, isLoading, viewOf, type Redis, type Said } from "./client";
+import type { Member } from "../../planning/spec";
+import { isEstranged, isLoading, viewOf, type Redis, type Said } from "./cluster/client";
 import {
   dataDirectory,
   dataFile,
@@ -33,12 +33,12 @@ import {
   runningFile,
   vendorOf,
   withoutClient,
-} from "./configuration";
-import { firstRewrite, isFirstRewrite, linkOf, type Info } from "./disk";
-import { hasFailed, isInDoubt, isMet, isSelf, selfOf, toBeSucceeded, type Node } from "./nodes";
-import type { Open, Prepared, Sight, View } from "./sight";
-import { hasSlot, read, slotCount } from "./slots";
-import { straysOf } from "./strays";
+} from "./settings/configuration";
+import { firstRewrite, isFirstRewrite, linkOf, type Info } from "./persistence/disk";
+import { hasFailed, isInDoubt, isMet, isSelf, selfOf, toBeSucceeded, type Node } from "./cluster/nodes";
+import type { Open, Prepared, Status, View } from "./status";
+import { hasSlot, read, slotCount } from "./slots/slots";
+import { straysOf } from "./slots/strays";
 
 /**
  * Seconds for members to find each other again, and to agree who is whose primary, before anything else is thought of.
@@ -46,9 +46,9 @@ import { straysOf } from "./strays";
 const settleSeconds = 60;
 
 /** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
-export async function observe(cluster: Redis, member: Member): Promise<Sight> {
+export async function observe(cluster: Redis, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const server = await (cluster.glance ? serverOf(cluster, guest) : settled(cluster, guest));
+  const server = await (cluster.passive ? serverOf(cluster, guest) : settled(cluster, guest));
   const volume = await lookAtOwnVolume(guest, cluster, member, {
     below: lookAtData(cluster),
     ...(!isDown(server.state) && { server: `the server is ${server.state}` }),
@@ -70,7 +70,7 @@ export async function observe(cluster: Redis, member: Member): Promise<Sight> {
   const { said, why } = server;
   if (said) return answered(cluster, guest, said, { prepared, current, first: data.first });
   if (isEstranged(why) && !hasHadData) return { ...stopped, estranged: true, ...prepared };
-  return unanswered(server, prepared, running === header(cluster.want.options));
+  return unanswered(server, prepared, running === header(cluster.spec.options));
 }
 
 /** What is seen of a member whose server answers. `first`: whether it writes its data for the first time. */
@@ -79,7 +79,7 @@ async function answered(
   guest: Guest,
   said: Said,
   { prepared, current, first }: { prepared: Prepared; current: boolean; first: string | undefined },
-): Promise<Sight> {
+): Promise<Status> {
   if (said.info.loading === "1") return { is: "starting", ...prepared };
   return {
     is: "up",
@@ -92,7 +92,7 @@ async function answered(
 }
 
 /** What is seen of a member whose server runs and says nothing. `isCurrent`: it runs with the settings that are wanted. */
-function unanswered({ state, why }: Server, prepared: Prepared, isCurrent: boolean): Sight {
+function unanswered({ state, why }: Server, prepared: Prepared, isCurrent: boolean): Status {
   const words = `the server is ${state} and does not answer its administrator: ${why}`;
   if (isEstranged(why)) throw new Error(words);
   if (isLoading(why) || ["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
@@ -106,7 +106,7 @@ const securedBy = ({ passwords }: Redis, said: Said, { secured }: Prepared): { s
 /** What a member says, with the keys that it has of slots which are on their way to it. */
 async function viewOfMember(cluster: Redis, guest: Guest, said: Said): Promise<Omit<View, "current">> {
   const strays = said.nodes.length < 2 ? [] : await straysOf(guest, cluster.authority, selfOf(said.nodes));
-  return viewIn(withStrays(said, strays), [...cluster.want.members, ...cluster.leaving]);
+  return viewIn(withStrays(said, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
 /** The same, with slots on their way to it of which it has keys already and does not say so. */
@@ -124,14 +124,14 @@ function withStrays(said: Said, strays: number[]): Said {
 }
 
 /** Who it was, whether its keys are there, and whether it writes them for the first time: below the volume's root. */
-const lookAtData = ({ want }: Redis): string => `data=$root/${dataDirectory}
-[ -z "$(ls -A "$data/${dataFile(want.options)}" 2>/dev/null)" ] || echo data=yes
+const lookAtData = ({ spec }: Redis): string => `data=$root/${dataDirectory}
+[ -z "$(ls -A "$data/${dataFile(spec.options)}" 2>/dev/null)" ] || echo data=yes
 ${firstRewrite("$data")}
 sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesFile}" 2>/dev/null || true`;
 
 /** What a guest says of a first rewrite, asked while its server is at one. */
 export const rewritesFirst = async (guest: Guest, info: Info): Promise<string | undefined> =>
-  info.aof_rewrite_in_progress === "1" ? assignments(await guest.look(firstRewrite(dataPath))).first : undefined;
+  info.aof_rewrite_in_progress === "1" ? assignments(await guest.probe(firstRewrite(dataPath))).first : undefined;
 
 interface Server {
   state: string;
@@ -141,8 +141,8 @@ interface Server {
 }
 
 /** What systemd says of the server. */
-export const unitState = (guest: Guest, { want }: Redis): Promise<string> =>
-  stateOf(guest, vendorOf(want.options).server);
+export const unitState = (guest: Guest, { spec }: Redis): Promise<string> =>
+  stateOf(guest, vendorOf(spec.options).server);
 
 async function serverOf(cluster: Redis, guest: Guest): Promise<Server> {
   const state = await unitState(guest, cluster);
@@ -157,7 +157,7 @@ async function settled(cluster: Redis, guest: Guest): Promise<Server> {
   let last: Server = { state: "", why: "" };
   await eventually(
     "the server to be in an agreed cluster, or down",
-    { seconds: settleSeconds, steady: 3, say: guest.say },
+    { seconds: settleSeconds, steady: 3, log: guest.log },
     async () => {
       last = await serverOf(cluster, guest);
       const { state, said, why } = last;
@@ -238,11 +238,11 @@ async function softwareOf(
   cluster: Redis,
   member: Member,
 ): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & { current: boolean; running: string }> {
-  const { want, authority, passwords } = cluster;
-  const missing = await missingPackages(guest, packages(want.options));
-  const answer = await guest.look(
+  const { spec, authority, passwords } = cluster;
+  const missing = await missingPackages(guest, packages(spec.options));
+  const answer = await guest.probe(
     [
-      tellInstalled(vendorOf(want.options).server),
+      tellInstalled(vendorOf(spec.options).server),
       tellUnheld(families),
       tellUpgraded,
       `echo "options=$(grep -v '^user default ' ${optionsFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
@@ -256,9 +256,9 @@ async function softwareOf(
   const { options, client } = answers;
   return {
     ...packagesIn(answers, missing, cluster),
-    configured: !answers.keyless && options === sha256(withoutClient(optionsText(want, member, passwords, authority))),
-    ...(client !== sha256("") && { secured: isClientLine(client, passwords, want.options) }),
-    current: isCurrent(want.options, running) && isUpgraded(answers, cluster),
+    configured: !answers.keyless && options === sha256(withoutClient(optionsText(spec, member, passwords, authority))),
+    ...(client !== sha256("") && { secured: isClientLine(client, passwords, spec.options) }),
+    current: isCurrent(spec.options, running) && isUpgraded(answers, cluster),
     running,
     ...certificatesIn(answers, cluster),
   };

@@ -3,22 +3,22 @@ import { releaseOf, versionOn } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import { isDown } from "../../guest/unit";
 import { reportIfHeld } from "../../member/report";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import type { Report } from "../datastore";
-import { isLoading, viewOf, type Redis, type Said } from "./client";
-import { vendorOf } from "./configuration";
-import { isFirstRewrite, linkOf, type Info } from "./disk";
-import { hasFailed, nobodys, selfOf, type Node } from "./nodes";
+import { isLoading, viewOf, type Redis, type Said } from "./cluster/client";
+import { vendorOf } from "./settings/configuration";
+import { isFirstRewrite, linkOf, type Info } from "./persistence/disk";
+import { hasFailed, nobodys, selfOf, type Node } from "./cluster/nodes";
 import { rewritesFirst, unitState } from "./observe";
-import { written } from "./slots";
+import { written } from "./slots/slots";
 
 /** How one member is at this moment, as it says itself. */
 export async function report(cluster: Redis, { name }: Member): Promise<Report> {
   const guest = await cluster.guest(name);
-  const { server } = vendorOf(cluster.want.options);
+  const { server } = vendorOf(cluster.spec.options);
   const state = await unitState(guest, cluster);
   const version = releaseOf(await versionOn(guest, server));
-  const held = await reportIfHeld(guest, { unit: state, server: "the server", wanted: cluster.want.state });
+  const held = await reportIfHeld(guest, { unit: state, server: "the server", wanted: cluster.spec.state });
   if (held) return { ...held, version };
   if (isDown(state)) return { role: "down", state, version, wrong: { what: `the server on ${name} is ${state}` } };
   const { said, why } = await viewOf(guest, cluster.authority);
@@ -58,7 +58,7 @@ const manySyncs = 3;
  */
 const recentSyncs = async (guest: Guest, server: string): Promise<number> =>
   Number(
-    await guest.look(
+    await guest.probe(
       sh`journalctl -q -o cat --since=-24h "_SYSTEMD_INVOCATION_ID=$(systemctl show --value -p InvocationID ${server})" | grep -c 'Full resync from' || true`,
     ),
   );

@@ -1,12 +1,12 @@
-import { restartsOf, type Outlook } from "../../member/outlook";
-import { namesWhere } from "../../member/sight";
+import { restartsOf, type PlanContext } from "../../member/planContext";
+import { namesWhere } from "../../member/status";
 import { together, type Step } from "../../planning/step";
 import type { Shard } from "./shards";
-import { isIn, shardOf, type Sight, type Sights, type Up } from "./sight";
+import { isIn, shardOf, type Status, type Statuses, type RunningStatus } from "./status";
 
 type Act = "install" | "mount" | "configure" | "start" | "join" | "restart" | "resize" | "rebuild" | "promote";
 
-interface Cluster extends Pick<Outlook<Sight>, "counted" | "hop" | "due"> {
+interface Cluster extends Pick<PlanContext<Status>, "counted" | "upgrades" | "pending"> {
   /** Members that are to leave and may still serve. */
   gone: string[];
 }
@@ -17,11 +17,13 @@ interface Cluster extends Pick<Outlook<Sight>, "counted" | "hop" | "due"> {
  * primary that owns no slots yet nobody can take over, and nobody needs to.
  */
 export function restartShard(cluster: Cluster, { members, head }: Shard, ownsSlots: boolean): Step<Act>[][] {
-  const { counted, gone, due } = cluster;
+  const { counted, gone, pending } = cluster;
   const old = namesWhere(
     counted,
-    (sight, name) =>
-      members.includes(name) && sight.is === "up" && (!sight.current || name in due.resize || name in due.rebuild),
+    (status, name) =>
+      members.includes(name) &&
+      status.is === "up" &&
+      (!status.current || name in pending.resize || name in pending.rebuild),
   );
   /** How a member comes back whose server has a new disk. */
   const comesBack = (name: string): Step<Act>[] => [
@@ -48,10 +50,10 @@ export function restartShard(cluster: Cluster, { members, head }: Shard, ownsSlo
  * Members in the order in which they may take over. Their primary waits for who does, so it loses nothing however far
  * behind that one is: but one that has no link would be waited for in vain, and one whose disk has not all yet for long.
  */
-function byReadiness(names: string[], sights: Sights): string[] {
-  const views = new Map(sights);
+function byReadiness(names: string[], statuses: Statuses): string[] {
+  const views = new Map(statuses);
   const readinessOf = (name: string) => {
-    const { linked, unsaved } = views.get(name) as Partial<Up>;
+    const { linked, unsaved } = views.get(name) as Partial<RunningStatus>;
     if (!linked) return 0;
     return unsaved ? 1 : 2;
   };

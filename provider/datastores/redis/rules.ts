@@ -1,30 +1,41 @@
 import { Refused } from "../../errors";
-import { isOlder, type Hop } from "../../planning/versions";
+import { isOlder, type MajorUpgrade } from "../../planning/versions";
 import { allAreSeen, firstRefusal, noVolumeIsForeign, othersServe, type Rule as RuleOf } from "../../member/rules";
-import { namesOf, namesWhere, sightsWhere } from "../../member/sight";
-import type { Situation as SituationOf } from "../../member/situation";
-import { evidence, isToTell, isIn, midway, ownedBy, shardOf, ups, versionOf, type Sight, type Sights } from "./sight";
-import { count, joined, missing, written, type Move, type Slots } from "./slots";
+import { namesOf, namesWhere, sightsWhere } from "../../member/status";
+import type { Membership as SituationOf } from "../../member/membership";
+import {
+  describeMembers,
+  isToTell,
+  isIn,
+  midway,
+  ownedBy,
+  shardOf,
+  runningMembers,
+  versionOf,
+  type Status,
+  type Statuses,
+} from "./status";
+import { count, joined, missing, written, type Move, type Slots } from "./slots/slots";
 
-interface Situation extends SituationOf<Sight> {
+interface Membership extends SituationOf<Status> {
   /** Members whose server is about to be made again. */
   replaced: string[];
 }
 
-type Rule = RuleOf<Situation>;
+type Rule = RuleOf<Membership>;
 
 /** The first rule that forbids any plan: they are in order of what a person has to mend first. */
-export function unsafe(situation: Situation): Refused | undefined {
+export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
-    () => allAreSeen(situation, evidence),
-    () => noVolumeIsForeign(situation.counted, evidence),
+    () => allAreSeen(membership, describeMembers),
+    () => noVolumeIsForeign(membership.counted, describeMembers),
     theyAreOneCluster,
     noFailoverIsUnderWay,
     nobodyUnknownServes,
     everySlotHasItsData,
     othersKeepTheirMajority,
   ];
-  return firstRefusal(rules, situation);
+  return firstRefusal(rules, membership);
 }
 
 /**
@@ -32,12 +43,12 @@ export function unsafe(situation: Situation): Refused | undefined {
  * one, in which each slot has one owner: the other's keys would be gone.
  */
 const theyAreOneCluster: Rule = ({ counted }) => {
-  const inCluster = ups(counted).filter(([, view]) => isIn(view) || view.slots !== "");
+  const inCluster = runningMembers(counted).filter(([, view]) => isIn(view) || view.slots !== "");
   const isKnownToAll = (id: string) => inCluster.every(([, { knows }]) => knows.includes(id));
   if (inCluster.every(([, { id, slots }]) => slots === "" || isKnownToAll(id))) return undefined;
   return new Refused(
     "members that own slots must be known to all that are in a cluster",
-    evidence(counted),
+    describeMembers(counted),
     "if members are just finding each other, run `pulumi up` again; else there are two clusters: decide which data is right, and on the members of the other stop the server and move its data aside",
   );
 };
@@ -51,7 +62,7 @@ const noFailoverIsUnderWay: Rule = ({ counted }) => {
   if (candidates.length === 0) return undefined;
   return new Refused(
     "nothing is changed in the middle of a failover",
-    evidence(sightsWhere(counted, (_, name) => candidates.includes(name))),
+    describeMembers(sightsWhere(counted, (_, name) => candidates.includes(name))),
     "run `pulumi up` again: by then it has ended",
   );
 };
@@ -61,15 +72,15 @@ const noFailoverIsUnderWay: Rule = ({ counted }) => {
  * life, or a member that was forgotten: it is taken out.
  */
 const nobodyUnknownServes: Rule = ({ counted, forgotten }) => {
-  const known = new Set(counted.map(([, sight]) => ("id" in sight ? sight.id : undefined)));
-  const witnesses = ups(counted).filter(([, { knows, failed }]) =>
+  const known = new Set(counted.map(([, status]) => ("id" in status ? status.id : undefined)));
+  const witnesses = runningMembers(counted).filter(([, { knows, failed }]) =>
     knows.some((id) => !known.has(id) && !failed.includes(id)),
   );
   const [witness] = namesOf(witnesses);
-  if (witness === undefined || counted.some(([, sight]) => isToTell(sight))) return undefined;
+  if (witness === undefined || counted.some(([, status]) => isToTell(status))) return undefined;
   return new Refused(
     "a cluster has no members but those that are known",
-    evidence(witnesses),
+    describeMembers(witnesses),
     forgotten.length > 0
       ? `the cluster still counts a member that cannot be seen: power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
       : `a run that was killed may have let others in: set the arguments to what that run wanted, run \`pulumi up\` to its end, and change them then; else ${client(witness, "CLUSTER NODES")} tells who does not belong to it, by id: within a minute have each member forget that one, as in ${client(witness, "CLUSTER FORGET ID")}`,
@@ -82,12 +93,12 @@ const nobodyUnknownServes: Rule = ({ counted, forgotten }) => {
  */
 const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
   const unserved = missing(joined(...ownedBy(counted).values()));
-  if (unserved.length === 0 || counted.some(([, sight]) => isToTell(sight))) return undefined;
-  const hadData = counted.some(([, sight]) => "hasHadData" in sight && sight.hasHadData);
+  if (unserved.length === 0 || counted.some(([, status]) => isToTell(status))) return undefined;
+  const hadData = counted.some(([, status]) => "hasHadData" in status && status.hasHadData);
   if (!hadData && forgotten.length === 0) return undefined;
   return new Refused(
     "slots whose keys are lost are not given out again as if they were empty",
-    `nobody serves ${written(unserved)}: ${evidence(counted)}`,
+    `nobody serves ${written(unserved)}: ${describeMembers(counted)}`,
     `bring back a member of the shard that had them, with its data${otherWays(counted, unserved)}; then \`pulumi refresh\` and \`pulumi up\``,
   );
 };
@@ -96,8 +107,8 @@ const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
  * Says by which commands a person may go on without a lost member: no plan gives up keys. What a replica got is served
  * before anything is given up.
  */
-function otherWays(sights: Sights, unserved: Slots): string {
-  const views = ups(sights);
+function otherWays(statuses: Statuses, unserved: Slots): string {
+  const views = runningMembers(statuses);
   const orphans = views
     .filter(([, { of }]) => of !== undefined && !views.some(([, { id }]) => id === of))
     .sort(([, a], [, b]) => (b.offset ?? 0) - (a.offset ?? 0));
@@ -127,14 +138,14 @@ const client = (member: string, words: string): string =>
  */
 const othersKeepTheirMajority: Rule = ({ counted, replaced }) => {
   if (replaced.length === 0) return undefined;
-  const down = namesWhere(counted, (sight, name) => !replaced.includes(name) && !(sight.is === "up" && sight.ok));
-  if (down.length > 0) return othersServe(down, evidence(counted));
+  const down = namesWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
+  if (down.length > 0) return othersServe(down, describeMembers(counted));
   const hasOther = (name: string) =>
-    counted.some(([other, sight]) => other !== name && shardOf(other) === shardOf(name) && isIn(sight));
+    counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && isIn(status));
   if (replaced.every(hasOther)) return undefined;
   return new Refused(
     "a shard's only member is not taken away",
-    evidence(counted),
+    describeMembers(counted),
     "give each shard a replica first, with `replicasPerShard`",
   );
 };
@@ -145,11 +156,11 @@ const othersKeepTheirMajority: Rule = ({ counted, replaced }) => {
  * failed, and where these have their data in memory alone a crash of one of them would lose what only the server that
  * is gone had on its disk.
  */
-export function stillNeeded(replaced: string[], seen: Record<string, Sight>): Refused | undefined {
-  const sights = Object.entries(seen);
+export function stillNeeded(replaced: string[], observed: Record<string, Status>): Refused | undefined {
+  const statuses = Object.entries(observed);
   const others = (name: string) =>
-    sightsWhere(sights, (sight, other) => other !== name && shardOf(other) === shardOf(name) && sight.is === "up");
-  const [primary] = ups(sights)
+    sightsWhere(statuses, (status, other) => other !== name && shardOf(other) === shardOf(name) && status.is === "up");
+  const [primary] = runningMembers(statuses)
     .filter(
       ([name, { role, slots }]) =>
         replaced.includes(name) && role === "primary" && slots !== "" && others(name).length > 0,
@@ -158,15 +169,15 @@ export function stillNeeded(replaced: string[], seen: Record<string, Sight>): Re
   if (primary === undefined) return notYetOnDisk(replaced, others);
   return new Refused(
     "a primary's server is taken away only after another of its shard took over",
-    evidence(sights.filter(([name]) => shardOf(name) === shardOf(primary))),
+    describeMembers(statuses.filter(([name]) => shardOf(name) === shardOf(primary))),
     handover(primary, others(primary)),
   );
 }
 
 /** How another of its shard takes over from a primary. */
-function handover(primary: string, others: Sights): string {
-  const linked = sightsWhere(others, (sight) => sight.is === "up" && sight.linked);
-  const heirs = namesOf(sightsWhere(linked, (sight) => sight.is === "up" && !sight.unsaved)).join(" or ");
+function handover(primary: string, others: Statuses): string {
+  const linked = sightsWhere(others, (status) => status.is === "up" && status.linked);
+  const heirs = namesOf(sightsWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(" or ");
   if (linked.length === 0)
     return `none of the others has all of its writes: wait until ${namesOf(others).join(" or ")} has a link to it again, and \`pulumi refresh\``;
   if (heirs === "")
@@ -175,15 +186,15 @@ function handover(primary: string, others: Sights): string {
 }
 
 /** Refuses while another of a shard has its data in memory alone. */
-function notYetOnDisk(replaced: string[], others: (name: string) => Sights): Refused | undefined {
+function notYetOnDisk(replaced: string[], others: (name: string) => Statuses): Refused | undefined {
   const unsaved = replaced.flatMap((name) =>
-    sightsWhere(others(name), (sight) => sight.is === "up" && sight.unsaved === true),
+    sightsWhere(others(name), (status) => status.is === "up" && status.unsaved === true),
   );
   if (unsaved.length === 0) return undefined;
   const has = unsaved.length === 1 ? "has" : "have";
   return new Refused(
     "a server is taken away only while the others of its shard have their data on their disks",
-    evidence(unsaved),
+    describeMembers(unsaved),
     `wait until ${namesOf(unsaved).join(" and ")} ${has}, as \`npx pulumi-openstack-datastores status\` tells; then \`pulumi refresh\` and \`pulumi up\``,
   );
 }
@@ -195,9 +206,9 @@ function notYetOnDisk(replaced: string[], others: (name: string) => Sights): Ref
 export function tooMuch(
   planned: Move<string>[],
   owned: ReadonlyMap<string, Slots>,
-  sights: Sights,
+  statuses: Statuses,
 ): Refused | undefined {
-  const memories = new Map(ups(sights).map(([name, { memory }]) => [name, memory]));
+  const memories = new Map(runningMembers(statuses).map(([name, { memory }]) => [name, memory]));
   const bytesOf = ({ from, slots }: Move<string>) =>
     ((memories.get(from)?.keys ?? 0) * count(slots)) / count(owned.get(from) ?? slots);
   const takers = [...new Set(planned.map(({ to }) => to))];
@@ -220,8 +231,12 @@ export function tooMuch(
  * Refuses to move slots to an older version than they come from, judged once all members have the version that they are
  * to get: it could not read what it is sent.
  */
-export function toOlder(planned: Move<string>[], sights: Sights, hop: Record<string, Hop>): Refused | undefined {
-  const nextVersionOf = (name: string) => hop[name]?.to ?? versionOf(sights, name);
+export function toOlder(
+  planned: Move<string>[],
+  statuses: Statuses,
+  hop: Record<string, MajorUpgrade>,
+): Refused | undefined {
+  const nextVersionOf = (name: string) => hop[name]?.to ?? versionOf(statuses, name);
   const unreadable = planned
     .map(({ from, to }) => ({ from, to, giver: nextVersionOf(from), taker: nextVersionOf(to) }))
     .filter(({ giver, taker }) => giver !== undefined && taker !== undefined && isOlder(taker, giver));
@@ -237,7 +252,7 @@ export function toOlder(planned: Move<string>[], sights: Sights, hop: Record<str
 const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** The ids of servers that the cluster still counts, and that are no members any more. */
-export const strangers = (sights: Sights): string[] => {
-  const known = new Set(ups(sights).map(([, { id }]) => id));
-  return [...new Set(ups(sights).flatMap(([, { knows }]) => knows))].filter((id) => !known.has(id));
+export const strangers = (statuses: Statuses): string[] => {
+  const known = new Set(runningMembers(statuses).map(([, { id }]) => id));
+  return [...new Set(runningMembers(statuses).flatMap(([, { knows }]) => knows))].filter((id) => !known.has(id));
 };

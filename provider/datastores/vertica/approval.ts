@@ -1,8 +1,8 @@
 import { commonRules, disruptive, irreversible, unrestricted, type ApprovalRules } from "../../planning/approval";
-import type { Do } from "./plan";
+import type { Action } from "./plan";
 
 /** Says for each step whether a run may perform it only if its preview listed it. */
-export const approval: ApprovalRules<Do> = {
+export const approval: ApprovalRules<Action> = {
   ...commonRules,
   wait: unrestricted,
   fetch: unrestricted,

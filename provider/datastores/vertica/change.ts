@@ -1,28 +1,28 @@
 import { differing } from "../../document/unknowns";
 import type { Change } from "../datastore";
 import type { Options } from "./options";
-import type { Sight, Up } from "./sight";
+import type { Status, RunningStatus } from "./status";
 
 /** What is seen of a member once there are to be other settings, another release, or another password. */
-export function outdated(sight: Sight, { options, passwords }: Change<Options>): Sight {
-  if (!("installed" in sight)) return sight;
+export function withPendingChange(status: Status, { options, passwords }: Change<Options>): Status {
+  if (!("installed" in status)) return status;
   const isTriggered = options !== undefined && options.was.restartTrigger !== options.wanted.restartTrigger;
   const host = {
-    ...(sight.installed && options && { release: sight.release ?? options.was.version }),
+    ...(status.installed && options && { release: status.release ?? options.was.version }),
     ...(isTriggered && { configured: false }),
   };
-  if (sight.is !== "up") return { ...sight, ...host };
+  if (status.is !== "up") return { ...status, ...host };
   return {
-    ...sight,
+    ...status,
     ...host,
-    ...(options && settingsOf(sight, options.was, options.wanted)),
+    ...(options && settingsOf(status, options.was, options.wanted)),
     ...(isTriggered && { current: false }),
     ...(passwords !== undefined && { secured: false, passwords }),
   };
 }
 
 /** What other settings mean to a node that is up. Only Vertica itself knows which parameter waits for a restart. */
-function settingsOf({ kSafety }: Up, was: Options, wanted: Options): Partial<Up> {
+function settingsOf({ kSafety }: RunningStatus, was: Options, wanted: Options): Partial<RunningStatus> {
   const members = differing(was.memberConfiguration, wanted.memberConfiguration);
   const names = [
     ...differing(was.configuration, wanted.configuration),

@@ -1,11 +1,11 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { once } from "../../member/cluster";
-import type { Member } from "../../planning/topology";
+import { once } from "../../member/runContext";
+import type { Member } from "../../planning/spec";
 import { initiatorOf } from "./hosts";
 import { writeLicense } from "./parameters";
 import { dataPath, dba, debFile, enrolledFile, membersOf, type Vertica } from "./places";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { finish } from "./tools";
 
 /** The key by which the installer logs in to all hosts as root. It lives no longer than one call of it. */
@@ -15,7 +15,7 @@ const rootKeys = "/root/.ssh/authorized_keys";
 const forgetKey = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootKeys} ] || sed -i '/ ${keyName}$/d' ${rootKeys}`;
 
 /** Makes members hosts of the cluster, or sets hosts up again that got a new server or another release. */
-export const enrol: Step = once(async (cluster, members) => {
+export const enrol: ActionHandler = once(async (cluster, members) => {
   const { hosts, guest } = await initiatorOf(cluster);
   const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
   const all = membersOf(cluster).filter(({ address }) => [...hosts, ...added].includes(address));
@@ -23,7 +23,7 @@ export const enrol: Step = once(async (cluster, members) => {
     hosts.length > 0 && added.length > 0 ? ["--add-hosts", added.join()] : ["--hosts", [...hosts, ...added].join()];
   await runInstaller(cluster, guest, all, change);
   await trustEachOther(cluster, all);
-  for (const { name } of all) await (await cluster.guest(name)).write(enrolledFile, cluster.want.options.version);
+  for (const { name } of all) await (await cluster.guest(name)).write(enrolledFile, cluster.spec.options.version);
 });
 
 /** Takes a host out of the cluster, and its key from all others. */
@@ -67,8 +67,8 @@ async function trustEachOther(cluster: Vertica, hosts: Member[]): Promise<void> 
   const ssh = `/home/${dba}/.ssh`;
   const keysOf = async ({ name, address }: Member) => {
     const guest = await cluster.guest(name);
-    const own = await guest.look(sh`cat ${ssh}/id_*.pub`);
-    return { guest, own, known: await guest.look(sh`cat /etc/ssh/ssh_host_*_key.pub | sed 's/^/${address} /'`) };
+    const own = await guest.probe(sh`cat ${ssh}/id_*.pub`);
+    return { guest, own, known: await guest.probe(sh`cat /etc/ssh/ssh_host_*_key.pub | sed 's/^/${address} /'`) };
   };
   const all = await Promise.all(hosts.map(keysOf));
   const file = { mode: "600", owner: `${dba}:${dba}` };

@@ -1,6 +1,6 @@
 import { Refused } from "../../errors";
 import { sh } from "../../guest/shell";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { sumOf } from "../../security/bundle";
 import { initiatorOf } from "./hosts";
 import { database, databasePath, type Vertica } from "./places";
@@ -21,7 +21,7 @@ export async function lastGoodEpoch(cluster: Vertica, members: Member[]): Promis
   const [, epoch] = /(\d+)\s*$/.exec(answer) ?? [];
   if (epoch === undefined) throw new Error(`\`admintools -t return_epoch\` on ${guest.name} names no epoch: ${answer}`);
   const readLog = sh`cat ${databasePath}/*_catalog/Epoch.log 2>/dev/null || true`;
-  const logOf = async ({ name }: Member) => [name, await (await cluster.guest(name)).look(readLog)] as const;
+  const logOf = async ({ name }: Member) => [name, await (await cluster.guest(name)).probe(readLog)] as const;
   return { epoch: Number(epoch), logs: Object.fromEntries(await Promise.all(members.map(logOf))) };
 }
 
@@ -46,9 +46,9 @@ function wordsOf({ epoch, logs }: LastGoodEpoch): string {
 }
 
 /** Refuses to start from the last good epoch, and prints the decision that would. */
-export const undecided = (seen: LastGoodEpoch): Refused =>
+export const undecided = (observed: LastGoodEpoch): Refused =>
   new Refused(
     "a database that was not stopped in order starts from its last good epoch only by a person's decision on what is seen now",
-    wordsOf(seen),
-    `bring back the volumes of all other nodes, if there are any: they may have later commits. To give up what was committed after that epoch: \`recovery: { from: "${Object.keys(seen.logs)[0]}", evidence: "${evidenceOf(seen)}" }\``,
+    wordsOf(observed),
+    `bring back the volumes of all other nodes, if there are any: they may have later commits. To give up what was committed after that epoch: \`recovery: { from: "${Object.keys(observed.logs)[0]}", evidence: "${evidenceOf(observed)}" }\``,
   );

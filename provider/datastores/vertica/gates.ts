@@ -31,7 +31,7 @@ export const nodesBy = async (cluster: Vertica, guest: Guest): Promise<Record<st
   nodesIn(cluster, (await ask(guest, { nodes: aboutNodes })).nodes);
 
 /** Whether the process of a node runs on a guest, in whatever state. */
-export const runsOn = async (guest: Guest): Promise<boolean> => (await guest.look("pgrep -x vertica || true")) !== "";
+export const runsOn = async (guest: Guest): Promise<boolean> => (await guest.probe("pgrep -x vertica || true")) !== "";
 
 /** The first member whose node answers, and what it says of all nodes. Wanted members are asked first. */
 export async function tellerOf(cluster: Vertica): Promise<{ guest: Guest; nodes: Record<string, Node> }> {
@@ -51,14 +51,14 @@ export async function gate(cluster: Vertica): Promise<void> {
   const { guest, nodes } = await tellerOf(cluster);
   const complaintsOf = async (name: string): Promise<string[]> => {
     try {
-      const seen = Object.entries(await nodesBy(cluster, await cluster.guest(name)));
-      return seen.flatMap(([other, { state }]) => (state === "UP" ? [] : [`${name} sees ${other} as ${state}`]));
+      const observed = Object.entries(await nodesBy(cluster, await cluster.guest(name)));
+      return observed.flatMap(([other, { state }]) => (state === "UP" ? [] : [`${name} sees ${other} as ${state}`]));
     } catch (error) {
       if (isConnectionLost(error)) throw error;
       return [reason(error)];
     }
   };
-  await eventually("all nodes to be up", { seconds: gateSeconds, steady: 2, every: 1000, say: guest.say }, async () => {
+  await eventually("all nodes to be up", { seconds: gateSeconds, steady: 2, every: 1000, log: guest.log }, async () => {
     const complaints = (await Promise.all(Object.keys(nodes).map(complaintsOf))).flat();
     return complaints.length === 0 || complaints.join("; ");
   });

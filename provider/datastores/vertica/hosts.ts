@@ -17,7 +17,7 @@ export interface Hosts {
 
 /** What a member's admintools.conf says. */
 export async function hostsOn(guest: Guest): Promise<Hosts> {
-  const text = await guest.look(sh`cat ${confFile} 2>/dev/null || true`);
+  const text = await guest.probe(sh`cat ${confFile} 2>/dev/null || true`);
   const nodes = text.matchAll(new RegExp(`^v_${database}_node\\d+ *= *([^,\\s]+),`, "gm"));
   return {
     hosts: /^hosts *= *(\S+)/m.exec(text)?.[1]?.split(",") ?? [],
@@ -29,7 +29,7 @@ export async function hostsOn(guest: Guest): Promise<Hosts> {
 export const guestsOf = (cluster: Vertica): Promise<Guest[]> =>
   Promise.all(
     membersOf(cluster)
-      .filter(({ name }) => !cluster.want.forget?.includes(name))
+      .filter(({ name }) => !cluster.spec.forget?.includes(name))
       .map(({ name }) => cluster.guest(name)),
   );
 
@@ -49,7 +49,7 @@ async function thoseThatStayed(cluster: Vertica): Promise<Guest[]> {
   const guests = await guestsOf(cluster);
   const hasLeft = async (guest: Guest) => {
     const member = membersOf(cluster).find(({ name }) => name === guest.name)!;
-    return (await lookAtVolume(guest, cluster.want.owner, member, ":"))[0].left;
+    return (await lookAtVolume(guest, cluster.spec.owner, member, ":"))[0].left;
   };
   const answers = await Promise.all(guests.map(hasLeft));
   return guests.filter((_, index) => !answers[index]);
@@ -60,7 +60,7 @@ export const forgetHosts = (guest: Guest): Promise<string> => guest.run(sh`rm -f
 
 /** Gives the member with the newest copy its admintools.conf back. Undefined where no volume has one. */
 async function restored(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | undefined> {
-  const timeOn = async (guest: Guest) => Number(await guest.look(sh`stat -c %Y ${keptFile} 2>/dev/null || echo 0`));
+  const timeOn = async (guest: Guest) => Number(await guest.probe(sh`stat -c %Y ${keptFile} 2>/dev/null || echo 0`));
   const times = await Promise.all(guests.map(timeOn));
   const newest = Math.max(...times);
   if (newest === 0) return undefined;
@@ -70,7 +70,7 @@ async function restored(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | u
 }
 
 /** Copies each wanted member's admintools.conf to its volume. */
-export async function keepHosts({ want, guest }: Vertica): Promise<void> {
+export async function keepHosts({ spec, guest }: Vertica): Promise<void> {
   const copy = sh`mountpoint -q ${mountPoint}; cp ${confFile} ${keptFile}.new; sync ${keptFile}.new; mv ${keptFile}.new ${keptFile}; sync -f ${keptFile}`;
-  await Promise.all(want.members.map(async ({ name }) => (await guest(name)).run(copy)));
+  await Promise.all(spec.members.map(async ({ name }) => (await guest(name)).run(copy)));
 }

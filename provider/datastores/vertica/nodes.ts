@@ -4,16 +4,16 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { traffic } from "../../guest/traffic";
 import { lookAtVolume, mark } from "../../guest/volume";
-import { once } from "../../member/cluster";
+import { once } from "../../member/runContext";
 import { spaceOn } from "../../member/data";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import { strikeOff } from "./enrol";
 import { aboutSafety, gate, tellerOf } from "./gates";
 import { guestsOf, hostsOn, initiatorOf, keepHosts } from "./hosts";
 import { noteOn } from "./notes";
 import { tune } from "./parameters";
 import { database, databasePath, dataPath, membersOf, unit, type Vertica } from "./places";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { lackOfRoom } from "./rules";
 import { beforeStart, startDatabase, startNode, stopDatabase } from "./start";
 import { admintools, finish, patiently } from "./tools";
@@ -24,7 +24,7 @@ export async function markAsMembers(cluster: Vertica, members: Member[]): Promis
   await keepHosts(cluster);
   for (const member of members) {
     const guest = await cluster.guest(member.name);
-    await mark(guest, cluster.want.owner, member, { hasHadData: true, left: false });
+    await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
     await guest.run(sh`systemctl start ${unit}`);
   }
 }
@@ -36,10 +36,10 @@ const clearFor = (guest: Guest): Promise<string> =>
   );
 
 /** Creates the database. Its nodes encrypt what they tell each other only from its second start on. */
-export const bootstrap: Step = once(async (cluster, members) => {
+export const bootstrap: ActionHandler = once(async (cluster, members) => {
   for (const member of membersOf(cluster)) {
     const guest = await cluster.guest(member.name);
-    const [{ hasHadData, left }] = await lookAtVolume(guest, cluster.want.owner, member, ":");
+    const [{ hasHadData, left }] = await lookAtVolume(guest, cluster.spec.owner, member, ":");
     if (!left && (hasHadData || (await noteOn(guest, "password")) !== ""))
       throw new Refused(
         "no database is created while a member has data of one",
@@ -66,7 +66,7 @@ export const bootstrap: Step = once(async (cluster, members) => {
   await markAsMembers(cluster, members);
 });
 
-export const join: Step = async (cluster, member) => {
+export const join: ActionHandler = async (cluster, member) => {
   const { guest } = await tellerOf(cluster);
   if ((await hostsOn(guest)).listed.includes(member.address)) return startNode(cluster, member, ["--force"]);
   await beforeStart(cluster, [member]);
@@ -89,7 +89,7 @@ async function refuseWithoutRoom(cluster: Vertica, guest: Guest, factor = 1): Pr
   const refusal = lackOfRoom({
     total: sizes.reduce((sum, bytes) => sum + bytes, 0),
     largest: sizes.reduce((most, bytes) => Math.max(most, bytes), 0),
-    members: Object.fromEntries(await Promise.all(cluster.want.members.map(spaceOf))),
+    members: Object.fromEntries(await Promise.all(cluster.spec.members.map(spaceOf))),
   });
   if (refusal) throw refusal;
 }
@@ -117,24 +117,24 @@ async function deal(cluster: Vertica, members: Member[], type: "PERMANENT" | "EP
   await finish(guest, "rebalance the database", [...vsql, "-c", "SELECT rebalance_cluster()"], progressOn(guest));
 }
 
-export const rebalance: Step = once(async (cluster, members) => {
+export const rebalance: ActionHandler = once(async (cluster, members) => {
   await deal(cluster, members, "PERMANENT");
   await markAsMembers(cluster, members);
 });
 
-export const drain: Step = once((cluster, members) => deal(cluster, members, "EPHEMERAL"));
+export const drain: ActionHandler = once((cluster, members) => deal(cluster, members, "EPHEMERAL"));
 
 const kSafetyBy = async (guest: Guest): Promise<number> => Number((await ask(guest, { k: aboutSafety })).k[0]![0]);
 
 /** Marks the design with the wanted K-safety. Vertica answers with a text, and no error, where tables lack buddies. */
-async function markDesign({ want }: Vertica, guest: Guest): Promise<void> {
-  const answer = await execute(guest, [`SELECT mark_design_ksafe(${want.options.kSafety})`]);
-  if ((await kSafetyBy(guest)) !== want.options.kSafety)
-    throw new Error(`the database did not take a \`kSafety\` of ${want.options.kSafety}: ${answer.trim()}`);
+async function markDesign({ spec }: Vertica, guest: Guest): Promise<void> {
+  const answer = await execute(guest, [`SELECT mark_design_ksafe(${spec.options.kSafety})`]);
+  if ((await kSafetyBy(guest)) !== spec.options.kSafety)
+    throw new Error(`the database did not take a \`kSafety\` of ${spec.options.kSafety}: ${answer.trim()}`);
 }
 
 export async function protect(cluster: Vertica): Promise<void> {
-  const { kSafety } = cluster.want.options;
+  const { kSafety } = cluster.spec.options;
   await gate(cluster);
   const { guest } = await tellerOf(cluster);
   const present = await kSafetyBy(guest);
@@ -147,7 +147,7 @@ export async function protect(cluster: Vertica): Promise<void> {
 }
 
 /** Takes a member's node out of the database, and its host out of the cluster. Its folders stay on its volume. */
-export const leave: Step = async (cluster, member) => {
+export const leave: ActionHandler = async (cluster, member) => {
   const { guest } = await tellerOf(cluster);
   if ((await hostsOn(guest)).listed.includes(member.address)) {
     await gate(cluster);
@@ -166,7 +166,7 @@ export const leave: Step = async (cluster, member) => {
     throw new Error(
       `the database still has a node on ${member.name}: want it as a member again, and let it leave after that`,
     );
-  await mark(await cluster.guest(member.name), cluster.want.owner, member, { hasHadData: true, left: true });
+  await mark(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
   await strikeOff(cluster, member);
   await keepHosts(cluster);
 };

@@ -9,15 +9,15 @@ type Note = "password" | "license" | "parameters";
 const fileOf = (note: Note): string => `${dataPath}/${note}.note`;
 
 /** Tells one secret from another, and gives neither away. */
-export const digestOf = ({ want }: Vertica, secret: string): string =>
-  scryptSync(secret, JSON.stringify([want.owner.project, want.owner.stack, want.owner.cluster]), 16).toString("hex");
+export const digestOf = ({ spec }: Vertica, secret: string): string =>
+  scryptSync(secret, JSON.stringify([spec.owner.project, spec.owner.stack, spec.owner.cluster]), 16).toString("hex");
 
 export const noteOn = (guest: Guest, note: Note): Promise<string> =>
-  guest.look(sh`cat ${fileOf(note)} 2>/dev/null || true`);
+  guest.probe(sh`cat ${fileOf(note)} 2>/dev/null || true`);
 
 /** Writes a note on the volumes of all wanted members. */
-export async function noteOnAll({ want, guest }: Vertica, note: Note, text: string): Promise<void> {
+export async function noteOnAll({ spec, guest }: Vertica, note: Note, text: string): Promise<void> {
   await Promise.all(
-    want.members.map(async ({ name }) => (await guest(name)).write(fileOf(note), text, { mode: "600" })),
+    spec.members.map(async ({ name }) => (await guest(name)).write(fileOf(note), text, { mode: "600" })),
   );
 }

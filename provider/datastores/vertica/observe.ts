@@ -4,8 +4,8 @@ import type { Guest } from "../../guest/guest";
 import { installedVersion, missingPackages } from "../../guest/packages";
 import { assignments } from "../../guest/shell";
 import { lookAtOwnVolume, tellUnheld } from "../../member/observe";
-import type { Member } from "../../planning/topology";
-import { only } from "../../security/authorities";
+import type { Member } from "../../planning/spec";
+import { defaultAuthorities } from "../../security/authorities";
 import { aboutNodes, aboutSafety, nodesIn, runsOn } from "./gates";
 import { hostsOn } from "./hosts";
 import { aboutParameters, isTuned, waitsForRestart } from "./parameters";
@@ -20,7 +20,7 @@ import {
   type Vertica,
 } from "./places";
 import { aboutSecurity, isSecured } from "./secure";
-import type { Prepared, Sight, View } from "./sight";
+import type { Prepared, Status, View } from "./status";
 import { isBusy } from "./tools";
 import { ask } from "./vsql";
 
@@ -28,7 +28,7 @@ import { ask } from "./vsql";
 const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}/${database}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
 
 /** Looks at one member: its package, its volume and data, its node. Changes nothing. */
-export async function observe(cluster: Vertica, member: Member): Promise<Sight> {
+export async function observe(cluster: Vertica, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   // Asked first: what follows counts only if no tool was at work by then.
   const busy = await isBusy(guest);
@@ -43,7 +43,7 @@ export async function observe(cluster: Vertica, member: Member): Promise<Sight> 
   if (!runs) return { is: "down", data: volume.answer !== "", ...prepared };
   try {
     const view = await viewOf(cluster, guest);
-    const authorities = cluster.want.authorities ?? only;
+    const authorities = cluster.spec.authorities ?? defaultAuthorities;
     return {
       is: "up",
       ...view,
@@ -70,7 +70,7 @@ async function viewOf(cluster: Vertica, guest: Guest): Promise<View> {
   return {
     nodes: Object.fromEntries(nodes.map(([name, { state }]) => [name, state])),
     ephemeral: nodes.flatMap(([name, { isEphemeral }]) => (isEphemeral ? [name] : [])),
-    kSafety: { is: Number(told.safety[0]![0]), wanted: cluster.want.options.kSafety },
+    kSafety: { is: Number(told.safety[0]![0]), wanted: cluster.spec.options.kSafety },
     tuned: await isTuned(cluster, guest, told.parameters),
     secured: await isSecured(cluster, guest, told),
     current: !waitsForRestart(told.parameters),
@@ -81,7 +81,7 @@ async function viewOf(cluster: Vertica, guest: Guest): Promise<View> {
 async function hostOf(cluster: Vertica, guest: Guest) {
   const missing = await missingPackages(guest, ["vertica", "xfsprogs"]);
   const { release, guarded, unheld, enrolled, options, running } = assignments(
-    await guest.look(`echo "release=$(${installedVersion("vertica")} || true)"
+    await guest.probe(`echo "release=$(${installedVersion("vertica")} || true)"
 [ ! -e ${guard} ] || echo guarded=yes
 ${tellUnheld(["vertica"])}
 echo "enrolled=$(cat ${enrolledFile} 2>/dev/null)"
@@ -90,7 +90,7 @@ echo "running=$(cat ${runningFile} 2>/dev/null)"`),
   );
   const { hosts, listed } = await hostsOn(guest);
   const namesAt = (addresses: string[]) => addresses.map((address) => nameOf(cluster, address));
-  const wanted = optionsText(cluster.want.options).trim();
+  const wanted = optionsText(cluster.spec.options).trim();
   return {
     installed: missing.length === 0 && guarded === "yes",
     ...(release && { release }),

@@ -39,27 +39,27 @@ function differencesOn({ configuration, memberConfiguration }: Options, member: 
 
 /** Whether a member has the wanted licence and parameters. `rows` are those of `aboutParameters`. */
 export async function isTuned(cluster: Vertica, guest: Guest, rows: string[][]): Promise<boolean> {
-  const { options } = cluster.want;
+  const { options } = cluster.spec;
   if (differencesOn(options, guest.name, rows).length > 0) return false;
   return (await noteOn(guest, "parameters")) === linesOf(options).join("\n") && isLicensed(cluster, guest);
 }
 
 async function isLicensed(cluster: Vertica, guest: Guest): Promise<boolean> {
-  const { license } = cluster.want.options;
+  const { license } = cluster.spec.options;
   return license === undefined || (await noteOn(guest, "license")) === digestOf(cluster, license);
 }
 
 /** Writes the licence on a member. Returns what Vertica's tools are told of it: its path, or the Community Edition. */
-export async function writeLicense({ want }: Vertica, guest: Guest): Promise<string> {
-  if (want.options.license === undefined) return "CE";
+export async function writeLicense({ spec }: Vertica, guest: Guest): Promise<string> {
+  if (spec.options.license === undefined) return "CE";
   await guest.run(sh`mkdir -p ${folder}`);
-  await guest.write(`${folder}/license.key`, want.options.license, { mode: "600", owner: `${dba}:${dba}` });
+  await guest.write(`${folder}/license.key`, spec.options.license, { mode: "600", owner: `${dba}:${dba}` });
   return `${folder}/license.key`;
 }
 
 /** Gives the database its licence and its parameters. Nodes that it has not yet get theirs by a later call. */
 export async function tune(cluster: Vertica): Promise<void> {
-  const { options } = cluster.want;
+  const { options } = cluster.spec;
   const { guest, nodes } = await tellerOf(cluster);
   if (!(await isLicensed(cluster, guest))) {
     await noteOnAll(cluster, "license", "");
@@ -68,7 +68,7 @@ export async function tune(cluster: Vertica): Promise<void> {
   }
   if (options.license !== undefined) await noteOnAll(cluster, "license", digestOf(cluster, options.license));
 
-  const guests = await Promise.all(cluster.want.members.map(({ name }) => cluster.guest(name)));
+  const guests = await Promise.all(cluster.spec.members.map(({ name }) => cluster.guest(name)));
   const noted = (await Promise.all(guests.map((each) => noteOn(each, "parameters")))).join("\n").split("\n");
   const lines = linesOf(options);
   const former = [...new Set(noted)].filter((line) => line !== "" && !lines.includes(line));

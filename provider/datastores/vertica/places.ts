@@ -1,9 +1,9 @@
 import { mountPoint } from "../../guest/volume";
-import type { Cluster } from "../../member/cluster";
-import type { Member } from "../../planning/topology";
+import type { RunContext } from "../../member/runContext";
+import type { Member } from "../../planning/spec";
 import type { Options } from "./options";
 
-export type Vertica = Cluster<Options>;
+export type Vertica = RunContext<Options>;
 
 /** The one database of a cluster, and its superuser, who is a user of the guests too. */
 export const database = "db";
@@ -28,7 +28,7 @@ export const enrolledFile = `${folder}/enrolled`;
 export const debFile = "/var/cache/datastores/vertica.deb";
 
 /** All members, the wanted ones first. */
-export const membersOf = ({ want, leaving }: Vertica): Member[] => [...want.members, ...leaving];
+export const membersOf = ({ spec, leaving }: Vertica): Member[] => [...spec.members, ...leaving];
 
 /** The name of the member at an address; the address where there is none. */
 export const nameOf = (cluster: Vertica, address: string): string =>

@@ -1,15 +1,23 @@
-import { namesOf, namesWhere } from "../../member/sight";
-import { situationOf } from "../../member/situation";
-import { announced, idle, oneByOne, together, told, type Step } from "../../planning/step";
-import { rest } from "../../planning/stopping";
-import { nothingDue, type Wanted } from "../../planning/topology";
-import { only } from "../../security/authorities";
-import { model } from "./memory";
+import { namesOf, namesWhere } from "../../member/status";
+import { membershipOf } from "../../member/membership";
+import { announced, offlineServerSteps, oneByOne, together, noteFor, type Step } from "../../planning/step";
+import { planShutdown } from "../../planning/stopping";
+import { noServerChanges, type Desired } from "../../planning/spec";
+import { defaultAuthorities } from "../../security/authorities";
+import { model } from "./model";
 import { changeInTurn, outage } from "./restarts";
-import { hostsOf, isHeld, nodesOf, outdatedOf, unsafe, type Case } from "./rules";
-import { answering, evidence, holdsData, isBegun, ups, type Sight, type Up } from "./sight";
+import { hostsOf, isHeld, nodesOf, outdatedOf, checkSafety, type Case } from "./rules";
+import {
+  answering,
+  describeMembers,
+  holdsData,
+  isBegun,
+  runningMembers,
+  type Status,
+  type RunningStatus,
+} from "./status";
 
-export type Do =
+export type Action =
   /** Waits until what an earlier run or a boot has begun there has ended. */
   | "wait"
   /** Brings the package to a member and checks it, while the database still runs. */
@@ -46,42 +54,42 @@ export type Do =
   | "verify";
 
 /** Pure: the steps from what is seen to a database on the wanted members. */
-export function plan(wanted: Wanted, seen: Record<string, Sight>): Step<Do>[] {
-  const situation = { ...situationOf(wanted, seen, model.afterServerReplaced), wanted };
-  const { counted } = situation;
+export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
+  const membership = { ...membershipOf(desired, observed, model.afterServerReplaced), wanted: desired };
+  const { counted } = membership;
   // What a tool has done so far, or a node that starts, is no state to plan from.
   const unsettled = namesWhere(answering(counted), ({ is, busy }) => busy === true || is === "starting");
-  if (unsettled.length > 0) return [...together("wait", unsettled), ...lookAgain(situation)];
-  if (wanted.state === "stopped") {
-    const isIn = ({ is }: Sight) => is === "up";
-    return rest({
-      members: wanted.members,
+  if (unsettled.length > 0) return [...together("wait", unsettled), ...lookAgain(membership)];
+  if (desired.state === "stopped") {
+    const isIn = ({ is }: Status) => is === "up";
+    return planShutdown({
+      members: desired.members,
       sights: counted,
-      evidence: evidence(counted),
+      evidence: describeMembers(counted),
       isIn,
       inOrder: (all) => [all],
     });
   }
-  const refusal = unsafe(situation);
+  const refusal = checkSafety(membership);
   if (refusal) throw refusal;
-  if (!isBegun(counted)) return create(situation);
-  const [up] = ups(counted);
-  return up ? change(situation, up) : startAll(situation);
+  if (!isBegun(counted)) return create(membership);
+  const [up] = runningMembers(counted);
+  return up ? change(membership, up) : startAll(membership);
 }
 
 /** Announces a look at the cluster, and what is due after that. */
-function lookAgain(situation: Case): Step<Do>[] {
-  const { wanted, staying, leaving, counted } = situation;
-  const { due = nothingDue } = wanted;
-  const runs = (name: string) => ups(staying).some(([other]) => other === name);
+function lookAgain(membership: Case): Step<Action>[] {
+  const { wanted: desired, staying, leaving, counted } = membership;
+  const { pending = noServerChanges } = desired;
+  const runs = (name: string) => runningMembers(staying).some(([other]) => other === name);
   return announced({
     verify: true,
     bootstrap: !isBegun(counted),
-    hold: wanted.state === "stopped" || (!isHeld(counted) && outdatedOf(situation).length > 0),
+    hold: desired.state === "stopped" || (!isHeld(counted) && outdatedOf(membership).length > 0),
     clean: answering(staying).some(([, { left }]) => left),
-    restart: ups(staying).some(([, { current, settings }]) => !current || settings !== undefined),
-    resize: Object.keys(due.resize).some(runs),
-    rebuild: Object.keys(due.rebuild).some(runs),
+    restart: runningMembers(staying).some(([, { current, settings }]) => !current || settings !== undefined),
+    resize: Object.keys(pending.resize).some(runs),
+    rebuild: Object.keys(pending.rebuild).some(runs),
     leave: leaving.length > 0,
   });
 }
@@ -90,24 +98,24 @@ function lookAgain(situation: Case): Step<Do>[] {
  * Gives servers of members that are down what is due, and all hosts their packages, volumes and files. `upgraded` get the
  * wanted release in place of another. The installer needs all hosts, also those that are to leave.
  */
-function prepare(situation: Case, upgraded: string[], out: string[]): Step<Do>[] {
-  const { wanted, counted, idle: down } = situation;
-  const { due = nothingDue } = wanted;
-  const hosts = hostsOf(situation.counted);
+function prepare(membership: Case, upgraded: string[], out: string[]): Step<Action>[] {
+  const { wanted: desired, counted, idle: down } = membership;
+  const { pending = noServerChanges } = desired;
+  const hosts = hostsOf(membership.counted);
   const guests = answering(counted).filter(
-    ([name, sight]) => wanted.members.includes(name) || hosts.includes(name) || holdsData(sight),
+    ([name, status]) => desired.members.includes(name) || hosts.includes(name) || holdsData(status),
   );
   const bare = namesWhere(guests, ({ installed, unheld }, name) => !installed || !!unheld || upgraded.includes(name));
   const isEnrolled = ({ enrolled, hosts: known = [] }: (typeof guests)[number][1], name: string) =>
     enrolled && known.includes(name) && ![...upgraded, ...out].includes(name);
   return [
-    ...idle("rebuild", down.toRebuild, due.rebuild),
-    ...idle("resize", down.toResize, due.resize),
-    ...together("install", bare).map((step) => ({ ...step, ...(upgraded.length > 0 && { words: wanted.version }) })),
+    ...offlineServerSteps("rebuild", down.toRebuild, pending.rebuild),
+    ...offlineServerSteps("resize", down.toResize, pending.resize),
+    ...together("install", bare).map((step) => ({ ...step, ...(upgraded.length > 0 && { note: desired.version }) })),
     ...together(
       "mount",
       namesWhere(guests, ({ mounted }) => !mounted),
-    ).map((step) => ({ ...step, ...told("volume", counted) })),
+    ).map((step) => ({ ...step, ...noteFor("volume", counted) })),
     ...together(
       "configure",
       namesWhere(guests, ({ configured }) => !configured),
@@ -115,7 +123,7 @@ function prepare(situation: Case, upgraded: string[], out: string[]): Step<Do>[]
     ...together("clean", out),
     ...together(
       "enrol",
-      namesWhere(guests, (sight, name) => !isEnrolled(sight, name)),
+      namesWhere(guests, (status, name) => !isEnrolled(status, name)),
     ),
   ];
 }
@@ -124,109 +132,110 @@ function prepare(situation: Case, upgraded: string[], out: string[]): Step<Do>[]
 const returned = ({ staying }: Case): string[] => namesWhere(answering(staying), ({ left }) => left);
 
 /** Creates the database. What a run that was cut has made of one is set aside: no client could log in to it. */
-function create(situation: Case): Step<Do>[] {
-  const { members } = situation.wanted;
-  const hosts = hostsOf(situation.counted);
+function create(membership: Case): Step<Action>[] {
+  const { members } = membership.wanted;
+  const hosts = hostsOf(membership.counted);
   return [
-    ...prepare(situation, outdatedOf(situation), returned(situation)),
+    ...prepare(membership, outdatedOf(membership), returned(membership)),
     { do: "bootstrap", on: members },
     { do: "secure", on: members.slice(0, 1) },
     ...oneByOne(
       "leave",
-      namesOf(situation.leaving).filter((name) => hosts.includes(name)),
+      namesOf(membership.leaving).filter((name) => hosts.includes(name)),
     ),
     { do: "verify", on: members },
   ];
 }
 
 /** Starts a database that is down, with all nodes that have data. What else it needs is seen once it runs. */
-function startAll(situation: Case): Step<Do>[] {
-  const { wanted, counted } = situation;
+function startAll(membership: Case): Step<Action>[] {
+  const { wanted: desired, counted } = membership;
   const nodes = nodesOf(counted);
-  const on = namesWhere(counted, (sight, name) => nodes.includes(name) && holdsData(sight));
-  const outdated = outdatedOf(situation);
-  const start: Step<Do> =
-    wanted.recovery && !isHeld(counted)
-      ? { do: "recover", on, words: "only if it starts no other way: commits after the last good epoch are given up" }
-      : { do: "start", on, what: "all" };
+  const on = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
+  const outdated = outdatedOf(membership);
+  const start: Step<Action> =
+    desired.recovery && !isHeld(counted)
+      ? { do: "recover", on, note: "only if it starts no other way: commits after the last good epoch are given up" }
+      : { do: "start", on, argument: "all" };
   // Only a database that was stopped in order gets another release, and new hosts would bring that.
-  if (outdated.length > 0 && !isHeld(counted)) return [start, ...lookAgain(situation)];
-  return [...prepare(situation, outdated, returned(situation)), start, ...lookAgain(situation)];
+  if (outdated.length > 0 && !isHeld(counted)) return [start, ...lookAgain(membership)];
+  return [...prepare(membership, outdated, returned(membership)), start, ...lookAgain(membership)];
 }
 
 /** Brings a database that runs to what is wanted. Vertica adds and removes nodes only while all are up: that comes first. */
-function change(situation: Case, [teller, view]: [string, Up]): Step<Do>[] {
-  const { wanted, staying, counted } = situation;
+function change(membership: Case, [teller, view]: [string, RunningStatus]): Step<Action>[] {
+  const { wanted: desired, staying, counted } = membership;
   const nodes = Object.keys(view.nodes);
-  const joining = wanted.members.filter((name) => !nodes.includes(name));
+  const joining = desired.members.filter((name) => !nodes.includes(name));
   const halfOut = joining.filter((name) => view.listed?.includes(name));
   if (halfOut.length > 0)
     return [
-      ...oneByOne("leave", halfOut).map((step) => ({ ...step, words: "it joins anew" })),
+      ...oneByOne("leave", halfOut).map((step) => ({ ...step, note: "it joins anew" })),
       ...announced({ clean: true, verify: true }),
     ];
 
   const out = namesWhere(
     answering(staying),
-    (sight, name) => joining.includes(name) && (sight.hasHadData || holdsData(sight)),
+    (status, name) => joining.includes(name) && (status.hasHadData || holdsData(status)),
   );
-  const lost = namesWhere(counted, (sight, name) => nodes.includes(name) && !holdsData(sight));
+  const lost = namesWhere(counted, (status, name) => nodes.includes(name) && !holdsData(status));
   const kSafety = view.kSafety?.is ?? (nodes.length < 3 ? 0 : 1);
   // New nodes need a certificate with their addresses at once. Those that leave keep theirs as long as they serve.
   const isAnyNew = joining.length + lost.length > 0;
-  const isAnyLeaving = nodes.some((name) => !wanted.members.includes(name));
-  const secure = together("secure", wanted.members.slice(0, 1)).map((step) => ({
+  const isAnyLeaving = nodes.some((name) => !desired.members.includes(name));
+  const secure = together("secure", desired.members.slice(0, 1)).map((step) => ({
     ...step,
-    ...told("passwords", counted),
+    ...noteFor("passwords", counted),
   }));
   const steps = [
-    ...bringUp(situation, nodes, out),
-    ...oneByOne("join", lost).map((step) => ({ ...step, words: "gets all rows from its buddies" })),
-    ...grow(situation, [teller, view], { joining, lost }),
-    ...secure.filter(() => isAnyNew || (!isAnyLeaving && isUnsecured(situation))),
-    ...changeInTurn(situation, [...nodes, ...joining], kSafety),
-    ...shrink(situation, [teller, view]),
+    ...bringUp(membership, nodes, out),
+    ...oneByOne("join", lost).map((step) => ({ ...step, note: "gets all rows from its buddies" })),
+    ...grow(membership, [teller, view], { joining, lost }),
+    ...secure.filter(() => isAnyNew || (!isAnyLeaving && isUnsecured(membership))),
+    ...changeInTurn(membership, [...nodes, ...joining], kSafety),
+    ...shrink(membership, [teller, view]),
     ...secure.filter(() => !isAnyNew && isAnyLeaving),
   ];
   const isUntidy = answering(staying).some(([, { held }]) => held);
-  return steps.length > 0 || isUntidy ? [...steps, { do: "verify", on: wanted.members }] : [];
+  return steps.length > 0 || isUntidy ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
-const isUnsecured = ({ wanted, staying }: Case): boolean =>
-  ups(staying).some(
-    ([, { secured, authorities = only }]) => !secured || authorities.join() !== (wanted.authorities ?? only).join(),
+const isUnsecured = ({ wanted: desired, staying }: Case): boolean =>
+  runningMembers(staying).some(
+    ([, { secured, authorities = defaultAuthorities }]) =>
+      !secured || authorities.join() !== (desired.authorities ?? defaultAuthorities).join(),
   );
 
 /** Prepares all hosts, and starts the nodes that are down. Another release comes to all at once. */
-function bringUp(situation: Case, nodes: string[], out: string[]): Step<Do>[] {
-  const { wanted, counted } = situation;
-  const down = namesWhere(counted, (sight, name) => nodes.includes(name) && sight.is === "down" && holdsData(sight));
-  const outdated = outdatedOf(situation);
+function bringUp(membership: Case, nodes: string[], out: string[]): Step<Action>[] {
+  const { wanted: desired, counted } = membership;
+  const down = namesWhere(counted, (status, name) => nodes.includes(name) && status.is === "down" && holdsData(status));
+  const outdated = outdatedOf(membership);
   if (!outdated.some((name) => nodes.includes(name)))
-    return [...prepare(situation, outdated, out), ...together("start", down)];
+    return [...prepare(membership, outdated, out), ...together("start", down)];
   return [
     ...together("start", down),
     ...together("fetch", outdated),
-    ...outage(nodes, `all have ${wanted.version}`),
-    ...prepare(situation, outdated, out),
-    { do: "start", on: nodes, what: "all" },
+    ...outage(nodes, `all have ${desired.version}`),
+    ...prepare(membership, outdated, out),
+    { do: "start", on: nodes, argument: "all" },
   ];
 }
 
 /** Adds the wanted nodes, and gives them their share of the rows. The licence comes first: it limits their number. */
 function grow(
   { staying, counted }: Case,
-  [teller, view]: [string, Up],
+  [teller, view]: [string, RunningStatus],
   { joining, lost }: Record<"joining" | "lost", string[]>,
-): Step<Do>[] {
+): Step<Action>[] {
   const on = [teller];
   const isAnyNew = joining.length + lost.length > 0;
   const unfilled = namesWhere(
     answering(staying),
     ({ hasHadData }, name) => !hasHadData || joining.includes(name) || view.ephemeral.includes(name),
   );
-  const isUntuned = ups(staying).some(([, { tuned }]) => !tuned);
-  const tune: Step<Do> = { do: "tune", on, ...told("settings", counted) };
+  const isUntuned = runningMembers(staying).some(([, { tuned }]) => !tuned);
+  const tune: Step<Action> = { do: "tune", on, ...noteFor("settings", counted) };
   return [
     isUntuned && tune,
     ...oneByOne("join", joining),
@@ -236,26 +245,26 @@ function grow(
 }
 
 /** Members that are no longer wanted hand over their rows, and leave. K-safety falls before that, and rises after it. */
-function shrink(situation: Case, [teller, view]: [string, Up]): Step<Do>[] {
-  const { wanted, leaving } = situation;
-  const hosts = hostsOf(situation.counted);
+function shrink(membership: Case, [teller, view]: [string, RunningStatus]): Step<Action>[] {
+  const { wanted: desired, leaving } = membership;
+  const hosts = hostsOf(membership.counted);
   const leavers = namesOf(leaving).filter((name) => name in view.nodes || hosts.includes(name));
   const { is = 0, wanted: to = is } = view.kSafety ?? {};
-  const protect = (isDue: boolean, on: string): Step<Do>[] =>
-    isDue ? [{ do: "protect", on: [on], words: `K-safety from ${is} to ${to}` }] : [];
+  const protect = (isDue: boolean, on: string): Step<Action>[] =>
+    isDue ? [{ do: "protect", on: [on], note: `K-safety from ${is} to ${to}` }] : [];
   return [
     ...protect(to < is, teller),
     ...together(
       "drain",
       leavers.filter((name) => name in view.nodes),
-    ).map((step) => ({ ...step, words: "their rows go to the others" })),
+    ).map((step) => ({ ...step, note: "their rows go to the others" })),
     ...oneByOne("leave", leavers),
-    ...protect(to > is, wanted.members[0]!),
+    ...protect(to > is, desired.members[0]!),
   ];
 }
 
 /** How many members may be away at a time, and why no more. */
-export const mayBeAway = (): { most: number; because: string } => ({
+export const disruptionLimit = (): { most: number; because: string } => ({
   most: 1,
   because: "with a node and its buddy away the database stops",
 });

@@ -6,7 +6,7 @@ import type { Guest } from "../../guest/guest";
 import { holdPackages, installPackages, sparePackages, spareUnit, versionOn } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import type { Step as Planned } from "../../planning/step";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import type { Options } from "./options";
 import {
   dataDirectory,
@@ -21,10 +21,10 @@ import {
   unit,
   type Vertica,
 } from "./places";
-import type { Do } from "./plan";
+import type { Action } from "./plan";
 
 /** What is done on one member. */
-export type Step = (cluster: Vertica, member: Member, step: Planned<Do>) => Promise<void>;
+export type ActionHandler = (cluster: Vertica, member: Member, step: Planned<Action>) => Promise<void>;
 
 const aptSeconds = 1800;
 
@@ -41,8 +41,8 @@ async function wrongPackage(guest: Guest, { version, sha256 }: Options): Promise
 }
 
 /** Brings the user's package to a member, and refuses another than the one that the arguments describe. */
-export const fetch: Step = async (cluster, { name }) => {
-  const { options } = cluster.want;
+export const fetch: ActionHandler = async (cluster, { name }) => {
+  const { options } = cluster.spec;
   const guest = await cluster.guest(name);
   await ended(guest, aptSeconds);
   if ((await wrongPackage(guest, options)) === undefined) return;
@@ -58,8 +58,8 @@ export const fetch: Step = async (cluster, { name }) => {
   );
 };
 
-export const install: Step = async (cluster, member, step) => {
-  const { version } = cluster.want.options;
+export const install: ActionHandler = async (cluster, member, step) => {
+  const { version } = cluster.spec.options;
   const guest = await cluster.guest(member.name);
   await sparePackages(guest, ["vertica"]);
   await spareUnit(guest, unit);
@@ -89,9 +89,9 @@ export const install: Step = async (cluster, member, step) => {
 export const makeRoom = (guest: Guest): Promise<string> =>
   guest.run(sh`[ -d ${dataPath} ] || install -d -o ${dba} -g ${dba} -m 750 ${dataPath}`);
 
-export const configure: Step = async (cluster, { name }) => {
+export const configure: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await makeRoom(guest);
   await guest.run(sh`mkdir -p ${folder}`);
-  await guest.write(optionsFile, optionsText(cluster.want.options));
+  await guest.write(optionsFile, optionsText(cluster.spec.options));
 };

@@ -3,7 +3,7 @@ import type { Guest } from "../../guest/guest";
 import { versionOn } from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import { reportIfHeld } from "../../member/report";
-import type { Member } from "../../planning/topology";
+import type { Member } from "../../planning/spec";
 import type { Reading, Report } from "../datastore";
 import { nodesBy, runsOn } from "./gates";
 import { databasePath, type Vertica } from "./places";
@@ -16,7 +16,7 @@ export async function report(cluster: Vertica, { name }: Member): Promise<Report
   const guest = await cluster.guest(name);
   const version = (await versionOn(guest, "vertica")).trim() || undefined;
   if (!(await runsOn(guest))) {
-    const held = await reportIfHeld(guest, { unit: "inactive", server: "Vertica", wanted: cluster.want.state });
+    const held = await reportIfHeld(guest, { unit: "inactive", server: "Vertica", wanted: cluster.spec.state });
     return {
       role: "down",
       state: "DOWN",

@@ -7,26 +7,36 @@ import {
   othersServe,
   type Rule,
 } from "../../member/rules";
-import { namesOf, namesWhere } from "../../member/sight";
-import type { Situation } from "../../member/situation";
-import type { Wanted } from "../../planning/topology";
+import { namesOf, namesWhere } from "../../member/status";
+import type { Membership } from "../../member/membership";
+import type { Desired } from "../../planning/spec";
 import { isOlder } from "../../planning/versions";
-import { nextAfter, seriesOf } from "./hops";
-import { answering, evidence, holdsData, isBegun, ups, type Prepared, type Sight, type Sights } from "./sight";
+import { nextAfter, seriesOf } from "./upgradePaths";
+import {
+  answering,
+  describeMembers,
+  holdsData,
+  isBegun,
+  runningMembers,
+  type Prepared,
+  type Status,
+  type Statuses,
+} from "./status";
 
-export type Case = Situation<Sight> & { wanted: Wanted };
+export type Case = Membership<Status> & { wanted: Desired };
 
 /** What admintools.conf says on each member. That of one which left is as it was then. */
-const confsOf = (sights: Sights): Prepared[] => answering(sights).flatMap(([, sight]) => (sight.left ? [] : [sight]));
+const confsOf = (statuses: Statuses): Prepared[] =>
+  answering(statuses).flatMap(([, status]) => (status.left ? [] : [status]));
 
-export const hostsOf = (sights: Sights): string[] => confsOf(sights).flatMap(({ hosts = [] }) => hosts);
+export const hostsOf = (statuses: Statuses): string[] => confsOf(statuses).flatMap(({ hosts = [] }) => hosts);
 
 /** The members that have a node of the database: as a node that is up says, else as admintools.conf or the volumes do. */
-export function nodesOf(sights: Sights): string[] {
-  const [up] = ups(sights);
+export function nodesOf(statuses: Statuses): string[] {
+  const [up] = runningMembers(statuses);
   if (up) return Object.keys(up[1].nodes);
-  const listed = confsOf(sights).flatMap((conf) => conf.listed ?? []);
-  return listed.length > 0 ? [...new Set(listed)] : namesWhere(sights, holdsData);
+  const listed = confsOf(statuses).flatMap((conf) => conf.listed ?? []);
+  return listed.length > 0 ? [...new Set(listed)] : namesWhere(statuses, holdsData);
 }
 
 /** The members that have another release installed than the wanted one. */
@@ -37,8 +47,8 @@ export const outdatedOf = ({ wanted: { version }, counted }: Case): string[] =>
   );
 
 /** Whether the database was stopped in order, and is kept so. */
-export const isHeld = (sights: Sights): boolean =>
-  ups(sights).length === 0 && answering(sights).some(([, { held }]) => held);
+export const isHeld = (statuses: Statuses): boolean =>
+  runningMembers(statuses).length === 0 && answering(statuses).some(([, { held }]) => held);
 
 const nobodyIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
   const hosts = hostsOf(counted);
@@ -67,14 +77,14 @@ const noStrangers: Rule<Case> = ({ counted }) => {
 
 const mostHaveData: Rule<Case> = ({ counted }) => {
   const nodes = nodesOf(counted);
-  const holders = namesWhere(counted, (sight, name) => nodes.includes(name) && holdsData(sight));
+  const holders = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
   return (
     isBegun(counted) &&
-    ups(counted).length === 0 &&
+    runningMembers(counted).length === 0 &&
     holders.length <= nodes.length / 2 &&
     new Refused(
       "a database starts only with more than half of its nodes",
-      evidence(counted),
+      describeMembers(counted),
       "attach the volumes that hold the data of the others. If they are lost, restore a backup in a new cluster",
     )
   );
@@ -84,9 +94,9 @@ const replacedHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted }) => 
   if (replace.length === 0) return undefined;
   const nodes = nodesOf(counted);
   const away = namesWhere(counted, ({ is }, name) => is !== "up" && nodes.includes(name) && !replace.includes(name));
-  if (away.length > 0) return othersServe(away, evidence(counted));
+  if (away.length > 0) return othersServe(away, describeMembers(counted));
   return (
-    (nodes.length < 3 || ups(counted).some(([, { kSafety }]) => kSafety?.is === 0)) &&
+    (nodes.length < 3 || runningMembers(counted).some(([, { kSafety }]) => kSafety?.is === 0)) &&
     new Refused(
       "a member's server is taken away only while other nodes have copies of its rows",
       `the database has ${nodes.length} nodes and a K-safety of 0`,
@@ -96,8 +106,8 @@ const replacedHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted }) => 
 };
 
 const versionFollows: Rule<Case> = ({ wanted: { version }, counted }) => {
-  const opened = answering(counted).flatMap(([, sight]) =>
-    holdsData(sight) ? (sight.writtenBy ?? (sight.release && seriesOf(sight.release)) ?? []) : [],
+  const opened = answering(counted).flatMap(([, status]) =>
+    holdsData(status) ? (status.writtenBy ?? (status.release && seriesOf(status.release)) ?? []) : [],
   );
   const to = version && seriesOf(version);
   const from = to && opened.find((series) => series !== to && nextAfter(series) !== to);
@@ -112,13 +122,13 @@ const versionFollows: Rule<Case> = ({ wanted: { version }, counted }) => {
 };
 
 /** Only the package of the wanted release is at hand, and all nodes have to run one. */
-const upgradedWhole: Rule<Case> = (situation) => {
-  const { counted } = situation;
-  if (outdatedOf(situation).length === 0 || isHeld(counted) || !isBegun(counted)) return undefined;
+const upgradedWhole: Rule<Case> = (membership) => {
+  const { counted } = membership;
+  if (outdatedOf(membership).length === 0 || isHeld(counted) || !isBegun(counted)) return undefined;
   const nodes = nodesOf(counted);
   const unready = namesWhere(
     answering(counted),
-    (sight, name) => nodes.includes(name) && !(sight.installed && sight.enrolled && holdsData(sight)),
+    (status, name) => nodes.includes(name) && !(status.installed && status.enrolled && holdsData(status)),
   );
   return (
     unready.length > 0 &&
@@ -131,9 +141,9 @@ const upgradedWhole: Rule<Case> = (situation) => {
 };
 
 const rules: Rule<Case>[] = [
-  (situation) => allAreSeen(situation, evidence),
-  ({ counted }) => noVolumeIsForeign(counted, evidence),
-  (situation) => noDataVanished(situation, evidence, namesOf(ups(situation.counted))),
+  (membership) => allAreSeen(membership, describeMembers),
+  ({ counted }) => noVolumeIsForeign(counted, describeMembers),
+  (membership) => noDataVanished(membership, describeMembers, namesOf(runningMembers(membership.counted))),
   nobodyIsForgotten,
   noStrangers,
   mostHaveData,
@@ -143,7 +153,7 @@ const rules: Rule<Case>[] = [
 ];
 
 /** What forbids any plan. */
-export const unsafe = (situation: Case): Refused | undefined => firstRefusal(rules, situation);
+export const checkSafety = (membership: Case): Refused | undefined => firstRefusal(rules, membership);
 
 /** Bytes, before rows move. */
 export interface Room {

@@ -29,8 +29,8 @@ const modes = { server: "ENABLE", data_channel: "VERIFY_CA" };
 const year = 365 * 24 * 60 * 60 * 1000;
 
 /** How the name of the wanted certificate begins. It is another with other authorities or members. */
-const prefixOf = ({ authority, want }: Vertica): string =>
-  `datastores_${sumOf(bundle(authority) + want.members.map(({ address }) => address).join()).slice(0, 12)}_`;
+const prefixOf = ({ authority, spec }: Vertica): string =>
+  `datastores_${sumOf(bundle(authority) + spec.members.map(({ address }) => address).join()).slice(0, 12)}_`;
 
 /** Whether both ends of TLS have the wanted certificate, and it stays valid for a year. */
 function isCertified(cluster: Vertica, { tls, certificates }: Told): boolean {
@@ -76,8 +76,8 @@ export async function secure(cluster: Vertica): Promise<void> {
 
 /** The statements by which all nodes change over to a new certificate. Vertica has one for all, and takes RSA keys only. */
 async function certifying(cluster: Vertica, { tls, certificates, keys }: Told): Promise<string[]> {
-  const { authority, want } = cluster;
-  const leaf = await newSharedLeaf(authority, want.owner.cluster, want.members);
+  const { authority, spec } = cluster;
+  const leaf = await newSharedLeaf(authority, spec.owner.cluster, spec.members);
   const name = prefixOf(cluster) + randomBytes(4).toString("hex");
   const authorities = each(authority).map(
     ({ certificate }) => [`datastores_ca_${sumOf(certificate).slice(0, 12)}`, certificate] as const,

@@ -3,20 +3,20 @@ import { take } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { traffic } from "../../guest/traffic";
 import { hold as holdVolume, release } from "../../guest/volume";
-import { once } from "../../member/cluster";
-import type { Member } from "../../planning/topology";
+import { once } from "../../member/runContext";
+import type { Member } from "../../planning/spec";
 import { evidenceOf, lastGoodEpoch, undecided } from "./epoch";
 import { gate, nodesBy, refuseIfNeeded, runsOn, tellerOf } from "./gates";
 import { initiatorOf } from "./hosts";
 import { database, noteOptions, type Vertica } from "./places";
-import type { Step } from "./prepare";
+import type { ActionHandler } from "./prepare";
 import { admintools, finish, patiently, stillSeconds, ToolFailed, toRest } from "./tools";
 
 /** Readies members for a start by Vertica's tools, as their unit does at a boot. */
 export async function beforeStart(cluster: Vertica, members: Member[]): Promise<void> {
   for (const member of members) {
     const guest = await cluster.guest(member.name);
-    await release(guest, cluster.want.owner, member);
+    await release(guest, cluster.spec.owner, member);
     await guest.run(`${take}; ${noteOptions}`);
   }
 }
@@ -25,7 +25,7 @@ export async function beforeStart(cluster: Vertica, members: Member[]): Promise<
 const settled = (cluster: Vertica, guest: Guest): Promise<void> =>
   eventually(
     `the node on ${guest.name} to be up, or down`,
-    { seconds: stillSeconds, say: guest.say, progress: () => traffic(guest) },
+    { seconds: stillSeconds, log: guest.log, progress: () => traffic(guest) },
     async () =>
       !(await runsOn(guest)) ||
       nodesBy(cluster, guest).then(
@@ -34,7 +34,7 @@ const settled = (cluster: Vertica, guest: Guest): Promise<void> =>
       ),
   );
 
-export const wait: Step = async (cluster, { name }) => {
+export const wait: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await toRest(guest, "end what an earlier run began");
   await settled(cluster, guest);
@@ -45,7 +45,7 @@ export async function startNode(cluster: Vertica, member: Member, more: string[]
   const own = await cluster.guest(member.name);
   await beforeStart(cluster, [member]);
   // Its boot may be about to start it.
-  await own.look("timeout 50 systemctl is-system-running --wait >/dev/null || true");
+  await own.probe("timeout 50 systemctl is-system-running --wait >/dev/null || true");
   await settled(cluster, own);
   if (await runsOn(own)) return;
   const words = admintools("restart_node", "-d", database, "-s", member.address, ...more, ...patiently);
@@ -68,17 +68,17 @@ export async function startDatabase(cluster: Vertica, members: Member[]): Promis
   }
 }
 
-export const start: Step = once(async (cluster, members, { what }) => {
+export const start: ActionHandler = once(async (cluster, members, { argument: what }) => {
   if (what !== "all") for (const member of members) await startNode(cluster, member);
   else if (!(await startDatabase(cluster, members))) throw undecided(await lastGoodEpoch(cluster, members));
 });
 
-export const recover: Step = once(async (cluster, members) => {
+export const recover: ActionHandler = once(async (cluster, members) => {
   if (await startDatabase(cluster, members)) return;
-  const seen = await lastGoodEpoch(cluster, members);
-  if (evidenceOf(seen) !== cluster.want.recovery?.evidence) throw undecided(seen);
-  const words = admintools("restart_db", "-d", database, "-e", String(seen.epoch), ...patiently);
-  await finish((await initiatorOf(cluster)).guest, `start the database from epoch ${seen.epoch}`, words);
+  const observed = await lastGoodEpoch(cluster, members);
+  if (evidenceOf(observed) !== cluster.spec.recovery?.evidence) throw undecided(observed);
+  const words = admintools("restart_db", "-d", database, "-e", String(observed.epoch), ...patiently);
+  await finish((await initiatorOf(cluster)).guest, `start the database from epoch ${observed.epoch}`, words);
 });
 
 /** Stops all nodes together. It ends the sessions of clients; what they have committed stays. */
@@ -88,13 +88,13 @@ export async function stopDatabase(cluster: Vertica): Promise<void> {
 }
 
 /** Stops the database, and then marks its members: no boot starts a node while all others are down. */
-export const hold: Step = once(async (cluster, members) => {
+export const hold: ActionHandler = once(async (cluster, members) => {
   const guests = await Promise.all(members.map(({ name }) => cluster.guest(name)));
   if ((await Promise.all(guests.map(runsOn))).includes(true)) {
     await gate(cluster);
     await stopDatabase(cluster);
   }
-  for (const [index, member] of members.entries()) await holdVolume(guests[index]!, cluster.want.owner, member);
+  for (const [index, member] of members.entries()) await holdVolume(guests[index]!, cluster.spec.owner, member);
 });
 
 /** Stops a node once all are up, and the database can do without it. */
@@ -105,23 +105,23 @@ async function stopInTurn(cluster: Vertica, { name, address }: Member): Promise<
   await finish(guest, "stop its node", admintools("stop_node", "-s", address));
   await eventually(
     `the node on ${name} to end`,
-    { seconds: stillSeconds, say: guest.say },
+    { seconds: stillSeconds, log: guest.log },
     async () => !(await runsOn(guest)) || "it still runs",
   );
 }
 
 /** Stops a node and starts it again: it then has its new parameters, or its new flavor. */
-export const restart: Step = async (cluster, member, step) => {
+export const restart: ActionHandler = async (cluster, member, step) => {
   await stopInTurn(cluster, member);
   if (step.do === "resize") await cluster.resize!(member);
   await startNode(cluster, member);
   await gate(cluster);
 };
 
-export const resize: Step = (cluster, member, step) =>
-  step.what === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
+export const resize: ActionHandler = (cluster, member, step) =>
+  step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
-export const rebuild: Step = async (cluster, member, { what }) => {
+export const rebuild: ActionHandler = async (cluster, member, { argument: what }) => {
   if (what !== "idle") await stopInTurn(cluster, member);
   await cluster.rebuild!(member);
 };

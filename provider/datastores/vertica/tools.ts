@@ -27,9 +27,9 @@ export class ToolFailed extends Error {
 
 /** Waits until no tool of ours works on a member, for as long as something moves. */
 export const toRest = (guest: Guest, what: string, progress = (): Promise<Progress> => traffic(guest)): Promise<void> =>
-  eventually(`${guest.name} to ${what}`, { seconds: stillSeconds, say: guest.say, progress }, async () =>
+  eventually(`${guest.name} to ${what}`, { seconds: stillSeconds, log: guest.log, progress }, async () =>
     (await isBusy(guest))
-      ? (await guest.look(sh`tail -n 1 ${log} 2>/dev/null || true`)).trim() || "it has begun"
+      ? (await guest.probe(sh`tail -n 1 ${log} 2>/dev/null || true`)).trim() || "it has begun"
       : true,
   );
 
@@ -48,7 +48,7 @@ export async function finish(
   await guest.run(sh`systemctl reset-failed ${job} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${job} --service-type=oneshot ${properties} ${words}`);
   await toRest(guest, what, progress);
-  if ((await stateOf(guest, job)) === "failed") throw new ToolFailed(what, guest, await guest.look(sh`cat ${log}`));
+  if ((await stateOf(guest, job)) === "failed") throw new ToolFailed(what, guest, await guest.probe(sh`cat ${log}`));
 }
 
 /** The words that call a tool of `admintools`. */

@@ -21,7 +21,7 @@ export async function ask<Key extends string>(
 ): Promise<Record<Key, string[][]>> {
   const keys = Object.keys(queries) as Key[];
   const tagged = keys.map((key) => queries[key].replace(/^SELECT /, `SELECT '${key}', `));
-  const rows = (await guest.look(terse, scriptOf(tagged))).split("\n").map((line) => line.split("\t"));
+  const rows = (await guest.probe(terse, scriptOf(tagged))).split("\n").map((line) => line.split("\t"));
   const rowsOf = (key: Key) => rows.flatMap(([tag, ...row]) => (tag === key ? [row] : []));
   return Object.fromEntries(keys.map((key) => [key, rowsOf(key)])) as Record<Key, string[][]>;
 }

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
 import { cloudsYaml } from "../../../devcloud";
-import { debianTree } from "../../../devcloud/tree";
+import { buildDebianRootfs } from "../../../devcloud/rootfs";
 
 /** OpenStack's own command line and tests, as Debian packages them: clients that nobody here wrote. */
 export class Clients {
@@ -16,7 +16,7 @@ export class Clients {
 
   static async ready(): Promise<Clients> {
     return new Clients(
-      await debianTree(
+      await buildDebianRootfs(
         {
           name: "clients",
           title: "OpenStack's clients",

@@ -7,7 +7,7 @@ import { newAuthority, newLeaf } from "../../../provider/security/certificates";
 import { credentials } from "../../../provider/cloud/credentials";
 import { OpenStack } from "../../../provider/cloud/openstack";
 import type { Settings } from "../../../provider/cloud/settings";
-import { pluginLogin } from "../../../tools/login";
+import { buildPluginLogin } from "../../../tools/login";
 import { Keystone } from "../../support/keystone";
 import { logins, type Login } from "../../support/logins";
 
@@ -57,7 +57,7 @@ describe("a login is that of the OpenStack plugin", function () {
   before(async function () {
     // Go builds the plugin's own code once.
     this.timeout(1_800_000);
-    plugin = await pluginLogin((line) => console.log(`    ${line}`));
+    plugin = await buildPluginLogin((line) => console.log(`    ${line}`));
     const authority = await newAuthority("cloud");
     const [server, client] = [
       await newLeaf(authority, "cloud", "127.0.0.1"),

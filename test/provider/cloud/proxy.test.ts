@@ -6,14 +6,14 @@ import { newAuthority, newLeaf } from "../../../provider/security/certificates";
 import type { Credentials } from "../../../provider/cloud/credentials";
 import { OpenStack } from "../../../provider/cloud/openstack";
 import { proxyOf } from "../../../provider/cloud/proxy";
-import { pluginLogin } from "../../../tools/login";
+import { buildPluginLogin } from "../../../tools/login";
 import { Keystone } from "../../support/keystone";
 
 describe("the proxy of an address is that of the OpenStack plugin", function () {
   let plugin: string;
   before(async function () {
     this.timeout(1_800_000);
-    plugin = await pluginLogin((line) => console.log(`    ${line}`));
+    plugin = await buildPluginLogin((line) => console.log(`    ${line}`));
   });
 
   // None of them is asked.

@@ -194,14 +194,14 @@ describe("a Redis member whose volume is made again, too", () => {
     volume: `volume-of-${name}`,
   }));
   const ran = predictionsOf(redis.model).assume(names, {});
-  const planned = (name: string, seen = ran, { replace = [name], unreached = [] as string[] } = {}) => {
+  const planned = (name: string, observed = ran, { replace = [name], unreached = [] as string[] } = {}) => {
     const document = {
       ...known,
       datastore: "redis",
       options: { vendor: "redis" },
       members,
       known: members,
-      seen,
+      seen: observed,
       unreached,
     };
     return forecast(

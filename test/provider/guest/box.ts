@@ -35,7 +35,7 @@ export class Box {
 
   /** A guest of the run `run`, without SSH between. */
   guest(run: string, said: string[] = []): Guest {
-    const look = async (command: string, input = "") =>
+    const probe = async (command: string, input = "") =>
       (
         await execa(
           ...this.inside("/bin/bash", "--norc", "-euo", "pipefail", "-c", command),
@@ -45,10 +45,10 @@ export class Box {
       ).stdout;
     return {
       name: "db-1",
-      look,
-      run: (command, input) => look(`${onlyUnder(run)}\n${command}`, input),
+      probe,
+      run: (command, input) => probe(`${onlyUnder(run)}\n${command}`, input),
       write: () => Promise.reject(new Error("not in a box")),
-      say: (line) => {
+      log: (line) => {
         said.push(line);
       },
     };

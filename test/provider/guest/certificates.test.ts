@@ -27,8 +27,8 @@ describe("a member's certificates", () => {
     const changed: string[] = [];
     const guest: Guest = {
       name: "db-1",
-      say: () => undefined,
-      look: async (command) =>
+      log: () => undefined,
+      probe: async (command) =>
         command.includes("s_client") ? (answers.shift() ?? "") : (files[/\w+\.pem/.exec(command)![0]] ?? ""),
       run: async (command) => {
         changed.push(command);
@@ -55,7 +55,7 @@ describe("a member's certificates", () => {
     const folder = mkdtempSync(join(tmpdir(), "certificates-"));
     const shell = async (command: string) => (await execa("bash", ["-ec", command])).stdout;
     const write = async (path: string, text: string) => writeFileSync(path, text);
-    const guest = { look: shell, run: shell, write } as never;
+    const guest = { probe: shell, run: shell, write } as never;
     const mend = async () =>
       (await writeCertificates(guest, self, { wanted: one, step: undefined }, { ...place, folder })).anew;
     const isKeyless = async () => (await shell(tellCertificates(folder, "/dev/null", ""))).includes("keyless=yes");

@@ -29,14 +29,14 @@ describe("connect", () => {
   });
 
   it("with its pin connects and says nothing", async () => {
-    equal(await (await at.reach(mine)).guest.look("echo in"), "in\n");
+    equal(await (await at.reach(mine)).guest.probe("echo in"), "in\n");
     deepEqual(at.said, []);
   });
 
   it("by a host key that is not the first that the machine shows asks for that one", async () => {
     const known = fingerprintOf(publicHalf(rsaKey).line);
     const { fingerprint, guest } = await at.reach(known);
-    deepEqual([fingerprint, await guest.look("echo in"), at.said], [known, "in\n", []]);
+    deepEqual([fingerprint, await guest.probe("echo in"), at.said], [known, "in\n", []]);
   });
 
   it("with another pin stops at once, says both keys and what to do, and logs in nowhere", async () => {
@@ -53,7 +53,7 @@ describe("connect", () => {
       type: "pkcs8",
       format: "pem",
     }) as string;
-    equal(await (await at.reach(undefined, { access: { user: "root", privateKey } })).guest.look("echo in"), "in\n");
+    equal(await (await at.reach(undefined, { access: { user: "root", privateKey } })).guest.probe("echo in"), "in\n");
     const call = at.reach(undefined, { access: { user: "root", privateKey: privateKey.slice(0, 70) } });
     ok((await seconds(call)) < 1);
     await rejects(call, {
@@ -65,7 +65,7 @@ describe("connect", () => {
   it("comes in by a former key where the present one is not let in yet, and says which it was", async () => {
     const stranger = { access: { user: "root", privateKey: newKey() } };
     const { guest, byFormer } = await at.reach(mine, { ...stranger, former: [newKey(), at.key] });
-    deepEqual([await guest.look("echo in"), byFormer], ["in\n", true]);
+    deepEqual([await guest.probe("echo in"), byFormer], ["in\n", true]);
     equal((await at.reach(mine, { former: [newKey()] })).byFormer, false);
     await rejects(
       at.reach(mine, { ...stranger, seconds: 1, former: [newKey()] }),
@@ -78,7 +78,7 @@ describe("connect", () => {
     const call = at.reach();
     await new Promise((resolve) => setTimeout(resolve, 400));
     await at.listen();
-    equal(await (await call).guest.look("echo up"), "up\n");
+    equal(await (await call).guest.probe("echo up"), "up\n");
   });
 
   it("gives a guest that never answers its time, and says what it last saw", async () => {
@@ -131,14 +131,14 @@ describe("connect", () => {
         ...at.session,
         seconds: () => 1,
         access: { ...at.session.access, ...access },
-        say: (name, line) => {
+        log: (name, line) => {
           at.said.push(`${name}: ${line}`);
         },
       });
 
     it("are dialled once each, whoever asks", async () => {
       const all = guests();
-      await Promise.all([all.reach("db-1"), all.reach("db-1"), all.reach("db-1").then((guest) => guest.look("true"))]);
+      await Promise.all([all.reach("db-1"), all.reach("db-1"), all.reach("db-1").then((guest) => guest.probe("true"))]);
       await all.reach("db-1");
       equal(at.sshd.connections.length, 1);
       await all.close();
@@ -199,7 +199,7 @@ describe("connect", () => {
         const results = await Promise.all(
           both.map(({ name }) =>
             all.reach(name).then(
-              (guest) => guest.look("echo in"),
+              (guest) => guest.probe("echo in"),
               (error: Error) => error.message,
             ),
           ),
@@ -291,7 +291,7 @@ describe("connect", () => {
         await eventually("a tunnel", { seconds: 5, every: 5 }, async () => bastion.forwarded.length > 1 || "none");
         bastion.cut();
         bastion.forwardTo = undefined;
-        equal(await (await booted).look("echo in"), "in\n");
+        equal(await (await booted).probe("echo in"), "in\n");
         deepEqual([bastion.connections.length, at.said.filter((line) => line.startsWith("bastion: ")).length], [2, 1]);
         await all.close();
       });

@@ -25,9 +25,9 @@ describe("the guard of a datastore's unit", () => {
     const written: [string, string][] = [];
     const guest: Guest = {
       name: "db-1",
-      look: () => Promise.resolve(""),
+      probe: () => Promise.resolve(""),
       run: () => Promise.resolve(""),
-      say: () => undefined,
+      log: () => undefined,
       write: (path, content) => Promise.resolve(written.push([path, content]) > 0),
     };
     await guardUnit(guest, "db.service", {

@@ -24,7 +24,7 @@ describe("keys on a guest", () => {
     const inHome = (command: string) => `getent() { echo "root:x:0:0:root:${home}:/bin/bash"; }; ${command}`;
     guest = {
       ...its,
-      look: (command, input) => its.look(inHome(command), input),
+      probe: (command, input) => its.probe(inHome(command), input),
       run: (command, input) => its.run(inHome(command), input),
       write: async (path, content, { mode = "", owner = "" } = {}) => {
         written.push(`${mode} ${owner}`);

@@ -39,7 +39,7 @@ describe("lease", () => {
     await rejects(first.run("true"), /this run no longer holds the lease/);
     await lease([first], "run-1", "shop/test: create 3 members");
     equal(await first.run("echo done"), "done\n");
-    equal(await second.look("echo seen"), "seen\n");
+    equal(await second.probe("echo seen"), "seen\n");
     await rejects(second.run("touch /run/changed"), /this run no longer holds the lease/);
     deepEqual(readdirSync(`${box.folder}/run`), ["datastores"]);
   });
@@ -144,7 +144,7 @@ describe("lease", () => {
     const named = (name: string) => ({
       ...box.guest("run-1"),
       name,
-      look: async () => {
+      probe: async () => {
         asked.push(name);
         held[name] = (held[name] ?? 0) - 1;
         if (held[name] < -100) throw new Error(`${name} is gone`);
@@ -185,7 +185,7 @@ describe("lease", () => {
           first,
           {
             ...second,
-            look: () =>
+            probe: () =>
               new Promise<string>((resolve) => {
                 answer = resolve;
               }),

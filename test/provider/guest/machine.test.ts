@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
-import { needs } from "../../../provider/datastores/galera/machine";
+import { needs } from "../../../provider/datastores/galera/requirements";
 import type { Guest } from "../../../provider/guest/guest";
 import { lookAtMachine, type Asked } from "../../../provider/guest/machine";
 import { assignments, sh } from "../../../provider/guest/shell";
@@ -38,14 +38,14 @@ describe("a look at a machine, in a real shell", function () {
   };
   const galera = needs({ vendor: "mariadb", configuration: {} });
   /** `before` is done in the guest, on a network of its own, before it is looked at. */
-  const look = async (asked: Partial<Asked> = {}, before = "") => {
+  const probe = async (asked: Partial<Asked> = {}, before = "") => {
     const guest: Guest = {
       ...box.guest("run-1"),
-      look: async (text) => {
+      probe: async (text) => {
         command = text;
         return (told = await box
           .guest("run-1")
-          .look(before === "" ? text : sh`unshare --net /bin/bash -euo pipefail -c ${`${before}\n${text}`}`));
+          .probe(before === "" ? text : sh`unshare --net /bin/bash -euo pipefail -c ${`${before}\n${text}`}`));
       },
     };
     return lookAtMachine(guest, {
@@ -72,11 +72,11 @@ Unattended-Upgrade::Package-Blacklist:: "mariadb-";
 END`,
       "dpkg-query": "printf 'ii mysql-server 8.0.36-1\\nun mysql-server-5.7 \\nii mysql-server-8.0 8.0.36-1\\n'",
     });
-    const sight = await look({ others: [{ name: "localhost", address: "127.0.0.1", ports: [9] }] });
+    const status = await probe({ others: [{ name: "localhost", address: "127.0.0.1", ports: [9] }] });
     deepEqual(
       Object.keys(assignments(told)).sort(),
       Object.keys(assignments(answer(command, "db-1")))
-        .filter((key) => key !== "xfs" || sight.xfs !== undefined)
+        .filter((key) => key !== "xfs" || status.xfs !== undefined)
         .sort(),
     );
     const {
@@ -93,7 +93,7 @@ END`,
       cut,
       names,
       calls,
-    } = sight;
+    } = status;
     deepEqual(
       { state, failed, timeService, synchronised },
       { state: "degraded", failed: ["srv.mount"], timeService: true, synchronised: false },
@@ -111,14 +111,14 @@ END`,
   });
 
   it("tells the clock as no further from ours than it is", async () => {
-    const { ahead: [least, most] = [NaN, NaN] } = await look();
+    const { ahead: [least, most] = [NaN, NaN] } = await probe();
     ok(least <= 1 && most >= -1, `${least} to ${most}`);
   });
 
   it("ends soon where a resolver hangs, and says so", async () => {
     programs({ getent: "sleep 60" });
     const began = Date.now();
-    const { resolver, names } = await look({ others: [{ name: "db-2", address: "127.0.0.1", ports: [] }] });
+    const { resolver, names } = await probe({ others: [{ name: "db-2", address: "127.0.0.1", ports: [] }] });
     ok(Date.now() - began < 8_000, `${Date.now() - began} ms`);
     deepEqual({ resolver, names }, { resolver: "hangs", names: { "db-2": [] } });
   });
@@ -133,7 +133,7 @@ END`,
       ),
     );
     const began = Date.now();
-    const { resolver, state, rivals, listeners, memory } = await look({
+    const { resolver, state, rivals, listeners, memory } = await probe({
       others: [{ name: "db-2", address: "127.0.0.1", ports: [9] }],
     });
     ok(Date.now() - began < 15_000, `${Date.now() - began} ms`);
@@ -149,7 +149,7 @@ END`,
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
     try {
-      const { listeners, calls } = await look({
+      const { listeners, calls } = await probe({
         needs: { ...galera, ports: { clients: [port], members: [] } },
         others: [{ name: "db-2", address: "127.0.0.1", ports: [port, 9] }],
       });
@@ -163,7 +163,7 @@ END`,
   it("tells which way gives no answer, and the size of packets on the member's own link", async () => {
     const quiet = `ip link add near type veth peer name far; ip link set near mtu 1450 up; ip link set far up
 ip address add 198.51.100.1/24 dev near; ip neighbour add 198.51.100.2 lladdr 02:00:00:00:00:02 dev near nud permanent`;
-    const { calls, mtu, cut } = await look(
+    const { calls, mtu, cut } = await probe(
       {
         member: { ...member("db-1"), address: "198.51.100.1" },
         others: [
@@ -182,7 +182,7 @@ ip address add 198.51.100.1/24 dev near; ip neighbour add 198.51.100.2 lladdr 02
   it("tells who holds apt", async () => {
     const held = `mkdir -p /run/fake; touch /run/fake/lock-frontend; mount --bind /run/fake /var/lib/dpkg
 echo "1: POSIX  ADVISORY  WRITE $$ 00:29:$(stat -c %i /run/fake/lock-frontend) 0 EOF" >/run/locks; mount --bind /run/locks /proc/locks`;
-    const { apter } = await look({}, held);
+    const { apter } = await probe({}, held);
     equal(apter?.who, `bash (pid ${/\(pid (\d+)\)/.exec(apter?.who ?? "")?.[1]})`);
     ok(apter!.seconds < 60);
   });

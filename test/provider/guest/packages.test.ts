@@ -3,9 +3,9 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { mariadb } from "../../../provider/datastores/galera/vendor";
-import { needs } from "../../../provider/datastores/galera/machine";
-import { ofAll, type Machine } from "../../../provider/member/demands";
+import { mariadb } from "../../../provider/datastores/galera/vendors/vendor";
+import { needs } from "../../../provider/datastores/galera/requirements";
+import { ofAll, type Machine } from "../../../provider/member/preflight";
 import type { Guest } from "../../../provider/guest/guest";
 import {
   holdPackages,
@@ -102,8 +102,8 @@ describe("what is fetched for an installation", () => {
     let script = "";
     const guest = {
       name: "db-1",
-      say: () => undefined,
-      look: async (asked: string) => (asked.includes("ActiveState") ? "inactive" : "mariadb-server"),
+      log: () => undefined,
+      probe: async (asked: string) => (asked.includes("ActiveState") ? "inactive" : "mariadb-server"),
       run: async (told: string) => {
         script += told;
         return "";

@@ -6,7 +6,7 @@ describe("settings of a server that was to answer nobody", () => {
   const took = async (told: Promise<boolean>): Promise<[took: boolean, words: string]> => {
     let words = "";
     const guest = {
-      say: (line: string) => {
+      log: (line: string) => {
         words = line;
       },
     } as Guest;

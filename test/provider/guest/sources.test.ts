@@ -5,7 +5,7 @@ describe("a package source", () => {
   it("counts only for what its key has signed, in each of its lines", async () => {
     const files = new Map<string, string>();
     const write = async (path: string, text: string) => Boolean(files.set(path, text));
-    const guest = { name: "db-1", say: () => undefined, look: async () => "", run: async () => "", write };
+    const guest = { name: "db-1", log: () => undefined, probe: async () => "", run: async () => "", write };
     const source = "deb https://a.example one main\n  deb [arch=amd64] https://b.example two main";
     await addSource(guest, { source, key: "a key" });
     equal(

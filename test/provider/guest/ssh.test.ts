@@ -32,66 +32,66 @@ describe("ssh", () => {
 
     it("answer all looks from one process, also those that come at the same time", async () => {
       const it = await guest();
-      equal(await it.look(counting, "ä\n", keep), "1 ä\n");
-      equal(await it.look(counting, "b\n", keep), "2 b\n");
-      deepEqual(await Promise.all(["c\n", "d\n"].map((line) => it.look(counting, line, keep))), ["3 c\n", "4 d\n"]);
+      equal(await it.probe(counting, "ä\n", keep), "1 ä\n");
+      equal(await it.probe(counting, "b\n", keep), "2 b\n");
+      deepEqual(await Promise.all(["c\n", "d\n"].map((line) => it.probe(counting, line, keep))), ["3 c\n", "4 d\n"]);
     });
 
     it("fail like others, without secrets, and start again for the next look", async () => {
       const it = await guest();
-      await rejects(it.look(counting, "fail\n", keep), /exit code 3\): \[secret\]/);
-      equal(await it.look(counting, "a\n", keep), "1 a\n");
+      await rejects(it.probe(counting, "fail\n", keep), /exit code 3\): \[secret\]/);
+      equal(await it.probe(counting, "a\n", keep), "1 a\n");
     });
 
     it("give no look the answer to another", async () => {
       const it = await guest();
       const twice = `while read -r line; do printf '%s\\n' "$line" unasked; done`;
-      equal(await it.look(twice, "a\n", keep), "a\n");
+      equal(await it.probe(twice, "a\n", keep), "a\n");
       await sleep(200);
-      equal(await it.look(twice, "b\n", keep), "b\n");
+      equal(await it.probe(twice, "b\n", keep), "b\n");
     });
 
     it("give up on an answer after a minute, and start again for the next look", async () => {
       const it = await guest();
       const slow = `while read -r line; do [ "$line" != slow ] || sleep 2; echo "$line"; done`;
       await rejects(
-        fast(() => it.look(slow, "slow\n", keep)),
+        fast(() => it.probe(slow, "slow\n", keep)),
         /it did not end within 60 s$/,
       );
-      equal(await it.look(slow, "a\n", keep), "a\n");
+      equal(await it.probe(slow, "a\n", keep), "a\n");
     });
 
     it("end with their connection, and fail after it", async () => {
       const { guest: it, close } = await at.reach();
       const command = `${counting} # touch ${at.box.folder}/never`;
-      await it.look(command, "a\n", keep);
+      await it.probe(command, "a\n", keep);
       ok(await leftIn(at.box.folder));
       close();
       for (let tries = 0; tries < 50 && (await leftIn(at.box.folder)); tries++) await sleep(100);
       equal(await leftIn(at.box.folder), false);
-      await rejects(it.look(command, "b\n", keep), /the connection was lost/);
+      await rejects(it.probe(command, "b\n", keep), /the connection was lost/);
     });
   });
 
   describe("commands", () => {
     it("give back their output as it was, blanks, many bytes and all", async () => {
       const it = await guest();
-      equal(await it.look("printf '  a\\n\\nb \\n'"), "  a\n\nb \n");
-      equal(await it.look("for i in $(seq 20000); do printf 'ä€😀'; done"), "ä€😀".repeat(20_000));
+      equal(await it.probe("printf '  a\\n\\nb \\n'"), "  a\n\nb \n");
+      equal(await it.probe("for i in $(seq 20000); do printf 'ä€😀'; done"), "ä€😀".repeat(20_000));
     });
 
     it("run in bash, and end at the first error, also of an unset variable or inside a pipe", async () => {
       const it = await guest();
-      equal(await it.look("[[ a == a ]] && echo $BASH | sed 's,.*/,,'"), "bash\n");
+      equal(await it.probe("[[ a == a ]] && echo $BASH | sed 's,.*/,,'"), "bash\n");
       for (const command of ["false; echo on", "echo $unset", "false | cat"])
-        await rejects(it.look(command), { name: "CommandFailed" }, command);
+        await rejects(it.probe(command), { name: "CommandFailed" }, command);
     });
 
     it("get their stdin whole, and it is in no command", async () => {
       const it = await guest();
       const secret = `${"x".repeat(2_000_000)} 'é" $s3cr3t \\ \n`;
-      equal(await it.look("cat", secret), secret);
-      equal(await it.look("cat; ps -eo args | grep -c [s]3cr3t-in-argv || true", ""), "0\n");
+      equal(await it.probe("cat", secret), secret);
+      equal(await it.probe("cat; ps -eo args | grep -c [s]3cr3t-in-argv || true", ""), "0\n");
       ok(at.sshd.commands.every((command) => !command.includes("s3cr3t") || command.includes("[s]3cr3t")));
     });
 
@@ -119,7 +119,7 @@ describe("ssh", () => {
     it("go out as soon as they are written: the kernel holds back none of their packets", async () => {
       const asked = mock.method(Socket.prototype, "setNoDelay");
       try {
-        equal(await (await guest()).look("echo done"), "done\n");
+        equal(await (await guest()).probe("echo done"), "done\n");
         deepEqual(
           asked.mock.calls.map(({ arguments: [noDelay], this: socket }) => [noDelay, (socket as Socket).remoteAddress]),
           [[true, at.address]],
@@ -129,10 +129,10 @@ describe("ssh", () => {
       }
     });
 
-    it("without stdin see its end at once", async () => equal(await (await guest()).look("wc -c"), "0\n"));
+    it("without stdin see its end at once", async () => equal(await (await guest()).probe("wc -c"), "0\n"));
 
     it("that fail say where, what, the exit code and the end of the errors", async () => {
-      await rejects((await guest()).look("echo one >&2; echo two >&2; exit 7"), {
+      await rejects((await guest()).probe("echo one >&2; echo two >&2; exit 7"), {
         name: "CommandFailed",
         code: 7,
         message: "db-1: `echo one >&2; echo two >&2; exit 7` failed (exit code 7): one | two",
@@ -141,7 +141,7 @@ describe("ssh", () => {
 
     it("that fail show no secret: not in the command, not in the errors, not in the kept ones", async () => {
       await rejects(
-        (await guest()).look("echo 's3cr3t and line one\nline two' >&2; exit 1 # s3cr3t"),
+        (await guest()).probe("echo 's3cr3t and line one\nline two' >&2; exit 1 # s3cr3t"),
         (error: CommandFailed) => {
           for (const text of [error.message, error.stderr, error.stack!])
             ok(!text.includes("s3cr3t") && !text.includes("line two"), text);
@@ -166,27 +166,27 @@ describe("ssh", () => {
 
     it("go through sudo unless the user is root, and read no start-up file, which might print", async () => {
       const it = await guest({ access: { ...at.session.access, user: "debian" } });
-      await it.look("true").catch(() => undefined);
+      await it.probe("true").catch(() => undefined);
       match(at.sshd.commands[0]!, /^sudo -n timeout 60 \/bin\/bash --norc -euo pipefail -c true$/);
     });
 
     it("whose connection is cut say so", async () => {
       const it = await guest();
-      const slow = it.look("sleep 30");
+      const slow = it.probe("sleep 30");
       setTimeout(() => at.sshd.cut(), 300);
       await rejects(slow, {
         name: "CommandFailed",
         code: null,
         message: /^db-1: `sleep 30` failed \(the connection was lost\)/,
       });
-      await rejects(it.look("true"), { name: "CommandFailed", code: null, message: /the connection was lost/ });
+      await rejects(it.probe("true"), { name: "CommandFailed", code: null, message: /the connection was lost/ });
     });
 
     it("that nothing ends on their guest are given up with it, half a minute after their time", async () => {
       const it = await guest();
       const began = performance.now();
       await fast(() =>
-        rejects(it.look("trap '' TERM; sleep 20"), {
+        rejects(it.probe("trap '' TERM; sleep 20"), {
           name: "CommandFailed",
           code: null,
           message: /\(the connection was lost\): .*it did not end within 60 s$/,
@@ -197,10 +197,10 @@ describe("ssh", () => {
 
     it("say so too when the connection was cut between two of them, which harms nobody else", async () => {
       const it = await guest();
-      await it.look("true");
+      await it.probe("true");
       at.sshd.cut();
       await sleep(100);
-      await rejects(it.look("true"), { name: "CommandFailed", code: null, message: /the connection was lost/ });
+      await rejects(it.probe("true"), { name: "CommandFailed", code: null, message: /the connection was lost/ });
     });
   });
 

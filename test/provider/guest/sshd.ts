@@ -104,7 +104,7 @@ export class Reachable {
         seconds: 5,
         access: { user: "root", privateKey: key },
         secrets: [],
-        say: (line) => {
+        log: (line) => {
           this.said.push(line);
         },
       };

@@ -4,7 +4,7 @@ import type { Guest } from "../../../provider/guest/guest";
 import { traffic } from "../../../provider/guest/traffic";
 
 describe("what goes over a data volume", () => {
-  const guest = (look: (command: string) => Promise<string>) => ({ look }) as unknown as Guest;
+  const guest = (probe: (command: string) => Promise<string>) => ({ probe }) as unknown as Guest;
 
   it("is counted in steps, of reads and writes together", async () => {
     const answers = async (sectorsRead: number, sectorsWritten: number) =>
@@ -18,12 +18,12 @@ describe("what goes over a data volume", () => {
   });
 
   it("is what this machine's kernel counts of a disk", async () => {
-    const seen = await traffic(
+    const observed = await traffic(
       guest(
         async (command) =>
           (await execa("bash", ["-euo", "pipefail", "-c", command.replace("/var/lib/datastore", "/")])).stdout,
       ),
     );
-    ok(Object.values(seen).every((mib) => mib >= 0));
+    ok(Object.values(observed).every((mib) => mib >= 0));
   });
 });

@@ -9,8 +9,8 @@ describe("the usage of a volume", () => {
     name: "db-1",
     run: () => Promise.resolve(""),
     write: () => Promise.resolve(true),
-    say: () => undefined,
-    look: async (command) =>
+    log: () => undefined,
+    probe: async (command) =>
       (
         await withPrivateMounts([
           "/bin/bash",

@@ -9,15 +9,15 @@ describe("a mount", () => {
     const done: string[] = [];
     const guest = {
       name: "db-1",
-      say: () => undefined,
-      look: async () => "TYPE=xfs\nUUID=c0ffee\nmounted=no\nfiles=2\nmarker={}\n---\n",
+      log: () => undefined,
+      probe: async () => "TYPE=xfs\nUUID=c0ffee\nmounted=no\nfiles=2\nmarker={}\n---\n",
       run: async (command: string) => {
         done.push(command);
         return "";
       },
       write: async (path: string) => done.push(path) > 0,
     };
-    await rejects(mountVolume(guest, cluster([], {}, async () => guest).want.owner, member("db-1")), {
+    await rejects(mountVolume(guest, cluster([], {}, async () => guest).spec.owner, member("db-1")), {
       name: "Refused",
       message:
         /Seen: the volume volume-of-db-1\S* of db-1: its marker, \.datastore\.json at its root, does not name its .*\. Way forward: mend its marker if that is what is wrong; else empty the volume/,
@@ -43,9 +43,9 @@ describe("a mount", () => {
     });
     const guest: Guest = {
       name: "db-1",
-      say: () => undefined,
+      log: () => undefined,
       write: async () => false,
-      look: async (command) =>
+      probe: async (command) =>
         command.includes("\nblockdev")
           ? `${size()}\n`
           : `TYPE=xfs\nUUID=c0ffee\nmounted=yes\ndevice=${size()}\nblocks=${blocks === "unknown" ? "" : `4096*${blocks}`}\nfiles=2\nmarker=${marker}\n---\n`,
@@ -54,7 +54,7 @@ describe("a mount", () => {
         return "";
       },
     };
-    return { guest, done, owner: cluster(["db-1"], {}, async () => guest).want.owner };
+    return { guest, done, owner: cluster(["db-1"], {}, async () => guest).spec.owner };
   };
   const GiB = 2 ** 18;
 
@@ -70,8 +70,8 @@ describe("a mount", () => {
   ] as const)
     it(`is ${ready ? "done" : "to be done"} of ${what}`, async () => {
       const { guest, owner } = grown(gib, blocks);
-      const [sight] = await lookAtVolume(guest, owner, member("db-1"), ":");
-      equal(isReady(sight, wanted), ready);
+      const [status] = await lookAtVolume(guest, owner, member("db-1"), ":");
+      equal(isReady(status, wanted), ready);
     });
 
   it("lets the file system grow once the guest sees that its volume did, and not before", () =>

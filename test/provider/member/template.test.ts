@@ -1,14 +1,14 @@
 import { deepEqual, doesNotMatch, equal, match, throws } from "node:assert/strict";
 import { join } from "node:path";
 import fc from "fast-check";
-import { hostsText, optionsText } from "../../../provider/datastores/galera/configuration";
+import { hostsText, optionsText } from "../../../provider/datastores/galera/settings/configuration";
 import { cnf, word } from "../../../provider/member/template";
 import { golden } from "../../support/goldens";
 import { cluster, member } from "../../support/cluster";
 
 const three = ["db-1", "db-2", "db-3"];
-const want = (configuration: Record<string, string | number | boolean> = {}) =>
-  cluster(three, { configuration }, () => Promise.reject(new Error("no guest"))).want;
+const spec = (configuration: Record<string, string | number | boolean> = {}) =>
+  cluster(three, { configuration }, () => Promise.reject(new Error("no guest"))).spec;
 const authority = { certificate: "a certificate" };
 const nasty = "a\"b\\c&d'e#f;g\nwsrep_on=OFF\n[client]";
 
@@ -44,7 +44,7 @@ describe("template", () => {
   it("a member's options file", () =>
     golden(
       join(__dirname, "../datastores/galera/datastore.cnf"),
-      optionsText(want({ max_connections: 500, "slow-query-log": true }), member("db-2"), authority),
+      optionsText(spec({ max_connections: 500, "slow-query-log": true }), member("db-2"), authority),
     ));
 
   it("no string of the user adds a line or a section to the options file", () => {
@@ -53,34 +53,34 @@ describe("template", () => {
         .split("\n")
         .filter((line) => line.trim() !== "")
         .map((line) => line.replace(/\s*=.*/, ""));
-    const nastyWant = { ...want({ init_connect: nasty }), owner: { project: nasty, stack: nasty, cluster: nasty } };
+    const nastyWant = { ...spec({ init_connect: nasty }), owner: { project: nasty, stack: nasty, cluster: nasty } };
     const nastyMember = { ...member("db-2"), name: nasty };
     deepEqual(
       shape(optionsText(nastyWant, nastyMember, authority)),
-      shape(optionsText(want({ init_connect: "" }), member("db-2"), authority)),
+      shape(optionsText(spec({ init_connect: "" }), member("db-2"), authority)),
     );
   });
 
   it("what the user sets comes after what is set for him, so that it holds", () => {
-    const text = optionsText(want({ innodb_flush_log_at_trx_commit: 2 }), member("db-1"), authority);
+    const text = optionsText(spec({ innodb_flush_log_at_trx_commit: 2 }), member("db-1"), authority);
     match(text, /innodb_flush_log_at_trx_commit = 1\n[^]*\ninnodb_flush_log_at_trx_commit = "2"\n[^]*\[sst\]/);
   });
 
   it("each member is told all members", () => {
     match(
-      optionsText(want(), member("db-1"), authority),
+      optionsText(spec(), member("db-1"), authority),
       /wsrep_cluster_address = "gcomm:\/\/198\.18\.0\.11,198\.18\.0\.12,198\.18\.0\.13"/,
     );
-    match(hostsText(want()), /^198\.18\.0\.11 db-1\n198\.18\.0\.12 db-2\n198\.18\.0\.13 db-3$/m);
+    match(hostsText(spec()), /^198\.18\.0\.11 db-1\n198\.18\.0\.12 db-2\n198\.18\.0\.13 db-3$/m);
   });
 
   it("a hosts file holds no name that is more than a name", () => {
     throws(
-      () => hostsText({ ...want(), members: [{ ...member("db-1"), name: "db-1 localhost\n1.2.3.4 evil" }] }),
+      () => hostsText({ ...spec(), members: [{ ...member("db-1"), name: "db-1 localhost\n1.2.3.4 evil" }] }),
       /not a plain word/,
     );
   });
 
   it("nothing that was written starts a cluster", () =>
-    doesNotMatch(optionsText(want(), member("db-1"), authority), /new.cluster|gcomm:\/\/"/));
+    doesNotMatch(optionsText(spec(), member("db-1"), authority), /new.cluster|gcomm:\/\/"/));
 });

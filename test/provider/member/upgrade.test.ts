@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import type { Cluster } from "../../../provider/member/cluster";
-import type { Member } from "../../../provider/planning/topology";
+import type { RunContext } from "../../../provider/member/runContext";
+import type { Member } from "../../../provider/planning/spec";
 import { fetchUpgrade, isUpgraded } from "../../../provider/member/upgrade";
 
 const own = { server: { name: "cassandra", title: "Cassandra" }, families: ["cassandra"], unit: "cassandra.service" };
@@ -14,8 +14,8 @@ function clusterOf({ upgradeTrigger, fails = "", offered = "5.0.9", source }: Re
   const options = { upgradeTrigger, packages: source && { source, key: "BEGIN PGP PUBLIC KEY BLOCK" } };
   const guest = {
     name: member.name,
-    say: () => undefined,
-    look: async (command: string) => {
+    log: () => undefined,
+    probe: async (command: string) => {
       if (command.includes("ActiveState")) return "inactive";
       if (command.includes("apt-cache policy")) return `${offered}\n`;
       if (command.includes("Version}")) return "5.0.8\n";
@@ -35,7 +35,7 @@ function clusterOf({ upgradeTrigger, fails = "", offered = "5.0.9", source }: Re
       return "";
     },
   };
-  const cluster = { want: { options }, guest: async () => guest } as unknown as Cluster;
+  const cluster = { spec: { options }, guest: async () => guest } as unknown as RunContext;
   return { cluster, options, ran, files, written };
 }
 

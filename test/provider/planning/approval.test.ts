@@ -32,7 +32,7 @@ describe("approval of steps", () => {
   });
 
   it("ignores the note beside a step", () => {
-    const restart = (on: string[], words: string): Step => ({ do: "restart", on, words });
+    const restart = (on: string[], words: string): Step => ({ do: "restart", on, note: words });
     deepEqual(unapproved(steps("restart db-2"), [restart(["db-1"], "after db-2 is back")]), ["restart db-2"]);
     deepEqual(unapproved(steps("restart db-2"), [restart([], "if needed")]), []);
   });
@@ -43,11 +43,11 @@ describe("approval of steps", () => {
   });
 
   it("needs no approval to resize a server whose database is down", () =>
-    deepEqual(unapproved([{ do: "resize", on: ["db-1"], what: "idle" }], []), []));
+    deepEqual(unapproved([{ do: "resize", on: ["db-1"], argument: "idle" }], []), []));
 
   for (const datastore of ["cassandra", "mongodb"])
     it(`approves ${datastore}'s remove by the removed member, not by the member that runs it`, () => {
-      const remove = (what: string, on: string): Step[] => [{ do: "remove", on: [on], what }];
+      const remove = (what: string, on: string): Step[] => [{ do: "remove", on: [on], argument: what }];
       deepEqual(unapproved(remove("db-4", "db-1"), [], { datastore }), ["remove db-4"]);
       deepEqual(unapproved(remove("db-4", "db-1"), remove("db-5", "db-1"), { datastore }), ["remove db-4"]);
       deepEqual(unapproved(remove("db-4", "db-1"), remove("db-4", "db-2"), { datastore }), []);

@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { abreast, describe as lines, mostAway, oneByOne, together } from "../../../provider/planning/step";
-import { names } from "../../../provider/planning/topology";
+import { inBatches, describe as lines, mostAway, oneByOne, together } from "../../../provider/planning/step";
+import { names } from "../../../provider/planning/spec";
 import { member } from "../../support/cluster";
 
 const steps = (...texts: string[]) =>
@@ -25,7 +25,7 @@ describe("plan", () => {
   it("goes by rounds: those of a queue in turn, of as many queues side by side as it may, where they are alike", () => {
     const restart = (name: string) => steps(`restart ${name}`);
     const again = (name: string) => steps(`rebuild ${name}`, `install ${name}`, `join ${name}`);
-    const told = (queues: ReturnType<typeof steps>[][], most: number) => lines(abreast(queues, most, ["join"]));
+    const told = (queues: ReturnType<typeof steps>[][], most: number) => lines(inBatches(queues, most, ["join"]));
     deepEqual(told([[restart("a")], [restart("b")], [restart("c")]], 1), ["restart a", "restart b", "restart c"]);
     deepEqual(told([[restart("a")], [restart("b")], [restart("c")]], 2), ["restart a b", "restart c"]);
     deepEqual(told([[again("a")], [again("b")], [restart("c")]], 3), [
@@ -48,7 +48,7 @@ describe("plan", () => {
     deepEqual(told([], 2), []);
     deepEqual(
       told(
-        ["large", "small", "small"].map((words, index) => [[{ do: "resize", on: ["abc"[index]!], words }]]),
+        ["large", "small", "small"].map((note, index) => [[{ do: "resize", on: ["abc"[index]!], note }]]),
         3,
       ),
       ["resize a (large)", "resize b c (small)"],

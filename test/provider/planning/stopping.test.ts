@@ -5,13 +5,13 @@ import { known, news, of } from "../../support/document";
 import { Fleet } from "../../support/fleet";
 
 const members = known.members.map(({ name }) => name);
-const stored = (seen: object, document: object = known) => ({
+const stored = (observed: object, document: object = known) => ({
   ...known,
   ...document,
   stateVersion: 1 as const,
   status: "ready" as const,
   known: known.members,
-  seen,
+  seen: observed,
   unreached: [] as string[],
   pins: {},
 });

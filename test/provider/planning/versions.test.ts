@@ -1,11 +1,11 @@
 import { deepEqual, equal, ok, throws } from "node:assert/strict";
-import { hops as ofGalera } from "../../../provider/datastores/galera/hops";
+import { upgradePaths as ofGalera } from "../../../provider/datastores/galera/upgrade/upgradePaths";
 import { options as optionsOfGalera } from "../../../provider/datastores/galera/options";
-import { hops as ofRedis } from "../../../provider/datastores/redis/hops";
-import { hopsOf, isOlder, withHops, type Hops, type Versioned } from "../../../provider/planning/versions";
-import { nothingDue, type Due } from "../../../provider/planning/topology";
+import { upgradePaths as ofRedis } from "../../../provider/datastores/redis/upgradePaths";
+import { hopsOf, isOlder, withHops, type UpgradePaths, type Versioned } from "../../../provider/planning/versions";
+import { noServerChanges, type PendingServerChanges } from "../../../provider/planning/spec";
 
-const all: Record<string, Hops> = { ...ofGalera, ...ofRedis };
+const all: Record<string, UpgradePaths> = { ...ofGalera, ...ofRedis };
 
 describe("major versions", () => {
   it("are compared by number", () =>
@@ -33,34 +33,34 @@ describe("major versions", () => {
 });
 
 describe("what becomes of members' major version", () => {
-  const hops: Hops = { document: "https://example.com", to: { "1.0": ["2.0"], "2.0": ["3.0"] } };
-  const every: Due = { resize: {}, rebuild: { a: "next", b: "next" } };
-  const planned = (wanted: string | undefined, a: Versioned, b: Versioned = a, due = every) =>
+  const hops: UpgradePaths = { document: "https://example.com", to: { "1.0": ["2.0"], "2.0": ["3.0"] } };
+  const every: PendingServerChanges = { resize: {}, rebuild: { a: "next", b: "next" } };
+  const planned = (wanted: string | undefined, a: Versioned, b: Versioned = a, pending = every) =>
     hopsOf(
       wanted,
       [
         ["a", a],
         ["b", b],
       ],
-      due,
+      pending,
       hops,
     );
   const is = (version: string): Versioned => ({ version, writtenBy: version });
 
   it("is nothing where it is as wanted, nothing is known, or nothing is wanted", () => {
-    for (const [wanted, sight] of [
+    for (const [wanted, status] of [
       ["1.0", is("1.0")],
       ["1.0", {}],
       [undefined, {}],
       [undefined, is("1.0")],
     ] as const)
-      deepEqual(planned(wanted, sight), {});
+      deepEqual(planned(wanted, status), {});
   });
 
   it("is told of who is on the way, too: by whom its data were opened, whatever is installed", () => {
     deepEqual(planned("2.0", is("1.0")), { a: { from: "1.0", to: "2.0" }, b: { from: "1.0", to: "2.0" } });
-    deepEqual(planned("2.0", { writtenBy: "1.0" }, is("2.0"), nothingDue), { a: { from: "1.0", to: "2.0" } });
-    deepEqual(planned("2.0", { version: "2.0", writtenBy: "1.0" }, is("2.0"), nothingDue), {
+    deepEqual(planned("2.0", { writtenBy: "1.0" }, is("2.0"), noServerChanges), { a: { from: "1.0", to: "2.0" } });
+    deepEqual(planned("2.0", { version: "2.0", writtenBy: "1.0" }, is("2.0"), noServerChanges), {
       a: { from: "1.0", to: "2.0" },
     });
     deepEqual(planned("2.0", { version: "1.0" }, is("2.0")), { a: { from: "1.0", to: "2.0" } });
@@ -83,7 +83,7 @@ describe("what becomes of members' major version", () => {
 
   it("comes with an image, for whom it is still to come", () => {
     for (const wanted of ["1.0", "2.0"])
-      throws(() => planned(wanted, is("1.0"), { version: "2.0", writtenBy: "1.0" }, nothingDue), {
+      throws(() => planned(wanted, is("1.0"), { version: "2.0", writtenBy: "1.0" }, noServerChanges), {
         message: /another `version` comes with another `image`.*Seen: [ab] has/,
       });
   });
@@ -92,10 +92,10 @@ describe("what becomes of members' major version", () => {
     throws(() => planned(undefined, is("1.0"), is("2.0")), {
       message: /where they are on their way to another `version` names it.*set `version` to "2\.0"/,
     });
-    throws(() => planned(undefined, { version: "1.0", writtenBy: "2.0" }, is("2.0"), nothingDue), {
+    throws(() => planned(undefined, { version: "1.0", writtenBy: "2.0" }, is("2.0"), noServerChanges), {
       message: /are opened by no older one\. Seen: a has 1\.0 installed and data of 2\.0/,
     });
-    throws(() => planned(undefined, { version: "2.0", writtenBy: "1.0" }, is("1.0"), nothingDue), {
+    throws(() => planned(undefined, { version: "2.0", writtenBy: "1.0" }, is("1.0"), noServerChanges), {
       message: /another `version` comes with another `image`/,
     });
   });
@@ -105,6 +105,6 @@ describe("what becomes of members' major version", () => {
       resize: {},
       rebuild: { a: "next, 1.0 to 2.0", b: "next" },
     });
-    equal(withHops(nothingDue, {}).rebuild.a, undefined);
+    equal(withHops(noServerChanges, {}).rebuild.a, undefined);
   });
 });

@@ -49,19 +49,19 @@ describe("a change, before the first resource of its cluster changes", () => {
   });
 
   it("is refused where the members, as last seen, do not allow it", async () => {
-    const seen = { ...cluster.seen, ...all(["invoices-3"], "unreachable") };
+    const observed = { ...cluster.seen, ...all(["invoices-3"], "unreachable") };
     match(
       (await refused(
         { restartTrigger: "", replace: ["invoices-2"] },
-        { before: { cluster: { ...cluster, seen } }, asked: { replace: ["invoices-2"] } },
+        { before: { cluster: { ...cluster, seen: observed } }, asked: { replace: ["invoices-2"] } },
       ))!,
       /invoices-3.*This is what the last look saw/s,
     );
   });
 
   it("is let pass where it changes no argument: a member may be well again", async () => {
-    const seen = { ...cluster.seen, ...all(["invoices-3"], "unreachable") };
-    equal(await refused({}, { before: { cluster: { ...cluster, seen } } }), undefined);
+    const observed = { ...cluster.seen, ...all(["invoices-3"], "unreachable") };
+    equal(await refused({}, { before: { cluster: { ...cluster, seen: observed } } }), undefined);
   });
 
   it("is let pass where it takes back a shrink that failed: the members that were to leave have their data", async () => {
@@ -71,10 +71,10 @@ describe("a change, before the first resource of its cluster changes", () => {
   });
 
   it("is let pass where a member's lost data are to be made good, by a new server and a new volume", async () => {
-    const seen = { ...cluster.seen, ...all(["invoices-3"], "emptied") };
+    const observed = { ...cluster.seen, ...all(["invoices-3"], "emptied") };
     const { server, volume } = known.members[2]!;
     const before = {
-      cluster: { ...cluster, seen },
+      cluster: { ...cluster, seen: observed },
       servers: Object.fromEntries(Object.entries(servers).filter(([id]) => id !== server)),
     };
     match((await refused({}, { before }))!, /a member whose data vanished .*delete the member's server and volume/);

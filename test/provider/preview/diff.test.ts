@@ -10,12 +10,12 @@ import { Fleet } from "../../support/fleet";
 import { withUnknown } from "../../support/wire";
 
 const members = known.members.map(({ name }) => name);
-const stored = (seen: Seen, status: "ready" | "failed" = "ready") => ({
+const stored = (observed: Seen, status: "ready" | "failed" = "ready") => ({
   ...known,
   stateVersion: 1 as const,
   status,
   known: known.members,
-  seen,
+  seen: observed,
   unreached: [] as string[],
   pins: {},
 });
@@ -295,8 +295,8 @@ describe("diff", () => {
   it("names the steps by which Cassandra goes on without a member that was not reached and is to be forgotten", async () => {
     const ring = { datastore: "cassandra", options: { racks: ["az1"] } };
     const four = of(1, 2, 3, 4).members;
-    const seen = running(four.map(({ name }) => name));
-    const olds = { ...stored({}), ...ring, seen, members: four, known: four, unreached: ["orders-4"] };
+    const observed = running(four.map(({ name }) => name));
+    const olds = { ...stored({}), ...ring, seen: observed, members: four, known: four, unreached: ["orders-4"] };
     await diff("orders", olds, { ...known, ...ring, forget: ["orders-4"] });
     deepEqual(fleet.printed.map((line) => line.replace("[orders] ", "")).slice(1), [
       ...["repair orders-1", "repair orders-2", "repair orders-3"],
@@ -493,10 +493,10 @@ describe("diff", () => {
     });
     const of = async (version: string, olds: object, news: object) => {
       fleet.printed.length = 0;
-      const seen = Object.fromEntries(
+      const observed = Object.fromEntries(
         Object.entries(healthy.seen).map(([name, each]) => [name, { ...(each as object), version }]),
       );
-      await diff("orders", { ...healthy, ...olds, seen } as never, news as never);
+      await diff("orders", { ...healthy, ...olds, seen: observed } as never, news as never);
       return fleet.printed.filter((line) => line.includes("warning"));
     };
     const wanted = wanting("max_connections", "max_tmp_total_space_usage");

@@ -1,7 +1,13 @@
 import { deepEqual } from "node:assert/strict";
 import { mock } from "node:test";
-import { needs } from "../../../provider/datastores/galera/machine";
-import { ofAll, ofNewcomers, type Demand, type Machine, type Severity } from "../../../provider/member/demands";
+import { needs } from "../../../provider/datastores/galera/requirements";
+import {
+  ofAll,
+  ofNewcomers,
+  type PreflightCheck,
+  type Machine,
+  type Severity,
+} from "../../../provider/member/preflight";
 import { findings } from "../../../provider/run/findings";
 import type { Guest } from "../../../provider/guest/guest";
 import { lookAtMachine } from "../../../provider/guest/machine";
@@ -9,7 +15,7 @@ import { member } from "../../support/cluster";
 import { answer, well, type Told } from "../../support/machine";
 
 /** Three machines: what each tells otherwise than one that is well, and which are not new. */
-interface Situation {
+interface Membership {
   told: Record<string, Told>;
   run?: string[];
   newcomer?: Severity;
@@ -25,34 +31,40 @@ async function machines({
   newcomer = "error",
   configuration = {},
   volumeSize = 10,
-}: Situation): Promise<Machine[]> {
+}: Membership): Promise<Machine[]> {
   const wanted = needs({ vendor: "mariadb", configuration });
   return Promise.all(
     names.map(member).map(async (self) => {
       const guest: Guest = {
         name: self.name,
-        look: async (command) => answer(command, self.name, told[self.name]),
+        probe: async (command) => answer(command, self.name, told[self.name]),
         run: async () => "",
         write: async () => true,
-        say: () => undefined,
+        log: () => undefined,
       };
       const others = names
         .map(member)
         .filter(({ name }) => name !== self.name)
         .map((each) => ({ ...each, ports: [4567, 4444] }));
-      const sight = await lookAtMachine(guest, { member: self, needs: wanted, others });
-      return { ...self, needs: wanted, volumeSize, newcomer: run.includes(self.name) ? undefined : newcomer, sight };
+      const status = await lookAtMachine(guest, { member: self, needs: wanted, others });
+      return {
+        ...self,
+        needs: wanted,
+        volumeSize,
+        newcomer: run.includes(self.name) ? undefined : newcomer,
+        sight: status,
+      };
     }),
   );
 }
 
-const second = (told: Told, more: Partial<Situation> = {}): Situation => ({ told: { "db-2": told }, ...more });
-const all = (told: Told, more: Partial<Situation> = {}): Situation => ({
+const second = (told: Told, more: Partial<Membership> = {}): Membership => ({ told: { "db-2": told }, ...more });
+const all = (told: Told, more: Partial<Membership> = {}): Membership => ({
   told: Object.fromEntries(names.map((name) => [name, told])),
   ...more,
 });
 /** Of two that run and a new one, which tells this. */
-const grown = (told: Told): Situation => ({ told: { "db-3": told }, run: ["db-1", "db-2"] });
+const grown = (told: Told): Membership => ({ told: { "db-3": told }, run: ["db-1", "db-2"] });
 const now = Date.UTC(2026, 0, 1);
 /** A clock that is so many seconds ahead. */
 const ahead = (seconds: number): Told => ({ began: String(now / 1000 + seconds), ended: String(now / 1000 + seconds) });
@@ -60,7 +72,7 @@ const ahead = (seconds: number): Told => ({ began: String(now / 1000 + seconds),
 const upgraded = (who: string) =>
   `members restart one after another, when somebody says so. Seen: ${who}: unattended-upgrades upgrades MariaDB by itself. Way forward: \`echo 'Unattended-Upgrade::Package-Blacklist { "mariadb"; "galera"; };' | sudo tee /etc/apt/apt.conf.d/99-datastore\`.`;
 
-const cases: Record<string, [Situation, ...string[]]> = {
+const cases: Record<string, [Membership, ...string[]]> = {
   "machines that are well": [{ told: {} }],
   "machines that tell nothing are judged by nobody": [
     all(Object.fromEntries(Object.keys(well).map((key) => [key, undefined])), { newcomer: "warning" }),
@@ -307,26 +319,26 @@ const cases: Record<string, [Situation, ...string[]]> = {
 };
 
 describe("what is found of machines", () => {
-  const used = new Set<Demand>();
+  const used = new Set<PreflightCheck>();
   beforeEach(() => mock.timers.enable({ apis: ["Date"], now }));
   afterEach(() => mock.timers.reset());
-  for (const [name, [situation, ...expected]] of Object.entries(cases))
+  for (const [name, [membership, ...expected]] of Object.entries(cases))
     it(name, async () => {
-      const seen = await machines(situation);
-      const first = seen.find(({ newcomer: is }) => !is) ?? seen[0];
+      const observed = await machines(membership);
+      const first = observed.find(({ newcomer: is }) => !is) ?? observed[0];
       for (const demand of [...ofNewcomers, ...ofAll])
         if (
-          seen.some((each) =>
+          observed.some((each) =>
             demand(
               each,
-              seen.filter((other) => other !== each),
+              observed.filter((other) => other !== each),
               each === first ? undefined : first,
             ),
           )
         )
           used.add(demand);
       deepEqual(
-        findings(seen).map(
+        findings(observed).map(
           ({ severity, rule, saw, wayForward }) => `${severity}: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`,
         ),
         expected,

@@ -42,9 +42,9 @@ describe("the host key of a member after an interrupted rebuild", () => {
       const pins = { [first.server]: pinned };
       const { guests } = reach(
         { ...state, members, known: members, access: at.session.access },
-        { leaving: [], pins, seconds: 2, say: at.session.say },
+        { leaving: [], pins, seconds: 2, log: at.session.log },
       );
-      const answer = await guests.reach(first.name).then((guest) => guest.look("printf in"), String);
+      const answer = await guests.reach(first.name).then((guest) => guest.probe("printf in"), String);
       const shown = await guests.shown(members);
       await guests.close();
       return [answer, shown[first.server]!];

@@ -1,10 +1,10 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Datastore } from "../../../provider/datastores/datastore";
-import type { Cluster } from "../../../provider/member/cluster";
-import { defaultModel, prepared, unreachable } from "../../../provider/member/memory";
-import type { Hidden, Prepared } from "../../../provider/member/sight";
-import { needs } from "../../../provider/datastores/galera/machine";
+import type { RunContext } from "../../../provider/member/runContext";
+import { defaultModel, prepared, unreachable } from "../../../provider/member/model";
+import type { UnknownStatus, Prepared } from "../../../provider/member/status";
+import { needs } from "../../../provider/datastores/galera/requirements";
 import { options, type Options } from "../../../provider/datastores/galera/options";
 import { StepFailed } from "../../../provider/errors";
 import { disruptive, unrestricted } from "../../../provider/planning/approval";
@@ -13,40 +13,45 @@ import { observe, reconcile } from "../../../provider/run/reconcile";
 import { cluster } from "../../support/cluster";
 import { parseSteps } from "../../support/steps";
 
-type Do = "prepare" | "clean" | "join" | "leave";
+type Action = "prepare" | "clean" | "join" | "leave";
 type Word = "new" | "prepared" | "in" | "gone" | `unreachable: ${string}`;
-type Sight =
-  Hidden | ({ is: "down"; data: boolean } & Prepared) | ({ is: "up"; current: boolean; word: Word } & Prepared);
+type Status =
+  UnknownStatus | ({ is: "down"; data: boolean } & Prepared) | ({ is: "up"; current: boolean; word: Word } & Prepared);
 
-const sightOf = (word: Word): Sight => {
+const sightOf = (word: Word): Status => {
   const why = /^unreachable: (.*)/.exec(word)?.[1];
   return why === undefined ? { is: "up", current: true, ...prepared, word } : unreachable(why);
 };
-function wordOf(sight: Sight) {
-  if (sight.is === "down") return "prepared";
-  return sight.is === "up" ? sight.word : `${sight.is}: ${sight.why}`;
+function wordOf(status: Status) {
+  if (status.is === "down") return "prepared";
+  return status.is === "up" ? status.word : `${status.is}: ${status.why}`;
 }
-const wordsOf = (seen: Record<string, Sight>) =>
-  Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, wordOf(sight)]));
+const wordsOf = (observed: Record<string, Status>) =>
+  Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, wordOf(status)]));
 
 /**
  * A datastore in memory: members are prepared together, then join one by one, and who is not wanted leaves.
  * It writes down what is done to it.
  */
 function memory(start: Record<string, Word>) {
-  const seen = structuredClone(start);
+  const observed = structuredClone(start);
   const log: string[] = [];
   const act =
-    (what: Do, then: Word) =>
-    async (_: Cluster<Options>, { name }: { name: string }) => {
+    (what: Action, then: Word) =>
+    async (_: RunContext<Options>, { name }: { name: string }) => {
       log.push(`${what} ${name}`);
       await sleep(1);
       await it.beforeEnd(what, name);
-      seen[name] = then;
+      observed[name] = then;
       log.push(`${what} ${name} done`);
     };
   const it = {
-    options: { schema: options, passwordArgument: "rootPassword", immutable: [], withPendingChange: (sight) => sight },
+    options: {
+      schema: options,
+      passwordArgument: "rootPassword",
+      immutable: [],
+      withPendingChange: (status) => status,
+    },
     requirements: needs,
     model: {
       ...defaultModel,
@@ -57,33 +62,33 @@ function memory(start: Record<string, Word>) {
     },
     disruption: { maxUnavailable: () => ({ most: 1, because: "" }) },
     cli: { report: async () => ({ role: "in", state: "in" }), command: async () => "" },
-    beforeEnd: (async () => undefined) as (step: Do, name: string) => Promise<void>,
+    beforeEnd: (async () => undefined) as (step: Action, name: string) => Promise<void>,
     observe: async (_, { name }) => {
       log.push(`look at ${name}`);
-      if (seen[name] === undefined) throw new Error("no route");
-      return sightOf(seen[name]);
+      if (observed[name] === undefined) throw new Error("no route");
+      return sightOf(observed[name]);
     },
     plan: ({ members, forget = [] }, seenNow) => {
-      const sights = wordsOf(seenNow);
+      const statuses = wordsOf(seenNow);
       const [wanted, leaving] = [true, false].map((is) =>
-        Object.keys(sights).filter((name) => members.includes(name) === is && !forget.includes(name)),
+        Object.keys(statuses).filter((name) => members.includes(name) === is && !forget.includes(name)),
       ) as [string[], string[]];
       return [
-        ...together<Do>(
+        ...together<Action>(
           "clean",
-          wanted.filter((name) => sights[name]!.startsWith("unreachable")),
+          wanted.filter((name) => statuses[name]!.startsWith("unreachable")),
         ),
-        ...together<Do>(
+        ...together<Action>(
           "prepare",
-          wanted.filter((name) => sights[name] === "new"),
+          wanted.filter((name) => statuses[name] === "new"),
         ),
-        ...oneByOne<Do>(
+        ...oneByOne<Action>(
           "join",
-          wanted.filter((name) => sights[name] !== "in"),
+          wanted.filter((name) => statuses[name] !== "in"),
         ),
-        ...oneByOne<Do>(
+        ...oneByOne<Action>(
           "leave",
-          leaving.filter((name) => sights[name] !== "gone"),
+          leaving.filter((name) => statuses[name] !== "gone"),
         ),
       ];
     },
@@ -96,8 +101,8 @@ function memory(start: Record<string, Word>) {
       },
       approval: { prepare: unrestricted, join: unrestricted, clean: disruptive, leave: disruptive },
     },
-  } satisfies Datastore<Options, Sight, Do> & { beforeEnd: object };
-  return { it, log, seen };
+  } satisfies Datastore<Options, Status, Action> & { beforeEnd: object };
+  return { it, log, seen: observed };
 }
 
 const members = ["db-1", "db-2", "db-3"];
@@ -109,7 +114,7 @@ const looks = members.map((name) => `look at ${name}`);
 
 describe("reconcile", () => {
   const said: string[] = [];
-  const run = async (it: Datastore<Options, Sight, Do>, forecast: string[] = [], on = three) =>
+  const run = async (it: Datastore<Options, Status, Action>, forecast: string[] = [], on = three) =>
     wordsOf(await reconcile(it, on, { steps: parseSteps(...forecast), resuming: false }, (line) => said.push(line)));
   beforeEach(() => {
     said.length = 0;
@@ -184,7 +189,7 @@ describe("reconcile", () => {
 
   it("a member that cannot be looked at is seen as such, and the others all the same", async () => {
     const { it } = memory({ "db-1": "in", "db-3": "in" });
-    deepEqual(wordsOf(await observe<Options, Sight, Do>(it, three)), {
+    deepEqual(wordsOf(await observe<Options, Status, Action>(it, three)), {
       "db-1": "in",
       "db-2": "unreachable: no route",
       "db-3": "in",
@@ -226,7 +231,7 @@ describe("reconcile", () => {
 
   it("tells the planner who may be forgotten", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "in" });
-    await run(it, [], { ...four, want: { ...four.want, forget: ["db-4"] } });
+    await run(it, [], { ...four, spec: { ...four.spec, forget: ["db-4"] } });
     deepEqual(log, [...looks, "look at db-4"]);
   });
 
@@ -235,7 +240,7 @@ describe("reconcile", () => {
 
     it("plans from what is seen after the last plan, until nothing is left to do", async () => {
       const { it, log } = memory(prepared);
-      deepEqual(await run({ ...it, plan: (want, seen) => it.plan(want, seen).slice(0, 1) }), {
+      deepEqual(await run({ ...it, plan: (spec, observed) => it.plan(spec, observed).slice(0, 1) }), {
         "db-1": "in",
         "db-2": "in",
         "db-3": "in",
@@ -248,13 +253,13 @@ describe("reconcile", () => {
     });
 
     it("looks at new machines in the first round that knows of some, and once", async () => {
-      const { it, seen } = memory(prepared);
+      const { it, seen: observed } = memory(prepared);
       // From the second round on, the member that joins next shows a new host.
       const observe: typeof it.observe = async (cluster, member) =>
-        seen["db-1"] === "in" && member.name === members.find((name) => seen[name] !== "in")
+        observed["db-1"] === "in" && member.name === members.find((name) => observed[name] !== "in")
           ? defaultModel.newServer
           : it.observe(cluster, member);
-      await run({ ...it, observe, plan: (want, seen) => it.plan(want, seen).slice(0, 1) });
+      await run({ ...it, observe, plan: (spec, observed) => it.plan(spec, observed).slice(0, 1) });
       deepEqual(
         said.filter((line) => /^(plan|warning)/.test(line)),
         [
@@ -267,9 +272,9 @@ describe("reconcile", () => {
     });
 
     it("a plan that a second look found too grave is not done", async () => {
-      const { it, log, seen } = memory({ "db-1": "in", "db-2": "in", "db-3": "prepared" });
+      const { it, log, seen: observed } = memory({ "db-1": "in", "db-2": "in", "db-3": "prepared" });
       it.beforeEnd = async () => {
-        seen["db-1"] = "unreachable: cut";
+        observed["db-1"] = "unreachable: cut";
       };
       await rejects(run(it), { name: "Refused", message: /now need \[clean db-1; join db-1\]/ });
       deepEqual(
@@ -279,9 +284,9 @@ describe("reconcile", () => {
     });
 
     it("gives up after three plans, and says what there is still to do", async () => {
-      const { it, log, seen } = memory(prepared);
+      const { it, log, seen: observed } = memory(prepared);
       it.beforeEnd = async () => {
-        seen["db-1"] = "prepared";
+        observed["db-1"] = "prepared";
       };
       it.actions.handlers.join = async () => {
         log.push("join");
@@ -296,8 +301,8 @@ describe("reconcile", () => {
 
   it("a step on nobody is told and not done", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "prepared" });
-    const thenClean = (steps: Step<Do>[]) => (steps.length > 0 ? [...steps, { do: "clean" as const, on: [] }] : []);
-    await run({ ...it, plan: (want, seen) => thenClean(it.plan(want, seen)) }, ["clean"]);
+    const thenClean = (steps: Step<Action>[]) => (steps.length > 0 ? [...steps, { do: "clean" as const, on: [] }] : []);
+    await run({ ...it, plan: (spec, observed) => thenClean(it.plan(spec, observed)) }, ["clean"]);
     equal(said[0], "plan: join db-3; clean");
     deepEqual(
       log.filter((line) => line.includes("clean")),

@@ -11,7 +11,7 @@ import type { Guest } from "../../../provider/guest/guest";
 import { onlyUnder } from "../../../provider/guest/lease";
 import * as ssh from "../../../provider/guest/ssh";
 import { update } from "../../../provider/lifecycle";
-import type { Cluster } from "../../../provider/member/cluster";
+import type { RunContext } from "../../../provider/member/runContext";
 import { limits } from "../../../provider/run/reconnect";
 import { isSameKey } from "../../../provider/security/keys";
 import { withAccess, withFakeNova } from "../../support/access";
@@ -56,7 +56,7 @@ describe("a run whose SSH connection drops", () => {
   const { connect, connectBastion } = ssh;
   const { setInterval } = timers;
 
-  type Hook = (guest: Guest, cluster: Cluster) => Promise<unknown> | void;
+  type Hook = (guest: Guest, cluster: RunContext) => Promise<unknown> | void;
   let fleet: Fleet;
   let boxes: Record<string, Box>;
   let servers: Record<string, Sshd>;
@@ -68,7 +68,7 @@ describe("a run whose SSH connection drops", () => {
     servers[name] = new Sshd(boxes[name]!, privateKey);
     await servers[name].listen(members.find((member) => member.name === name)!.address, 22);
   };
-  const callHook = async (what: string, cluster: Cluster, name: string) =>
+  const callHook = async (what: string, cluster: RunContext, name: string) =>
     hooks[`${what} ${name}`]?.shift()?.(await cluster.guest(name), cluster);
 
   beforeEach(async () => {
@@ -107,7 +107,7 @@ describe("a run whose SSH connection drops", () => {
   /** Drops the connection, and then needs it. */
   const dropAndLook: Hook = async (guest) => {
     await drop(guest.name);
-    await guest.look("true");
+    await guest.probe("true");
   };
   const restarts = () => fleet.done.filter((line) => line.startsWith("restart"));
   const everyRestart = names.map((name) => `restart ${name}`);
@@ -127,7 +127,7 @@ describe("a run whose SSH connection drops", () => {
             `echo begun >>/run/log; (trap '' TERM; ${whileLogExists}; echo ended >>/run/log) >/dev/null 2>&1 & wait`,
           ),
           eventually("the command to begin", { seconds: 10, every: 20 }, async () => {
-            return (await guest.look("cat /run/log 2>/dev/null || true")) !== "" || "no log";
+            return (await guest.probe("cat /run/log 2>/dev/null || true")) !== "" || "no log";
           }).then(() => drop("orders-2")),
         ]),
     ];
@@ -165,7 +165,7 @@ describe("a run whose SSH connection drops", () => {
     hooks["restart orders-1"] = [
       async (guest) => {
         await drop("orders-1");
-        await eventually("an answer", { seconds: 3600 }, () => guest.look("true").then(() => true as const, reason));
+        await eventually("an answer", { seconds: 3600 }, () => guest.probe("true").then(() => true as const, reason));
       },
     ];
     await up();
@@ -188,7 +188,7 @@ describe("a run whose SSH connection drops", () => {
         boxes["orders-3"]!.hold(id, 1);
         const [, until] = boxes["orders-3"]!.held;
         renew();
-        await eventually("the renewal", { seconds: 5, every: 20, say: guest.say }, async () => {
+        await eventually("the renewal", { seconds: 5, every: 20, log: guest.log }, async () => {
           return boxes["orders-3"]!.held[1] !== until || "not renewed";
         });
       },
@@ -199,14 +199,14 @@ describe("a run whose SSH connection drops", () => {
   });
 
   it("refuses commands of the interrupted attempt that come late", async () => {
-    let late: { id: string; cluster: Cluster };
+    let late: { id: string; cluster: RunContext };
     hooks["restart orders-1"] = [
       (guest, cluster) => {
         late = { id: boxes["orders-1"]!.held[0]!, cluster };
         return dropAndLook(guest, cluster);
       },
       async (guest) => {
-        await rejects(guest.look(onlyUnder(late.id)), /this run no longer holds the lease/);
+        await rejects(guest.probe(onlyUnder(late.id)), /this run no longer holds the lease/);
         await rejects(late.cluster.guest("orders-2"), /this attempt of the run has ended/);
       },
     ];
@@ -257,7 +257,7 @@ describe("a run whose SSH connection drops", () => {
         await servers["orders-2"]!.end();
         await listen("orders-2");
         ({ commands } = servers["orders-2"]!);
-        await guest.look("true");
+        await guest.probe("true");
       },
     ];
     const { reasons, properties } = await failureOf(up());
@@ -271,7 +271,7 @@ describe("a run whose SSH connection drops", () => {
       async (guest, cluster) => {
         await (await cluster.guest("orders-3")).run(`touch /run/log; (${whileLogExists}) >/dev/null 2>&1 &`);
         await servers["orders-2"]!.end();
-        await guest.look("true");
+        await guest.probe("true");
       },
     ];
     const { reasons, properties } = await failureOf(up());
@@ -344,7 +344,7 @@ describe("a run whose SSH connection drops", () => {
     const bastion = (servers.bastion = new Sshd(boxes["orders-1"]!, privateKey));
     const { address: host, port } = await bastion.listen("127.198.18.40", 0);
     const access = { ...program.access, bastion: { host, port, user: "jump" } };
-    hooks["restart orders-2"] = [(guest) => Promise.all([guest.look("sleep 5"), drop("bastion")])];
+    hooks["restart orders-2"] = [(guest) => Promise.all([guest.probe("sleep 5"), drop("bastion")])];
     const { pins } = await up({ access });
     deepEqual([restarts(), bastion.connections.length, bastion.forwarded.length], [everyRestart, 1, 6]);
     equal(fleet.printed.filter((line) => line.includes("trusted on first use")).length, 4);

@@ -1,7 +1,14 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "fast-check";
-import { configures, kept, only, recalled, wrongStep, type Certified } from "../../../provider/security/authorities";
+import {
+  configures,
+  kept,
+  defaultAuthorities,
+  recalled,
+  wrongStep,
+  type Certified,
+} from "../../../provider/security/authorities";
 import { afterStep, bundle, certificatesIn, certified, each } from "../../../provider/security/bundle";
 import { newAuthority } from "../../../provider/security/certificates";
 import { plan as galera } from "../../../provider/datastores/galera/plan";
@@ -98,7 +105,7 @@ function acts(step: Step, wanted: Authority, member: Member): (() => void)[] {
   };
   if (["join", "start", "recover", "bootstrap", "restart"].includes(step.do)) return [start];
   if (step.do !== "configure") return [];
-  const then = afterStep(step.what, wanted, member.bundle);
+  const then = afterStep(step.argument, wanted, member.bundle);
   const [signer] = idsIn(bundle(then));
   return [
     () => {
@@ -139,7 +146,7 @@ function allTrustAll(members: Record<string, Member>, when: string): void {
 }
 
 const lists = fc.shuffledSubarray(["1", "2", "3"], { minLength: 1 });
-const ups = fc.array(
+const runningMembers = fc.array(
   fc.record({
     wanted: lists,
     again: fc.boolean(),
@@ -167,7 +174,7 @@ describe("authorities", () => {
       let reached = 0;
       let cuts = 0;
       fc.assert(
-        fc.property(ups, (runs) => {
+        fc.property(runningMembers, (runs) => {
           let generation = 0;
           let success = [{ name: "1", id: "1" }];
           let last: string[] | undefined;
@@ -240,9 +247,9 @@ describe("authorities", () => {
       name,
       { is: "up", configured: true, hasHadData: true, authorities, ...more } as never,
     ]);
-  const told = (wanted: string[], sights: [string, never][]) =>
+  const told = (wanted: string[], statuses: [string, never][]) =>
     lines(
-      configures(wanted, sights, (holds) => sights.filter(([, sight]) => holds(sight)).map(([name]) => name), {
+      configures(wanted, statuses, (holds) => statuses.filter(([, status]) => holds(status)).map(([name]) => name), {
         settings: undefined,
         evidence: "db-1 is up; db-2 is up",
       }),
@@ -303,7 +310,7 @@ describe("authorities", () => {
       certified(["1", "2"], authority, { bundle: bundle(ofIds(["2", "3", "1/1", "2/1"])), record: "", dropped: "" }),
       { authorities: ["2", "3", "1 of another run", "2 of another run"], unloaded: true },
     );
-    deepEqual(certified(only, authority, { bundle: "" }), {});
+    deepEqual(certified(defaultAuthorities, authority, { bundle: "" }), {});
   });
 
   it("that a server was to drop it is seen to remember until it starts, unless they are wanted again", () => {

@@ -42,17 +42,17 @@ function redirectSsh(load, guests) {
     if (accepted < 0) throw new Error(`SSH to ${name} (${address}): All configured authentication methods failed`);
     const guest = {
       name,
-      look: (command) => guests.execute(address, command),
+      probe: (command) => guests.execute(address, command),
       run: (command) => guests.execute(address, command),
       write: (path, content) => guests.write(address, path, content),
-      say: () => undefined,
+      log: () => undefined,
     };
     return { guest, fingerprint, byFormer: accepted > 0, close: () => undefined };
   };
 }
 
 function redirectDatastore(datastore, guests) {
-  const desiredOf = ({ want, passwords, authority }) => ({ want, passwords, authority });
+  const desiredOf = ({ spec, passwords, authority }) => ({ spec, passwords, authority });
   datastore.observe = async (cluster, { name }) => {
     await cluster.guest(name);
     return guests.observe(desiredOf(cluster), name);
@@ -64,7 +64,7 @@ function redirectDatastore(datastore, guests) {
       await Promise.all(step.on.map((member) => cluster.guest(member)));
       await guests.beginStep(desiredOf(cluster), step);
       if (action === "resize" || action === "rebuild")
-        for (const member of cluster.want.members) if (step.on.includes(member.name)) await cluster[action](member);
+        for (const member of cluster.spec.members) if (step.on.includes(member.name)) await cluster[action](member);
       await guests.finishStep(desiredOf(cluster), step);
     };
 }

@@ -2,7 +2,7 @@ import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { globSync } from "glob";
 import { parse } from "yaml";
-import { programs, unmetNeeds } from "../../../tools/tests/needs";
+import { programs, describeUnmetNeeds } from "../../../tools/tests/needs";
 import { select } from "../../../tools/tests/select";
 import { tiers } from "../../../tools/tests/tiers";
 
@@ -24,7 +24,7 @@ describe("the test tiers", () => {
   });
 
   it("can be run by file or by datastore", () => {
-    deepEqual(filesRunBy("test", "./test/laws.test.ts"), ["test/laws.test.ts"]);
+    deepEqual(filesRunBy("test", "./test/importRules.test.ts"), ["test/importRules.test.ts"]);
     deepEqual(filesRunBy("e2e", "redis"), ["test/e2e/redis.test.ts"]);
   });
 
@@ -34,7 +34,7 @@ describe("the test tiers", () => {
   });
 
   it("name the programs that they lack", () =>
-    equal(unmetNeeds([programs("sh", "no-such-program")]), "it needs no-such-program"));
+    equal(describeUnmetNeeds([programs("sh", "no-such-program")]), "it needs no-such-program"));
 
   it("have each end-to-end suite in the scheduled workflow", () => {
     const { datastore } = parse(readFileSync(".github/workflows/e2e.yml", "utf8")).jobs.e2e.strategy.matrix;

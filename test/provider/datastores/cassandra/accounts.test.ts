@@ -13,7 +13,7 @@ describe("the provider's own account in Cassandra", () => {
       { mode: "NORMAL", unit: "active", letters: "UN", answers: { [password]: new Error("Bad credentials") } },
       { cqlsh: { answers: {} } },
     );
-    await secure({ ...ring, authority }, member("db-2"), { do: "secure", on: ["db-2"], what: "2" });
+    await secure({ ...ring, authority }, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" });
     ok(done().includes(`ALTER ROLE datastores WITH PASSWORD = '${password}';`));
     match(done(), /ALTER ROLE.*nodetool invalidatecredentialscache datastores/s);
   });
@@ -21,7 +21,7 @@ describe("the provider's own account in Cassandra", () => {
   it("is not said to be gone while a member cannot check passwords", async () => {
     const { ring, done } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
     await rejects(
-      fast(() => secure(ring, member("db-2"), { do: "secure", on: ["db-2"], what: "2" })),
+      fast(() => secure(ring, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" })),
       /Cassandra on db-2 cannot check a password, for most of the members that hold the account do not answer it/,
     );
     equal(done(), "");

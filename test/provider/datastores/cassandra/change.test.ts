@@ -12,11 +12,11 @@ describe("cassandra: what a preview sees of members once other arguments are wan
   /** The plan once the options are others, or the members, or the password. */
   const planned = (was: Options, wanted: Options, more: object = {}): string[] => {
     const change = { members: false, options: { was, wanted }, ...more };
-    const seen = Object.entries(running(members)).map(([name, sight]) => [
+    const observed = Object.entries(running(members)).map(([name, status]) => [
       name,
-      cassandra.options.withPendingChange(sight, change),
+      cassandra.options.withPendingChange(status, change),
     ]);
-    return lines(cassandra.plan({ members }, Object.fromEntries(seen) as Seen));
+    return lines(cassandra.plan({ members }, Object.fromEntries(observed) as Seen));
   };
   const restarts = [...members.map((name) => `restart ${name}`), "verify db-1 db-2 db-3"];
 

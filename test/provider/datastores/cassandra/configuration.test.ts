@@ -13,7 +13,7 @@ const members = [1, 2, 3, 4].map((number) => ({
 }));
 const authority = { certificate: "CERTIFICATE", key: "KEY" };
 const given = { racks: ["az1", "az2"], configuration: { compaction_throughput: "64MiB/s" } };
-const want = { owner: { project: "p", stack: "s", cluster: "shop" }, members, options: options.parse(given) };
+const spec = { owner: { project: "p", stack: "s", cluster: "shop" }, members, options: options.parse(given) };
 interface Settings {
   [setting: string]: unknown;
   seed_provider: [{ parameters: [{ seeds: string }] }];
@@ -22,7 +22,7 @@ interface Settings {
 }
 const settings = (name: string, hasData: boolean) => {
   const self = members.find((member) => member.name === name)!;
-  return yaml(optionsText(want, self, authority, seedsOf(members, self, hasData))) as Settings;
+  return yaml(optionsText(spec, self, authority, seedsOf(members, self, hasData))) as Settings;
 };
 const seedsIn = ({ seed_provider: [{ parameters }] }: Settings) => parameters[0];
 
@@ -45,12 +45,12 @@ describe("Cassandra's settings of a member", () => {
 
   it("put members into racks in turn, by the number in their names", () =>
     deepEqual(
-      members.map(({ name }) => rackText(want.options, name)),
+      members.map(({ name }) => rackText(spec.options, name)),
       ["az1", "az2", "az1", "az2"].map((rack) => `dc=dc1\nrack=${rack}\n`),
     ));
 
   it("have no key and no password in them", () => {
-    const text = optionsText(want, members[0]!, authority, members);
+    const text = optionsText(spec, members[0]!, authority, members);
     equal(text.includes("KEY"), false);
     equal(text.includes(accounts(authority)[0]!.password), false);
   });

@@ -6,7 +6,7 @@ import { servers } from "./servers";
 describe("a server of Cassandra that has ended", () => {
   const guest = (log: string, state = "failed") => ({
     name: "db-1",
-    look: async (command: string) => (command.includes("journalctl") ? log : `ActiveState=${state}`),
+    probe: async (command: string) => (command.includes("journalctl") ? log : `ActiveState=${state}`),
   });
 
   it("says why in the words of its journal", async () => {

@@ -1,21 +1,21 @@
-import type { Up } from "../../../../provider/datastores/cassandra/sight";
-import { during } from "./cuts";
-import { after, agree, blank, copied, placesIn, stop, type Down, type Seen, type Sight } from "./model";
+import type { RunningStatus } from "../../../../provider/datastores/cassandra/status";
+import { during } from "./interruptions";
+import { after, agree, blank, copied, placesIn, stop, type Down, type Seen, type Status } from "./model";
 
-type Happens = (seen: Seen, name: string, words: string[]) => Seen | void;
+type Happens = (observed: Seen, name: string, words: string[]) => Seen | void;
 
 const set =
   (change: object): Happens =>
-  (seen, name) =>
-    void Object.assign(seen[name]!, change);
+  (observed, name) =>
+    void Object.assign(observed[name]!, change);
 
 /** Puts another sight in a member's place. The others see it down, where it was in their ring. */
 const replace =
-  (sight: Sight): Happens =>
-  (seen, name) => {
-    const places = placesIn(seen);
-    seen[name] = structuredClone(sight);
-    agree(seen, places);
+  (status: Status): Happens =>
+  (observed, name) => {
+    const places = placesIn(observed);
+    observed[name] = structuredClone(status);
+    agree(observed, places);
   };
 
 const happens: Record<string, Happens> = {
@@ -24,18 +24,18 @@ const happens: Record<string, Happens> = {
   // Its server and volume are new.
   blank: replace(blank),
   // Its volume is there, and empty.
-  emptied: (seen, name) => {
-    stop(seen, name);
-    Object.assign(seen[name]!, { data: false });
+  emptied: (observed, name) => {
+    stop(observed, name);
+    Object.assign(observed[name]!, { data: false });
   },
   unreachable: replace({ is: "unreachable", why: "timed out" }),
   // The provider does not reach it, and the others do.
-  cut: (seen, name) => void (seen[name] = { is: "unreachable", why: "timed out" }),
+  cut: (observed, name) => void (observed[name] = { is: "unreachable", why: "timed out" }),
   foreign: replace({ is: "foreign", why: "it holds ext4" }),
-  silent: (seen, name) => {
-    const was = seen[name] as Up;
+  silent: (observed, name) => {
+    const was = observed[name] as RunningStatus;
     const { installed, mounted, configured, hasHadData, left } = was;
-    seen[name] = { is: "silent", why: "timed out", installed, mounted, configured, hasHadData, left, was };
+    observed[name] = { is: "silent", why: "timed out", installed, mounted, configured, hasHadData, left, was };
   },
   old: set({ current: false }),
   unconfigured: set({ configured: false }),
@@ -45,54 +45,57 @@ const happens: Record<string, Happens> = {
   unmounted: set({ mounted: false }),
   surplus: set({ surplus: true }),
   new: set({ hasHadData: false }),
-  is: (seen, name, [version]) => void Object.assign(seen[name]!, { version, writtenBy: version, files: version }),
-  withdrawn: (seen, name) => void Object.assign(seen[name]!, { withdrawn: true }),
-  files: (seen, name, [files]) => void Object.assign(seen[name]!, { files }),
-  by: (seen, name, [authorities = ""]) => void Object.assign(seen[name]!, { authorities: authorities.split("+") }),
+  is: (observed, name, [version]) =>
+    void Object.assign(observed[name]!, { version, writtenBy: version, files: version }),
+  withdrawn: (observed, name) => void Object.assign(observed[name]!, { withdrawn: true }),
+  files: (observed, name, [files]) => void Object.assign(observed[name]!, { files }),
+  by: (observed, name, [authorities = ""]) =>
+    void Object.assign(observed[name]!, { authorities: authorities.split("+") }),
   // GiB that it holds, and that are free.
-  holds: (seen, name, [held, free]) =>
-    void Object.assign(seen[name]!, { space: { held: Number(held) * 2 ** 30, free: Number(free) * 2 ** 30 } }),
-  copies: (seen, name, [copies, fewest = copies]) =>
-    void Object.assign(seen[name]!, { copies: Number(copies), fewest: Number(fewest) }),
-  own: (seen, name, [own]) => void Object.assign(seen[name]!, { own: Number(own) }),
-  sees: (seen, name, [other = "", letters = ""]) => {
-    const view = seen[name] as Up;
+  holds: (observed, name, [held, free]) =>
+    void Object.assign(observed[name]!, { space: { held: Number(held) * 2 ** 30, free: Number(free) * 2 ** 30 } }),
+  copies: (observed, name, [copies, fewest = copies]) =>
+    void Object.assign(observed[name]!, { copies: Number(copies), fewest: Number(fewest) }),
+  own: (observed, name, [own]) => void Object.assign(observed[name]!, { own: Number(own) }),
+  sees: (observed, name, [other = "", letters = ""]) => {
+    const view = observed[name] as RunningStatus;
     view.ring = { ...view.ring, [other]: letters };
   },
-  forgets: (seen, name, [other = ""]) => {
-    const view = seen[name] as Up;
+  forgets: (observed, name, [other = ""]) => {
+    const view = observed[name] as RunningStatus;
     view.ring = Object.fromEntries(Object.entries(view.ring).filter(([member]) => member !== other));
   },
-  held: (seen, name) => after(seen, { do: "hold", on: [name] }, []),
-  left: (seen, name) => after(seen, { do: "leave", on: [name] }, []),
+  held: (observed, name) => after(observed, { do: "hold", on: [name] }, []),
+  left: (observed, name) => after(observed, { do: "leave", on: [name] }, []),
   // It left, and its volume does not say so.
-  unmarked: (seen, name) => {
-    Object.assign(seen[name]!, { left: false });
+  unmarked: (observed, name) => {
+    Object.assign(observed[name]!, { left: false });
   },
   // The others took it out of their ring while it was down.
-  removed: (seen, name) => {
-    const { was } = seen[name] as Down;
+  removed: (observed, name) => {
+    const { was } = observed[name] as Down;
     agree(
-      seen,
-      placesIn(seen).filter((other) => other !== name),
+      observed,
+      placesIn(observed).filter((other) => other !== name),
     );
-    if (was) (seen[name] as Down).was = { ...was, state: "gone" };
+    if (was) (observed[name] as Down).was = { ...was, state: "gone" };
   },
   // A step on it was cut: `db-4=cut-in:join:2` shows the third of what may be seen then.
-  "cut-in": (seen, name, [act = "", index, what]) => {
-    const wanted = Object.keys(seen);
-    Object.assign(seen[name]!, { installed: true, mounted: true, configured: true });
-    const middles = during(seen, { do: act, on: [name], ...(what && { what }) }, wanted);
+  "cut-in": (observed, name, [act = "", index, what]) => {
+    const wanted = Object.keys(observed);
+    Object.assign(observed[name]!, { installed: true, mounted: true, configured: true });
+    const middles = during(observed, { do: act, on: [name], ...(what && { argument: what }) }, wanted);
     if (!middles[Number(index)]) throw new Error(`${act} has no cut ${index}`);
     return middles[Number(index)];
   },
 };
 
 /** What happens to members, one word each: `db-2=blank`, or to all: `all=by:2+1`. */
-export function happened(seen: Seen, word: string): Seen {
+export function happened(observed: Seen, word: string): Seen {
   const [, who = "", act = "", rest] = /^(all|db-\d+)=([a-z-]+)(?::(.+))?$/.exec(word) ?? [];
-  if (who === "all") return Object.keys(seen).reduce((now, name) => happened(now, word.replace("all", name)), seen);
+  if (who === "all")
+    return Object.keys(observed).reduce((now, name) => happened(now, word.replace("all", name)), observed);
   if (!happens[act]) throw new Error(`nothing like ${word} happens`);
-  const next = copied(seen);
+  const next = copied(observed);
   return happens[act](next, who, rest?.split(":") ?? []) ?? next;
 }

@@ -40,7 +40,7 @@ describe("a member of Cassandra that joins", () => {
 
   it("is repaired before it is marked, if it takes the place of a lost one", async () => {
     const { ring, done } = servers({ ...down, letters: "DN" }, { "systemctl start": normal });
-    await fast(() => join(ring, member("db-2"), { ...step, what: "lost" }));
+    await fast(() => join(ring, member("db-2"), { ...step, argument: "lost" }));
     match(done(), /replace_address_first_boot=198\.18\.0\.12.*nodetool repair --full.*"hasHadData":true/s);
   });
 });

@@ -21,8 +21,8 @@ describe("a setting that Cassandra takes while it runs", () => {
     const member = { name: "shop-1", address: "192.0.2.1", server: "s", volume: "v" };
     const fileWith = (configuration: object) => {
       const given = options.parse({ racks: ["az1"], configuration });
-      const want = { owner: { project: "p", stack: "s", cluster: "shop" }, members: [member], options: given };
-      return settingsIn(optionsText(want, member, { certificate: "CERTIFICATE" }, [member]));
+      const spec = { owner: { project: "p", stack: "s", cluster: "shop" }, members: [member], options: given };
+      return settingsIn(optionsText(spec, member, { certificate: "CERTIFICATE" }, [member]));
     };
     const file = fileWith({ compaction_throughput: "32MiB/s", read_request_timeout: "8s" });
     deepEqual(liveChanges(file, fileWith({ read_request_timeout: "8000ms", concurrent_reads: 64 })), [

@@ -26,7 +26,7 @@ Keyspaces:
 	notes -> Replication class: SimpleStrategy {replication_factor=1}
 `;
 const reply = (output: string) => `ok ${Buffer.from(output).toString("base64")}\n`;
-const guestThat = (...outputs: string[]) => ({ look: async () => reply(outputs.shift() ?? "") }) as never;
+const guestThat = (...outputs: string[]) => ({ probe: async () => reply(outputs.shift() ?? "") }) as never;
 const ring = {
   "198.18.2.205": { letters: "UN", id: "1d63c46a-6cf8-4f05-8824-8bdcf25f1031", rack: "az2" },
   "198.18.2.164": { letters: "DN", id: "a2792996-1ffe-423e-a8ca-25d2b3593f4a", rack: "az1" },
@@ -61,7 +61,7 @@ describe("what nodetool of Cassandra 5.0.9 prints", () => {
 
   it("says why it says nothing", async () => {
     const refused = "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
-    deepEqual(await ask({ look: async () => `--- failed: ${refused}\n` } as never), { why: refused });
+    deepEqual(await ask({ probe: async () => `--- failed: ${refused}\n` } as never), { why: refused });
     equal(await ringOn(guestThat("")), undefined);
   });
 });

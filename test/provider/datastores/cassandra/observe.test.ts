@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { optionsText, rackText } from "../../../../provider/datastores/cassandra/configuration";
 import { observe } from "../../../../provider/datastores/cassandra/observe";
-import type { Up } from "../../../../provider/datastores/cassandra/sight";
+import type { RunningStatus } from "../../../../provider/datastores/cassandra/status";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { noQuorum, servers, type Server } from "./servers";
@@ -13,8 +13,8 @@ describe("a look at a member of Cassandra", () => {
     return fast(async () => {
       const began = Date.now();
       Object.defineProperty(second, "letters", { get: () => (Date.now() - began >= seconds * 1000 ? "UN" : "DN") });
-      const sight = (await observe(ring, member("db-1"))) as Up;
-      return [sight.ring["db-2"], Date.now() - began >= 1000 ? "waited" : "at once"];
+      const status = (await observe(ring, member("db-1"))) as RunningStatus;
+      return [status.ring["db-2"], Date.now() - began >= 1000 ? "waited" : "at once"];
     });
   }
 
@@ -33,19 +33,19 @@ describe("a look at a member of Cassandra", () => {
 
   it("sees a member up that cannot check passwords without the others", async () => {
     const { ring } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
-    const sight = (await observe(ring, member("db-2"))) as Up;
-    equal(sight.is, "up");
-    equal(sight.secured, false);
+    const status = (await observe(ring, member("db-2"))) as RunningStatus;
+    equal(status.is, "up");
+    equal(status.secured, false);
   });
 
   it("counts a missing retry service as a pending `configure` only on a member that answers", async () => {
     const observed = async (retry: string, nodetool: Server["answers"] = {}) => {
       const { ring, second } = servers({ mode: "NORMAL", unit: "active", letters: "UN" });
       const encoded = (text: string) => Buffer.from(text).toString("base64");
-      const options = encoded(optionsText(ring.want, member("db-2"), ring.authority, [member("db-1")]));
-      const rack = encoded(rackText(ring.want.options, "db-2"));
+      const options = encoded(optionsText(ring.spec, member("db-2"), ring.authority, [member("db-1")]));
+      const rack = encoded(rackText(ring.spec.options, "db-2"));
       second.answers = { "retry=yes": `options=${options}\nrack=${rack}\n${retry}`, ...nodetool };
-      const { is, configured } = (await observe({ ...ring, glance: true }, member("db-2"))) as Up;
+      const { is, configured } = (await observe({ ...ring, passive: true }, member("db-2"))) as RunningStatus;
       return [is, configured];
     };
     deepEqual(await observed("retry=yes"), ["up", true]);

@@ -1,9 +1,9 @@
 import { deepEqual, match } from "node:assert/strict";
 import { cassandra } from "../../../../provider/datastores/cassandra";
-import { model as previewModel } from "../../../../provider/datastores/cassandra/memory";
-import type { Sight } from "../../../../provider/datastores/cassandra/sight";
-import { unreachable } from "../../../../provider/member/memory";
-import type { Wanted } from "../../../../provider/planning/topology";
+import { model as previewModel } from "../../../../provider/datastores/cassandra/model";
+import type { Status } from "../../../../provider/datastores/cassandra/status";
+import { unreachable } from "../../../../provider/member/model";
+import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
 import { blank, named, running, type Seen } from "./model";
@@ -21,22 +21,23 @@ const {
 const members = (words: string[]): string[] => (/^\d+$/.test(words[0]!) ? named(Number(words[0])) : words);
 
 describe("cassandra plan", () => {
-  goldens(`${__dirname}/plans`, cassandra, ({ want = [], seen = [], then = [] }) => {
-    const wanted = members(want);
-    const there = seen[0] === "nothing" ? {} : running(members(seen));
+  goldens(`${__dirname}/plans`, cassandra, ({ want: spec = [], seen: observed = [], then = [] }) => {
+    const wanted = members(spec);
+    const there = observed[0] === "nothing" ? {} : running(members(observed));
     const before: Seen = { ...Object.fromEntries(wanted.map((name) => [name, structuredClone(blank)])), ...there };
     return { members: wanted, seen: then.reduce(happened, before) };
   });
 });
 
-const answer = (want: Wanted, seen: Seen): string[] => answerOf(cassandra, want, seen);
+const answer = (spec: Desired, observed: Seen): string[] => answerOf(cassandra, spec, observed);
 const seenAs = (count: number, ...words: string[]): Seen => words.reduce(happened, running(named(count)));
-const nothingIsToDo = (seen: Record<string, Sight>) => deepEqual(answer({ members: Object.keys(seen) }, seen), []);
+const nothingIsToDo = (observed: Record<string, Status>) =>
+  deepEqual(answer({ members: Object.keys(observed) }, observed), []);
 
 describe("cassandra: a new server over the volume of a member that had left", () => {
   it("gets no upgrade of files that already have the cluster's version", () => {
-    const seen = seenAs(4, "all=is:5.0", "db-4=left");
-    const steps = answer({ members: named(4), version: "5.0" }, { ...seen, "db-4": underNew(seen["db-4"]!) });
+    const observed = seenAs(4, "all=is:5.0", "db-4=left");
+    const steps = answer({ members: named(4), version: "5.0" }, { ...observed, "db-4": underNew(observed["db-4"]!) });
     match(steps.join("; "), /install db-4.*join db-4/);
     deepEqual(
       steps.filter((step) => step.startsWith("upgrade")),
@@ -46,20 +47,20 @@ describe("cassandra: a new server over the volume of a member that had left", ()
 });
 
 describe("cassandra: what a preview remembers", () => {
-  const recalled = (seen: Seen) => recall(Object.keys(seen), kept(seen));
+  const recalled = (observed: Seen) => recall(Object.keys(observed), kept(observed));
 
   it("of a cluster of which nothing is known is that it is well", () => {
     for (const count of [1, 2, 3, 5]) nothingIsToDo(recall(named(count), {}));
   });
 
   it("of one that was seen is what was seen", () => {
-    const seen = seenAs(3, "all=copies:3", "db-2=surplus", "db-3=down");
-    deepEqual(recalled(seen), seen);
+    const observed = seenAs(3, "all=copies:3", "db-2=surplus", "db-3=down");
+    deepEqual(recalled(observed), observed);
   });
 
   it("of a member that was starting, or away for a moment, is that it is back", () => {
-    const seen = seenAs(3, "db-2=down", "db-2=cut-in:start:0");
-    nothingIsToDo(recalled(seen));
+    const observed = seenAs(3, "db-2=down", "db-2=cut-in:start:0");
+    nothingIsToDo(recalled(observed));
     nothingIsToDo(recalled(seenAs(3, "db-1=sees:db-2:DN")));
   });
 
@@ -78,17 +79,17 @@ describe("cassandra: what a preview remembers", () => {
   });
 
   it("of one that never could be seen is that it is new, or has still to leave", () => {
-    const seen = seenAs(3, "db-3=unreachable");
-    deepEqual(recall(named(3), seen)["db-3"], cassandra.model.newServer);
-    deepEqual(answer({ members: named(2) }, recall(named(3), seen, ["db-3"])).slice(-2), [
+    const observed = seenAs(3, "db-3=unreachable");
+    deepEqual(recall(named(3), observed)["db-3"], cassandra.model.newServer);
+    deepEqual(answer({ members: named(2) }, recall(named(3), observed, ["db-3"])).slice(-2), [
       "leave db-3",
       "verify db-1 db-2",
     ]);
   });
 
   it("of members that are to be forgotten is that the others see them down", () => {
-    const seen = seenAs(4);
-    const there = recall(named(3), seen);
+    const observed = seenAs(4);
+    const there = recall(named(3), observed);
     deepEqual(answer({ members: named(3), forget: ["db-4"] }, { ...there, "db-4": unreachable("gone") }), [
       "repair db-1",
       "repair db-2",
@@ -102,8 +103,8 @@ describe("cassandra: what a preview remembers", () => {
     match(answer({ members: named(3) }, recalled(seenAs(3, "all=sees:198.18.0.9:UN")))[0]!, /one ring of nobody else/));
 
   it("is nothing that changes by itself", () => {
-    const seen = seenAs(3);
-    deepEqual(kept(seenAs(3, "all=holds:10:30")), kept(seen));
+    const observed = seenAs(3);
+    deepEqual(kept(seenAs(3, "all=holds:10:30")), kept(observed));
   });
 
   it("of a cluster that was stopped is that it only has to be started", () =>

@@ -1,20 +1,23 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/cassandra/plan";
-import { serves, type Up } from "../../../../provider/datastores/cassandra/sight";
+import { serves, type RunningStatus } from "../../../../provider/datastores/cassandra/status";
 import { Refused } from "../../../../provider/errors";
 import type { Step } from "../../../../provider/planning/step";
-import type { Wanted } from "../../../../provider/planning/topology";
-import { during } from "./cuts";
+import type { Desired } from "../../../../provider/planning/spec";
+import { during } from "./interruptions";
 import { happened } from "./happened";
-import { after, blank, named, placesIn, running, type Seen, type Sight } from "./model";
+import { after, blank, named, placesIn, running, type Seen, type Status } from "./model";
 import { isWell, run } from "./run";
 import { lose, move, noRows, unread, write, type Rows } from "./rows";
 import { scaled } from "../../../support/depth";
 
 /** What a member says of its ring, or would if it ran. */
-const toldIn = (seen: Seen): Up =>
-  [...Object.values(seen).filter(serves), ...Object.values(seen).flatMap(({ was }) => was ?? [])][0] as Up;
+const toldIn = (observed: Seen): RunningStatus =>
+  [
+    ...Object.values(observed).filter(serves),
+    ...Object.values(observed).flatMap(({ was }) => was ?? []),
+  ][0] as RunningStatus;
 
 /** Draws one number after another that look like any. */
 function drawing(seed: number): () => number {
@@ -44,42 +47,42 @@ describe("cassandra plan, while clients write", () => {
     const draw = drawing(seed);
     const most = Math.min(copies, size);
     let members = named(size);
-    let seen = running(members, most);
+    let observed = running(members, most);
     const clients = noRows(() => most);
     const accounts = noRows((now) => toldIn(now).own);
     const all: Rows[] = [clients, accounts];
     const lost: string[] = [];
     let refused = 0;
     for (const event of events) {
-      all.forEach((rows) => write(rows, seen, 20, draw));
+      all.forEach((rows) => write(rows, observed, 20, draw));
       const name = members[event.who % members.length]!;
       // What the only member had nobody else has.
       if (members.length === 1 && ["blank", "unreachable"].includes(event.what)) continue;
       const wanted = event.what === "size" ? named(event.size) : members;
       const isForgotten = event.what === "unreachable";
-      const change = event.what === "size" ? seen : happened(seen, `${name}=${event.what}`);
-      const want = { members: isForgotten ? members.filter((each) => each !== name) : wanted, forget: [name] };
-      const there = { ...Object.fromEntries(want.members.map((each) => [each, change[each] ?? blank])), ...change };
+      const change = event.what === "size" ? observed : happened(observed, `${name}=${event.what}`);
+      const spec = { members: isForgotten ? members.filter((each) => each !== name) : wanted, forget: [name] };
+      const there = { ...Object.fromEntries(spec.members.map((each) => [each, change[each] ?? blank])), ...change };
       let steps: Step[];
       try {
-        steps = run(want, there);
+        steps = run(spec, there);
       } catch (error) {
         if (!(error instanceof Refused)) throw error;
         refused++;
         continue;
       }
       if (["blank", "unreachable"].includes(event.what)) all.forEach((rows) => lose(rows, name));
-      seen = there;
+      observed = there;
       for (const step of steps.filter(({ on }) => on.length > 0)) {
-        if (isDone(step)) all.forEach((rows) => write(rows, seen, 3, draw));
-        const next = after(seen, step, want.members);
-        if (isDone(step)) all.forEach((rows) => move(rows, step, [seen, next]));
-        seen = next;
+        if (isDone(step)) all.forEach((rows) => write(rows, observed, 3, draw));
+        const next = after(observed, step, spec.members);
+        if (isDone(step)) all.forEach((rows) => move(rows, step, [observed, next]));
+        observed = next;
       }
-      members = want.members;
-      deepEqual(isWell(members, seen), []);
-      if (unread(clients, seen).length > 0) lost.push(`${event.what} ${name} of clients`);
-      if (unread(accounts, seen).length > 0) lost.push(`${event.what} ${name} of accounts`);
+      members = spec.members;
+      deepEqual(isWell(members, observed), []);
+      if (unread(clients, observed).length > 0) lost.push(`${event.what} ${name} of clients`);
+      if (unread(accounts, observed).length > 0) lost.push(`${event.what} ${name} of accounts`);
     }
     return { lost, refused, written: clients.acknowledged.length };
   }
@@ -117,18 +120,18 @@ const rings = fc
   })
   .map(({ from, to, copies }) => {
     const members = named(to);
-    const seen = running(named(from), Math.min(copies, from, to));
+    const observed = running(named(from), Math.min(copies, from, to));
     return {
       members,
       was: named(from),
-      seen: { ...Object.fromEntries(members.map((name) => [name, blank])), ...seen },
+      seen: { ...Object.fromEntries(members.map((name) => [name, blank])), ...observed },
     };
   });
 
 /** All that may be seen of a plan that is cut, in any of its steps. */
-const middles = (steps: Step[], seen: Seen, members: string[]): Seen[] => {
-  const all: Seen[] = [seen];
-  let now = seen;
+const middles = (steps: Step[], observed: Seen, members: string[]): Seen[] => {
+  const all: Seen[] = [observed];
+  let now = observed;
   for (const step of steps.filter(({ on }) => on.length > 0)) {
     all.push(...during(now, step, members));
     now = after(now, step, members);
@@ -141,8 +144,8 @@ const pick = <Each>(from: Each[], at: number): Each => from[at % from.length]!;
 describe("cassandra plan, after power was lost", () => {
   it("in any step and by any members, starts all that have rows, and begins no ring where anybody had some", () =>
     fc.assert(
-      fc.property(rings, fc.nat(), fc.nat(), ({ members, seen }, at, who) => {
-        const cut = pick(middles(run({ members }, seen), seen, members), at);
+      fc.property(rings, fc.nat(), fc.nat(), ({ members, seen: observed }, at, who) => {
+        const cut = pick(middles(run({ members }, observed), observed, members), at);
         const dark = Object.keys(cut)
           .filter((_, index) => (who >> index) % 2 === 0)
           .reduce((now, name) => happened(now, `${name}=down`), cut);
@@ -169,30 +172,30 @@ describe("cassandra plan, while servers are to have another flavor or image", ()
         ...([fc.nat(63), fc.nat(63), fc.nat(63), fc.nat()] as const),
         (size, resizes, rebuilds, away, at) => {
           const members = named(size);
-          const due = { resize: given(members, resizes, "large"), rebuild: given(members, rebuilds, "debian-13") };
-          const wanted = structuredClone(due);
+          const pending = { resize: given(members, resizes, "large"), rebuild: given(members, rebuilds, "debian-13") };
+          const wanted = structuredClone(pending);
           const done = { resize: [] as string[], rebuild: [] as string[] };
           let now = Object.keys(given(members, away, "")).reduce(
-            (seen, name) => happened(seen, `${name}=down`),
+            (observed, name) => happened(observed, `${name}=down`),
             running(members),
           );
           const go = (steps: Step[]) => {
             for (const step of steps.filter(({ on }) => on.length > 0)) {
               if (step.do === "resize" || step.do === "rebuild") {
                 const isUp = (name: string) => now[name]!.is === "up";
-                if (step.what === "idle") ok(!step.on.some(isUp));
+                if (step.argument === "idle") ok(!step.on.some(isUp));
                 else
                   ok(step.on.length === 1 && members.every(isUp), `${step.on.join()} is taken away while another is`);
-                step.on.forEach((name) => delete due[step.do as "resize"][name]);
+                step.on.forEach((name) => delete pending[step.do as "resize"][name]);
                 done[step.do].push(...step.on);
               }
               now = after(now, step, members);
             }
           };
-          const first = plan({ members, due }, now);
+          const first = plan({ members, pending }, now);
           go(first.slice(0, at % (first.length + 1)));
-          for (let round = 0; round < 3; round++) go(plan({ members, due }, now));
-          deepEqual(plan({ members, due }, now), []);
+          for (let round = 0; round < 3; round++) go(plan({ members, pending }, now));
+          deepEqual(plan({ members, pending }, now), []);
           deepEqual(done.resize.sort(), Object.keys(wanted.resize).sort());
           deepEqual(done.rebuild.sort(), Object.keys(wanted.rebuild).sort());
           deepEqual(isWell(members, now), []);
@@ -207,15 +210,15 @@ describe("cassandra plan, of a cluster that is to be stopped", () => {
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 6 }), fc.nat(), (size, at) => {
         const members = named(size);
-        const seen = running(members);
+        const observed = running(members);
         const stop = { members, state: "stopped" as const };
-        const end = (want: Wanted, from: Seen) =>
-          run(want, from)
+        const end = (spec: Desired, from: Seen) =>
+          run(spec, from)
             .filter(({ on }) => on.length > 0)
             .reduce((now, step) => after(now, step, members), from);
-        const cut = pick(middles(run(stop, seen), seen, members), at);
+        const cut = pick(middles(run(stop, observed), observed, members), at);
         const held = end(stop, cut);
-        ok(Object.values(held).every((sight) => sight.is === "down" && sight.held));
+        ok(Object.values(held).every((status) => status.is === "down" && status.held));
         for (const halfway of [cut, held]) deepEqual(isWell(members, end({ members }, halfway)), []);
       }),
       { numRuns: scaled(200) },
@@ -244,42 +247,43 @@ describe("cassandra plan, whatever may have happened", () => {
   ];
   const happenings = fc.array(fc.tuple(fc.nat(6), fc.constantFrom(...words)), { minLength: 1, maxLength: 4 });
   /** Whether it can happen: who has no data joins, who leaves does so where enough are left, and both while all others are up. */
-  const mayHappen = (seen: Seen, name: string, word: string): boolean => {
-    const sight = seen[name]!;
-    const isBlank = sight.is === "down" && !sight.data && !sight.hasHadData && !sight.left;
-    const places = placesIn(seen);
-    const isAtRest = (other: string) => serves(seen[other]!) || (seen[other]!.is === "down" && !places.includes(other));
-    const allOthersServe = Object.keys(seen).every((other) => other === name || isAtRest(other));
-    if (word.startsWith("cut-in:join")) return isBlank && allOthersServe && Object.values(seen).some(serves);
-    if (word === "removed") return sight.is === "down" && sight.hasHadData && Object.values(seen).some(serves);
-    if (word === "held") return sight.is === "up" || (sight.is === "down" && sight.data);
+  const mayHappen = (observed: Seen, name: string, word: string): boolean => {
+    const status = observed[name]!;
+    const isBlank = status.is === "down" && !status.data && !status.hasHadData && !status.left;
+    const places = placesIn(observed);
+    const isAtRest = (other: string) =>
+      serves(observed[other]!) || (observed[other]!.is === "down" && !places.includes(other));
+    const allOthersServe = Object.keys(observed).every((other) => other === name || isAtRest(other));
+    if (word.startsWith("cut-in:join")) return isBlank && allOthersServe && Object.values(observed).some(serves);
+    if (word === "removed") return status.is === "down" && status.hasHadData && Object.values(observed).some(serves);
+    if (word === "held") return status.is === "up" || (status.is === "down" && status.data);
     if (["unreachable", "blank", "cut"].includes(word)) return true;
-    if (!serves(sight)) return false;
-    const { copies, own } = sight as Up;
+    if (!serves(status)) return false;
+    const { copies, own } = status as RunningStatus;
     const isLeaving = word === "left" || word.startsWith("cut-in:leave");
     return !isLeaving || (allOthersServe && places.length > Math.max(copies, own));
   };
   /** That a member is out of the ring, and its volume does not say so, only those know that run. */
-  const isTold = (seen: Seen): boolean =>
-    Object.values(seen).some(serves) ||
-    Object.values(seen).every((sight) => {
-      const state = "state" in sight ? sight.state : sight.was?.state;
-      return state !== "gone" || ("left" in sight && sight.left);
+  const isTold = (observed: Seen): boolean =>
+    Object.values(observed).some(serves) ||
+    Object.values(observed).every((status) => {
+      const state = "state" in status ? status.state : status.was?.state;
+      return state !== "gone" || ("left" in status && status.left);
     });
-  const seenOnce = (seen: Seen, happening: [number, string][]): Seen =>
+  const seenOnce = (observed: Seen, happening: [number, string][]): Seen =>
     happening.reduce((now, [who, word]) => {
       const name = pick(Object.keys(now), who);
       const next = mayHappen(now, name, word) ? happened(now, `${name}=${word}`) : now;
       return isTold(next) ? next : now;
-    }, seen);
+    }, observed);
 
   it("brings the ring to what is wanted within one run, or says why not", () => {
     let [ended, refused] = [0, 0];
     fc.assert(
-      fc.property(rings, happenings, ({ members, seen }, happening) => {
-        const now = seenOnce(seen, happening);
+      fc.property(rings, happenings, ({ members, seen: observed }, happening) => {
+        const now = seenOnce(observed, happening);
         try {
-          const steps = run({ members, forget: Object.keys(seen) }, now);
+          const steps = run({ members, forget: Object.keys(observed) }, now);
           const end = steps.filter(({ on }) => on.length > 0).reduce((each, step) => after(each, step, members), now);
           deepEqual(isWell(members, end), []);
           ended++;
@@ -297,7 +301,7 @@ describe("cassandra plan, whatever may have happened", () => {
 
 describe("cassandra plan, while no member serves", () => {
   const marks = { installed: true, mounted: true, configured: true, hasHadData: false, left: false };
-  const sights: Sight[] = [
+  const statuses: Status[] = [
     blank,
     { is: "down", data: true, ...marks },
     { is: "starting", ...marks },
@@ -305,23 +309,23 @@ describe("cassandra plan, while no member serves", () => {
     { is: "down", data: false, ...marks, hasHadData: true, left: true },
     { is: "down", data: true, ...marks, hasHadData: true },
   ];
-  const isBare = (sight: Sight) => sight.is === "down" && !sight.data;
+  const isBare = (status: Status) => status.is === "down" && !status.data;
 
   it("begins a ring on its first member alone, and only where all others are bare, or it had begun there already", () => {
     let begun = 0;
     fc.assert(
-      fc.property(fc.array(fc.constantFrom(...sights), { minLength: 1, maxLength: 4 }), fc.nat(3), (all, leavers) => {
-        const seen = Object.fromEntries(all.map((sight, index) => [`db-${index + 1}`, sight]));
+      fc.property(fc.array(fc.constantFrom(...statuses), { minLength: 1, maxLength: 4 }), fc.nat(3), (all, leavers) => {
+        const observed = Object.fromEntries(all.map((status, index) => [`db-${index + 1}`, status]));
         const members = named(Math.max(1, all.length - leavers));
         try {
-          const on = plan({ members }, seen).flatMap((step) => (step.do === "bootstrap" ? step.on : []));
+          const on = plan({ members }, observed).flatMap((step) => (step.do === "bootstrap" ? step.on : []));
           if (on.length === 0) return;
           begun++;
           deepEqual(on, ["db-1"]);
-          const [first, ...others] = all as [Sight, ...Sight[]];
+          const [first, ...others] = all as [Status, ...Status[]];
           ok(others.every(isBare) || !isBare(first), JSON.stringify(all));
           ok(
-            all.every((sight) => isBare(sight) || ("hasHadData" in sight && !sight.hasHadData)),
+            all.every((status) => isBare(status) || ("hasHadData" in status && !status.hasHadData)),
             JSON.stringify(all),
           );
         } catch (error) {

@@ -4,12 +4,12 @@ import { CommandFailed } from "../../../../provider/errors";
 
 /** Runs a query on a guest whose shared JVM gives `reply`, and whose `nodetool` command prints `printed`. */
 function query(reply: string | Error, printed = "from the command\n") {
-  const look = async (_command: string, _input: string, options?: { keep: boolean }) => {
+  const probe = async (_command: string, _input: string, options?: { keep: boolean }) => {
     if (!options?.keep) return printed;
     if (reply instanceof Error) throw reply;
     return reply;
   };
-  return runQuery({ look } as never, "netstats");
+  return runQuery({ probe } as never, "netstats");
 }
 
 describe("a nodetool query", () => {

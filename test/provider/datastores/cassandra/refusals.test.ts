@@ -7,13 +7,13 @@ import { servers } from "./servers";
 describe("a heap that is larger than the memory of a Cassandra member", () => {
   it("is refused before anything is written, unless a larger flavor comes with it", async () => {
     const { ring, done } = servers({ mode: "", unit: "inactive", answers: { MemTotal: "2097152\n" } });
-    ring.want.options.heap = "4G";
+    ring.spec.options.heap = "4G";
     ring.authority = await newAuthority("db");
     const step = { do: "configure" as const, on: ["db-2"] };
     await rejects(configure(ring, member("db-2"), step), /heap is 4G, and db-2 has 2048 MiB/);
     equal(done(), "");
-    const due = async () => ({ resize: { "db-2": "m1.large" }, rebuild: {} });
-    await configure({ ...ring, due }, member("db-2"), step);
+    const pending = async () => ({ resize: { "db-2": "m1.large" }, rebuild: {} });
+    await configure({ ...ring, pendingServerChanges: pending }, member("db-2"), step);
     match(done(), /MAX_HEAP_SIZE=4G HEAP_NEWSIZE=1024M/);
   });
 });
@@ -30,7 +30,7 @@ describe("what decides where the rows of a Cassandra member lie", () => {
   it("is not changed while its server runs", async () => {
     for (const [change, refusal] of changes) {
       const { ring, done } = servers({ mode: "NORMAL", unit: "active", answers });
-      Object.assign(ring.want.options, change);
+      Object.assign(ring.spec.options, change);
       await rejects(configure(ring, member("db-2"), step), refusal);
       equal(done(), "");
     }
@@ -38,7 +38,7 @@ describe("what decides where the rows of a Cassandra member lie", () => {
 
   it("can be set back where the server did not start with it", async () => {
     const { ring, done } = servers({ mode: "", unit: "failed", answers });
-    ring.want.options.numTokens = 4;
+    ring.spec.options.numTokens = 4;
     ring.authority = await newAuthority("db");
     await configure(ring, member("db-2"), step);
     match(done(), /num_tokens: 4/);

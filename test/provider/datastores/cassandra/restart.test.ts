@@ -23,7 +23,7 @@ describe("a restart of a Cassandra member", () => {
     drained.ring.authority = await newAuthority("db");
     const recovered = servers(well);
     for (const { ring } of [drained, recovered])
-      await fast(() => restart(ring, member("db-2"), { ...step, what: "silent" }));
+      await fast(() => restart(ring, member("db-2"), { ...step, argument: "silent" }));
     match(drained.done(), /systemctl stop.*systemctl start/s);
     equal(recovered.done(), "");
   });

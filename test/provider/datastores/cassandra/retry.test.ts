@@ -35,9 +35,9 @@ describe("the retry of a Cassandra member after a boot", () => {
    */
   async function retry(states: string[], { seeds = [absent, listening], journal = limitReached, job = "" } = {}) {
     const write = (name: string, text: string) => writeFileSync(join(folder, name), text, { mode: 0o755 });
-    const { want, authority } = servers({ mode: "", unit: "" }).ring;
+    const { spec, authority } = servers({ mode: "", unit: "" }).ring;
     const addressed = seeds.map((address) => ({ ...member("db-1"), address }));
-    write("options", optionsText(want, { ...member("db-2"), address: listening }, authority, addressed));
+    write("options", optionsText(spec, { ...member("db-2"), address: listening }, authority, addressed));
     write("states", `${states.join("\n")}\n`);
     write("done", "");
     write("journalctl", `#!/bin/sh\necho '${journal}'`);

@@ -1,11 +1,11 @@
-import { serves, ups } from "../../../../provider/datastores/cassandra/sight";
+import { serves, runningMembers } from "../../../../provider/datastores/cassandra/status";
 import type { Step } from "../../../../provider/planning/step";
 import { placesIn, type Seen } from "./model";
 
 /** The rows of one keyspace: who holds which, and which writes were acknowledged. */
 export interface Rows {
   /** Of how many members each row has a copy, as the members say. */
-  copies(seen: Seen): number;
+  copies(observed: Seen): number;
   held: Map<string, Set<number>>;
   acknowledged: number[];
   /** How many were written, each of them another row. */
@@ -45,14 +45,14 @@ function turnsOf(row: number, places: string[]): string[] {
 }
 
 const majority = (copies: number): number => Math.floor(copies / 2) + 1;
-const servingIn = (seen: Seen): string[] =>
-  ups(Object.entries(seen)).flatMap(([name, sight]) => (serves(sight) ? [name] : []));
+const servingIn = (observed: Seen): string[] =>
+  runningMembers(Object.entries(observed)).flatMap(([name, status]) => (serves(status) ? [name] : []));
 
 /** Clients write rows: each counts as done once most of the members that are to have it do, and these alone get it. */
-export function write(rows: Rows, seen: Seen, count: number, draw: () => number): void {
-  const copies = rows.copies(seen);
-  const serving = servingIn(seen);
-  const replicasOf = dealerOf(placesIn(seen), copies);
+export function write(rows: Rows, observed: Seen, count: number, draw: () => number): void {
+  const copies = rows.copies(observed);
+  const serving = servingIn(observed);
+  const replicasOf = dealerOf(placesIn(observed), copies);
   for (let index = 0; index < count; index++) {
     const row = rows.written++;
     const up = replicasOf(row).filter((name) => serving.includes(name));
@@ -65,9 +65,9 @@ export function write(rows: Rows, seen: Seen, count: number, draw: () => number)
 }
 
 /** The acknowledged writes that a client may not read any more, who asks most of the members that are to have them. */
-export function unread(rows: Rows, seen: Seen): number[] {
-  const copies = rows.copies(seen);
-  const replicasOf = dealerOf(placesIn(seen), copies);
+export function unread(rows: Rows, observed: Seen): number[] {
+  const copies = rows.copies(observed);
+  const replicasOf = dealerOf(placesIn(observed), copies);
   return rows.acknowledged.filter((row) => {
     const replicas = replicasOf(row);
     const others = replicas.filter((name) => !heldBy(rows, name).has(row));
@@ -87,7 +87,7 @@ interface Place {
  * What a step does with a row, as Cassandra does it in the worst case: who may get it from any of several members, asks
  * one that has missed it.
  */
-function moveRow(rows: Rows, { do: act, what }: Step, row: number, { name, old, next, givers }: Place): void {
+function moveRow(rows: Rows, { do: act, argument: what }: Step, row: number, { name, old, next, givers }: Place): void {
   const has = (member: string) => heldBy(rows, member).has(row);
   const give = (members: string[]) => members.forEach((member) => heldBy(rows, member).add(row));
   const comes = next.filter((member) => !old.includes(member));

@@ -7,18 +7,18 @@ import { after, prepared, type Seen } from "./model";
 export const run = runBy<Seen>({ plan, after });
 
 /** What these members lack to be a ring of nobody else. */
-export function isWell(members: string[], seen: Seen): string[] {
+export function isWell(members: string[], observed: Seen): string[] {
   const ring = Object.fromEntries(members.map((name) => [name, "UN"]));
   const own = ownCopies(members.length);
   const well: object = { is: "up", state: "normal", own, secured: true, current: true, ...prepared };
   return members.flatMap((name) => {
-    const sight = seen[name] as object as Record<string, unknown>;
-    const wrong = Object.entries(well).filter(([key, value]) => sight[key] !== value);
-    const seesAll = isDeepStrictEqual(sight.ring, ring);
+    const status = observed[name] as object as Record<string, unknown>;
+    const wrong = Object.entries(well).filter(([key, value]) => status[key] !== value);
+    const seesAll = isDeepStrictEqual(status.ring, ring);
     return [
-      ...wrong.map(([key]) => `${name} has ${key} ${String(sight[key])}`),
-      ...["surplus", "held"].filter((key) => key in sight).map((key) => `${name} is ${key}`),
-      ...(seesAll ? [] : [`${name} sees ${JSON.stringify(sight.ring)}`]),
+      ...wrong.map(([key]) => `${name} has ${key} ${String(status[key])}`),
+      ...["surplus", "held"].filter((key) => key in status).map((key) => `${name} is ${key}`),
+      ...(seesAll ? [] : [`${name} sees ${JSON.stringify(status.ring)}`]),
     ];
   });
 }

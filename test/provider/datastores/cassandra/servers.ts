@@ -41,8 +41,8 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
   });
   const guest = async (name: string) => ({
     name,
-    say: () => undefined,
-    look: async (command: string, input = "", { keep } = { keep: false }) => {
+    log: () => undefined,
+    probe: async (command: string, input = "", { keep } = { keep: false }) => {
       // queries.test.ts covers the shared JVM. Here every query falls back to the command.
       if (keep) return "failed\n";
       const answers = answersOf(name === "db-2" ? second : { mode: "NORMAL", unit: "active" });
@@ -57,11 +57,11 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
     },
     write: async (_: string, content: string) => done.push(content) > 0,
   });
-  const { want, ...rest } = cluster(["db-1", "db-2"], {}, guest);
+  const { spec, ...rest } = cluster(["db-1", "db-2"], {}, guest);
   const ring = {
     ...rest,
     authority: { certificate: "", key: "no key" },
-    want: { ...want, options: options.parse({ racks: ["az1"] }) },
+    spec: { ...spec, options: options.parse({ racks: ["az1"] }) },
   };
   return { ring, second, done: () => done.join("\n") };
 }

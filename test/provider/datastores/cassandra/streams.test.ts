@@ -9,7 +9,7 @@ Bootstrap 5a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11
     /198.18.2.164
         Receiving 2 files, 2097152 bytes total. Already received 1 files (50.00%), 1048576 bytes total (50.00%)
 `;
-const guestThat = (says: string) => ({ look: async (command: string) => (command.includes("netstats") ? says : "") });
+const guestThat = (says: string) => ({ probe: async (command: string) => (command.includes("netstats") ? says : "") });
 
 describe("the progress of a Cassandra member", () => {
   it("adds up its streams with all others", async () =>

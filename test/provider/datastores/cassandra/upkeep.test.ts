@@ -13,16 +13,16 @@ describe("a member of Cassandra", () => {
     let asked = 0;
     const guest = (name: string) => ({
       name,
-      say: () => undefined,
+      log: () => undefined,
       // The other one answers at first, and then no more.
-      look: async (command: string) =>
+      probe: async (command: string) =>
         !command.includes("nodetool status") || (name === "db-1" && asked++ > 0) ? "" : ring,
       run: async (command: string) => void done.push(command),
       write: async (path: string) => void done.push(path),
     });
     const members = [1, 2].map((n) => ({ name: `db-${n}`, address: `192.0.2.${n}`, server: "", volume: "" }));
     const cluster = {
-      want: { members: members.slice(0, 1) },
+      spec: { members: members.slice(0, 1) },
       leaving: members.slice(1),
       guest: async (n: string) => guest(n),
     };
@@ -34,8 +34,8 @@ describe("a member of Cassandra", () => {
     const states = ["active", "inactive", "run", "inactive\nJob=7", "activating", "inactive", "inactive"];
     const guest = {
       name: "db-1",
-      say: () => undefined,
-      look: async () => `ActiveState=${states.shift()}`,
+      log: () => undefined,
+      probe: async () => `ActiveState=${states.shift()}`,
       run: async (command: string) => {
         deepEqual(states.shift(), "run");
         match(command, /systemd-run .* nodetool repair --full/);

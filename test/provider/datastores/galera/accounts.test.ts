@@ -1,5 +1,5 @@
 import { deepEqual, match, ok } from "node:assert/strict";
-import { secureAccounts } from "../../../../provider/datastores/galera/accounts";
+import { secureAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { status } from "./look";
@@ -8,10 +8,10 @@ describe("galera accounts, made on one member for all", () => {
   /** A member that lets root in, or that has other accounts and is in no cluster with the others. */
   const guest = (name: string, letsIn: boolean, said: string[]): Guest => ({
     name,
-    say: (line) => said.push(`${name} ${line}`),
+    log: (line) => said.push(`${name} ${line}`),
     run: async () => "",
     write: async () => true,
-    look: async (_, stdin = "") => {
+    probe: async (_, stdin = "") => {
       if (!letsIn) return "ERROR 1045 (28000): Access denied for user 'root'@'localhost' (using password: NO)\n";
       return stdin.includes("USER_PRIVILEGES") ? "'root'@'localhost'\n" : status();
     },

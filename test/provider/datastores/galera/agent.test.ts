@@ -8,11 +8,11 @@ import {
   enableRecovery,
   noteMembershipChange,
   tellRecovery,
-} from "../../../../provider/datastores/galera/agent";
-import { optionsText } from "../../../../provider/datastores/galera/configuration";
-import { pauseRecovery } from "../../../../provider/datastores/galera/pause";
-import { takeOverRecovery } from "../../../../provider/datastores/galera/promise";
-import { vendors, withVendor } from "../../../../provider/datastores/galera/vendor";
+} from "../../../../provider/datastores/galera/recovery/agent";
+import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
+import { pauseRecovery } from "../../../../provider/datastores/galera/recovery/pause";
+import { takeOverRecovery } from "../../../../provider/datastores/galera/recovery/promise";
+import { vendors, withVendor } from "../../../../provider/datastores/galera/vendors/vendor";
 import type { Guest } from "../../../../provider/guest/guest";
 import { sh } from "../../../../provider/guest/shell";
 import { cluster, member } from "../../../support/cluster";
@@ -46,7 +46,7 @@ PATH=/usr/local/bin:/usr/sbin:/usr/bin:$PATH exec bash -euo pipefail -c "$1"`;
   };
   const write: Guest["write"] = async (path, text, { mode = "0644" } = {}) =>
     (await run(sh`mkdir -p "$(dirname ${path})"; cat >${path}; chmod ${mode} ${path}`, text)) === "";
-  return { name: self.name, look: run, run, write, say: () => undefined };
+  return { name: self.name, probe: run, run, write, log: () => undefined };
 }
 
 for (const vendor of Object.values(vendors))
@@ -58,21 +58,21 @@ for (const vendor of Object.values(vendors))
     const wanted = (count: number) =>
       cluster(["db-1", "db-2", "db-3", "db-4"].slice(0, count), { vendor: vendor.name }, async () => guest);
     const three = wanted(3);
-    const isOff = async () => (await guest.look(tellRecovery(guest, three.want, self))) === "recovery=off\n";
+    const isOff = async () => (await guest.probe(tellRecovery(guest, three.spec, self))) === "recovery=off\n";
     const script = (words: string) => guest.run(`${agentFolder}/member ${words}`);
     const unitIs = (state: string, more = "") =>
       guest.write("/run/unit", `ActiveState=${state}\nUnitFileState=enabled\n${more}`);
     const report = async (before = ":") => {
       const program = 'import agent, json; print(json.dumps(agent.Agent("db-2").look()))';
       const command = sh`cd ${agentFolder}; python3 -B -c ${program}`;
-      return JSON.parse(await guest.look(`${before}; ${command}`)) as Record<string, unknown>;
+      return JSON.parse(await guest.probe(`${before}; ${command}`)) as Record<string, unknown>;
     };
 
     beforeEach(async () => {
       folder = mkdtempSync(join(tmpdir(), "agent-"));
       guest = withVendor(guestIn(folder), vendor.name);
       await guest.write("/usr/local/bin/systemctl", systemctl, { mode: "0755" });
-      await guest.write(vendor.optionsFile, optionsText(three.want, self, three.authority));
+      await guest.write(vendor.optionsFile, optionsText(three.spec, self, three.authority));
       await guest.run(`mkdir -p ${data} /usr/local/lib/datastores /etc/systemd/system
 for each in /usr/local/lib/datastores/may-start /usr/local/bin/{pgrep,ss,journalctl,${vendor.client}}; do ln -s /bin/true $each; done
 cd ${data}; echo '${marker({ hasHadData: true })}' >../.datastore.json
@@ -84,9 +84,9 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
 
     it("is installed without touching the database's unit, and then reports the member's data", async () => {
       equal(await isOff(), true);
-      await enableRecovery(guest, three.want, self);
+      await enableRecovery(guest, three.spec, self);
       equal(await isOff(), false);
-      equal(await guest.look(`grep -c -w ${vendor.unit} /run/systemctl.log || true`), "0\n");
+      equal(await guest.probe(`grep -c -w ${vendor.unit} /run/systemctl.log || true`), "0\n");
       const { server, off, unfit, data: found, hasView } = await report();
       deepEqual(
         [server, off, unfit, found, hasView],
@@ -98,29 +98,29 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
 
     it("that cannot start fails the run, and the next run installs it once the cause is fixed", async () => {
       await guest.run("touch /run/port-in-use");
-      await rejects(enableRecovery(guest, three.want, self), /cannot start the recovery agent on db-2.*port 4570/s);
+      await rejects(enableRecovery(guest, three.spec, self), /cannot start the recovery agent on db-2.*port 4570/s);
       await guest.run("rm /run/port-in-use");
-      await enableRecovery(guest, three.want, self);
+      await enableRecovery(guest, three.spec, self);
       equal(await isOff(), false);
     });
 
     it("is off in maintenance, and from a change of membership on even if that is reverted", async () => {
-      await enableRecovery(guest, three.want, self);
-      await noteMembershipChange(guest, three.want, self);
+      await enableRecovery(guest, three.spec, self);
+      await noteMembershipChange(guest, three.spec, self);
       equal(await isOff(), false);
       await pauseRecovery(three, self);
       equal(await isOff(), true);
       match(String((await report()).off), /maintenance/);
-      await noteMembershipChange(guest, wanted(4).want, self);
-      await noteMembershipChange(guest, three.want, self);
+      await noteMembershipChange(guest, wanted(4).spec, self);
+      await noteMembershipChange(guest, three.spec, self);
       match(String((await report()).unfit), /change of membership is unfinished/);
-      await enableRecovery(guest, three.want, self);
+      await enableRecovery(guest, three.spec, self);
       const { off, unfit } = await report();
       deepEqual([off, unfit, await isOff()], [null, null, false]);
     });
 
     it("tells a server that waits from one that is busy with its data, and respects a person and the guard", async () => {
-      await enableRecovery(guest, three.want, self);
+      await enableRecovery(guest, three.spec, self);
       await unitIs("activating", "NRestarts=0\n");
       equal((await report()).server, "busy");
       await unitIs("activating", "NRestarts=1\n");
@@ -137,7 +137,7 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
     });
 
     it("keeps the server from starting under a promise, which a run closes together with the saved view", async () => {
-      await enableRecovery(guest, three.want, self);
+      await enableRecovery(guest, three.spec, self);
       await script("promise 7 db-1");
       await rejects(script("may-start"), /not started: this member promised round 7 of a recovery to db-1/);
       deepEqual((await report()).promise, { round: 7, candidate: "db-1", open: true });

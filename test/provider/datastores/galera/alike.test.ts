@@ -1,16 +1,16 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { alikeFile, makeAlike } from "../../../../provider/datastores/galera/alike";
-import { exclusionNote, tellExclusion } from "../../../../provider/datastores/galera/exclusion";
-import { readCertificates } from "../../../../provider/datastores/galera/replication";
-import { setLive } from "../../../../provider/datastores/galera/settings";
+import { alikeFile, makeAlike } from "../../../../provider/datastores/galera/upgrade/alike";
+import { exclusionNote, tellExclusion } from "../../../../provider/datastores/galera/join/exclusion";
+import { readCertificates } from "../../../../provider/datastores/galera/settings/replication";
+import { setLive } from "../../../../provider/datastores/galera/settings/settings";
 import { wsrep } from "../../../../provider/datastores/galera/sql";
 import {
   settleSystemTables,
   upgradeAlone,
   upgradeSystemTables,
   upgradeTables,
-} from "../../../../provider/datastores/galera/tables";
+} from "../../../../provider/datastores/galera/upgrade/tables";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 import { Versions } from "./versions";
@@ -26,9 +26,9 @@ describe("galera: defaults that members are to share", () => {
     const files: string[] = [];
     const guest = (name: string): Guest => ({
       name,
-      say: () => undefined,
+      log: () => undefined,
       run: async () => "",
-      look: async (command) =>
+      probe: async (command) =>
         command.includes("--help")
           ? "character-set-collations  (No default value)\ninnodb-snapshot-isolation  FALSE\n"
           : command.includes("version=")
@@ -113,7 +113,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
 
   const settings = "/etc/mysql/mariadb.conf.d/99-datastore.cnf";
   const upgradedTo = (name: string) =>
-    lab.guest(name).look("cat /var/lib/datastore/mysql/mariadb_upgrade_info 2>/dev/null || true");
+    lab.guest(name).probe("cat /var/lib/datastore/mysql/mariadb_upgrade_info 2>/dev/null || true");
 
   it("name a table that has no room for the copy which an upgrade makes, and do not write down that it is upgraded", async () => {
     await install("db-2");
@@ -169,7 +169,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
       .guest("db-2")
       .run("truncate -s 0 /var/lib/datastore/mysql/mysql/{help_*,{table,column,index}_stats}.MA[ID]");
   };
-  const damaged = () => lab.guest("db-2").look("mariadb-check --silent mysql 2>&1 || true");
+  const damaged = () => lab.guest("db-2").probe("mariadb-check --silent mysql 2>&1 || true");
 
   it("go on with an upgrade whose system tables a power cut has damaged", async () => {
     await tear();
@@ -263,7 +263,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   it("note on the excluded one, when its unit stops, that no boot is to start it", async () => {
     const noted = async (name: string) => {
       await lab.guest(name).run(exclusionNote(lab.guest(name)).text);
-      return lab.guest(name).look(tellExclusion);
+      return lab.guest(name).probe(tellExclusion);
     };
     deepEqual(await Promise.all(members.map(noted)), ["differs\n", "", ""]);
     // A server that is down tells nothing, and what was noted stays.

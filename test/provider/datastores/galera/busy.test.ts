@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { firstWords } from "../../../../provider/datastores/galera/busy";
+import { firstWords } from "../../../../provider/datastores/galera/report/busy";
 
 describe("a write that holds up a Galera member", () => {
   for (const [statement, words] of [

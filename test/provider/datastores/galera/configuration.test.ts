@@ -1,8 +1,8 @@
 import { equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { optionsText, sha256 } from "../../../../provider/datastores/galera/configuration";
-import { groupOf } from "../../../../provider/datastores/galera/group";
+import { optionsText, sha256 } from "../../../../provider/datastores/galera/settings/configuration";
+import { groupOf } from "../../../../provider/datastores/galera/settings/group";
 import type { Options } from "../../../../provider/datastores/galera/options";
 import { cluster, member } from "../../../support/cluster";
 
@@ -10,8 +10,8 @@ const authority = { certificate: "" };
 const long = "orders-of-the-northern-warehouses-in-2026";
 
 function wantOf(members: string[], options: Partial<Options>, name = "db") {
-  const { want } = cluster(members, options, () => Promise.reject(new Error("nobody")));
-  return { ...want, owner: { ...want.owner, cluster: name } };
+  const { spec } = cluster(members, options, () => Promise.reject(new Error("nobody")));
+  return { ...spec, owner: { ...spec.owner, cluster: name } };
 }
 
 /** What the release before wrote for the same arguments. */
@@ -57,11 +57,11 @@ describe("the options file of a Galera member", () => {
   });
 
   it("stays as an earlier release wrote it for the same settings: binary logs keep their name", () => {
-    const want = wantOf(["db-1", "db-2"], { configuration: { "log-bin": true } });
-    const before = former(optionsText(want, member("db-1"), authority), {
+    const spec = wantOf(["db-1", "db-2"], { configuration: { "log-bin": true } });
+    const before = former(optionsText(spec, member("db-1"), authority), {
       'log_bin = "mysqld-bin"': 'log-bin = "true"',
     });
-    equal(optionsText(want, member("db-1"), authority, before), before);
+    equal(optionsText(spec, member("db-1"), authority, before), before);
   });
 
   it("gives a setting that is new what a person means by it, also beside a line that stays as an earlier release wrote it", () => {
@@ -74,11 +74,11 @@ describe("the options file of a Galera member", () => {
   });
 
   it("has Galera's own options beside those of the package", () => {
-    const want = wantOf(["db-1"], {
+    const spec = wantOf(["db-1"], {
       gcacheSize: "1G",
       configuration: { "wsrep-provider-options": " gcs.fc_limit = 256; gcs.fc_factor=0.8;", wsrep_slave_threads: 4 },
     });
-    const text = optionsText(want, member("db-1"), authority);
+    const text = optionsText(spec, member("db-1"), authority);
     match(
       text,
       /^wsrep_provider_options = "socket\.ssl_ca=[^;]+;[^;]+;[^;]+;gcache\.size=1G;gcs\.fc_limit=256;gcs\.fc_factor=0\.8"$/m,

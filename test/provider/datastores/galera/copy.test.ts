@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { copyNewData } from "../../../../provider/datastores/galera/copy";
+import { copyNewData } from "../../../../provider/datastores/galera/join/copy";
 import type { Guest } from "../../../../provider/guest/guest";
 import { loopback, type Loopback } from "./loopback";
 
@@ -9,7 +9,7 @@ describe("the data of a real Galera member", function () {
   this.timeout(120_000);
   let members: Loopback;
   const said: string[] = [];
-  const guest = (name: string): Guest => ({ ...members.guest(name), say: (line) => void said.push(line) });
+  const guest = (name: string): Guest => ({ ...members.guest(name), log: (line) => void said.push(line) });
   const hasData = (name: string) => existsSync(join(members.folder(name), "data/ibdata1"));
   const copied = async () => {
     await copyNewData(guest("db-1"), guest("db-2"));
@@ -50,7 +50,7 @@ describe("the data of a real Galera member", function () {
 
   it("come to a member that has none, which joins with no more than what was written since", async () => {
     ok(await copied(), said.join("\n"));
-    match(await guest("db-2").look("cat /var/lib/datastore/mysql/*_upgrade_info"), /^\d+\.\d+\.\d+-MariaDB/);
+    match(await guest("db-2").probe("cat /var/lib/datastore/mysql/*_upgrade_info"), /^\d+\.\d+\.\d+-MariaDB/);
     await members.sql("db-1", "INSERT INTO shop.orders VALUES (2)");
     await members.start("db-2");
     deepEqual((await members.sql("db-2", "SELECT id FROM shop.orders")).trim().split("\n"), ["1", "2"]);

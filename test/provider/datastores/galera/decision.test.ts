@@ -1,12 +1,12 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import fc from "fast-check";
-import { hashOf } from "../../../../provider/datastores/galera/evidence";
-import { model as previewModel } from "../../../../provider/datastores/galera/memory";
-import { plan, type Do } from "../../../../provider/datastores/galera/plan";
-import { isKnown, isPrepared, mayStart, runs } from "../../../../provider/datastores/galera/sight";
+import { hashOf } from "../../../../provider/datastores/galera/recovery/evidence";
+import { model as previewModel } from "../../../../provider/datastores/galera/model";
+import { plan, type Action } from "../../../../provider/datastores/galera/plan";
+import { isKnown, isPrepared, mayStart, runs } from "../../../../provider/datastores/galera/status";
 import { describe as lines, type Step } from "../../../../provider/planning/step";
-import type { Wanted } from "../../../../provider/planning/topology";
-import { cuts } from "./cuts";
+import type { Desired } from "../../../../provider/planning/spec";
+import { cuts } from "./interruptions";
 import { after, all, named, sight, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
 
@@ -14,14 +14,14 @@ const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
 const of = (...words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-const hash = (seen: Seen): string => hashOf(Object.entries(seen));
+const hash = (observed: Seen): string => hashOf(Object.entries(observed));
 
 describe("galera: what a decision counts on", () => {
   it("is the same in any order, and in what a preview remembers", () => {
-    const seen = of("whole@A:95", "torn@B:96", "emptied");
-    equal(hash(Object.fromEntries(Object.entries(seen).reverse())), hash(seen));
-    equal(hash(recall(named(3), kept(seen))), hash(seen));
-    match(hash(seen), /^[0-9a-f]{12}$/);
+    const observed = of("whole@A:95", "torn@B:96", "emptied");
+    equal(hash(Object.fromEntries(Object.entries(observed).reverse())), hash(observed));
+    equal(hash(recall(named(3), kept(observed))), hash(observed));
+    match(hash(observed), /^[0-9a-f]{12}$/);
   });
 
   it("is not changed by our own steps on the way to a start", () => {
@@ -36,7 +36,7 @@ describe("galera: what a decision counts on", () => {
   });
 
   it("is changed by who there is, and by which data they hold, of which history, and how far", () => {
-    const seen = [
+    const observed = [
       of("whole@A:95"),
       of("whole@A:96"),
       of("whole@A:-1"),
@@ -47,7 +47,7 @@ describe("galera: what a decision counts on", () => {
       { "db-2": sight("whole@A:95", 1) },
       of("whole@A:95", "ready"),
     ];
-    equal(new Set(seen.map(hash)).size, seen.length);
+    equal(new Set(observed.map(hash)).size, observed.length);
   });
 });
 
@@ -62,54 +62,54 @@ const holds = fc
   .map(([kind, uuid, seqno, more]) =>
     [kind.replace(/^(whole|torn|partial)/, `$1@${uuid}:${seqno}`), ...more].join(","),
   );
-const decided: fc.Arbitrary<{ want: Required<Pick<Wanted, "members" | "recovery">>; seen: Seen }> = fc
+const decided: fc.Arbitrary<{ spec: Required<Pick<Desired, "members" | "recovery">>; seen: Seen }> = fc
   .array(holds, { minLength: 1, maxLength: 5 })
   .map((words) => of(...words))
-  .filter((seen) => candidates(seen).length > 0 && !Object.values(seen).some(waitsToTell))
-  .chain((seen) =>
+  .filter((observed) => candidates(observed).length > 0 && !Object.values(observed).some(waitsToTell))
+  .chain((observed) =>
     fc
-      .tuple(fc.shuffledSubarray(Object.keys(seen), { minLength: 1 }), fc.constantFrom(...candidates(seen)))
-      .map(([members, from]) => ({ want: { members, recovery: { from, evidence: hash(seen) } }, seen })),
+      .tuple(fc.shuffledSubarray(Object.keys(observed), { minLength: 1 }), fc.constantFrom(...candidates(observed)))
+      .map(([members, from]) => ({ spec: { members, recovery: { from, evidence: hash(observed) } }, seen: observed })),
   );
-const candidates = (seen: Seen) =>
-  Object.keys(seen).filter((name) => {
-    const each = seen[name]!;
+const candidates = (observed: Seen) =>
+  Object.keys(observed).filter((name) => {
+    const each = observed[name]!;
     return each.is === "down" && mayStart(each.data) && isKnown(each.data.uuid);
   });
 /** More can be seen of it once it is prepared. */
 const waitsToTell = (each: Seen[string]) =>
   each.is === "down" && each.data.is !== "none" && each.data.seqno < 0 && !isPrepared(each);
 
-const starts = (steps: Step<Do>[]) =>
+const starts = (steps: Step<Action>[]) =>
   steps.filter((step) => ["bootstrap", "recover"].includes(step.do)).flatMap((step) => step.on);
 
 describe("galera plan by a person's decision", () => {
   const always = (
     numRuns: number,
-    holds: (it: { want: Required<Pick<Wanted, "members" | "recovery">>; seen: Seen }) => void,
+    holds: (it: { spec: Required<Pick<Desired, "members" | "recovery">>; seen: Seen }) => void,
   ) => fc.assert(fc.property(decided, holds), { numRuns });
 
   it("starts from whoever is chosen, once, and ends with all wanted running, and nothing to do", () =>
-    always(500, ({ want, seen }) => {
-      const steps = plan(want, seen);
-      deepEqual(starts(steps), [want.recovery.from]);
+    always(500, ({ spec, seen: observed }) => {
+      const steps = plan(spec, observed);
+      deepEqual(starts(steps), [spec.recovery.from]);
       ends(
-        want,
-        steps.reduce((now, step) => after(now, step), seen),
+        spec,
+        steps.reduce((now, step) => after(now, step), observed),
         "",
       );
     }));
 
   it("reaches the same end from wherever it was cut, with one start at most, and lets nothing be erased that the chosen one does not hold", () =>
-    always(150, ({ want, seen }) => {
-      for (const [cut, halfway] of cuts(want, seen)) {
-        const steps = plan(want, halfway);
-        ok(starts(steps).length <= 1 && starts(steps).every((name) => name === want.recovery.from), cut);
+    always(150, ({ spec, seen: observed }) => {
+      for (const [cut, halfway] of cuts(spec, observed)) {
+        const steps = plan(spec, halfway);
+        ok(starts(steps).length <= 1 && starts(steps).every((name) => name === spec.recovery.from), cut);
         if (Object.values(halfway).some(runs)) deepEqual(starts(steps), [], cut);
         ends(
-          want,
+          spec,
           steps.reduce((now, step) => {
-            if (step.do === "join") erases(step.on[0]!, now, seen, want.recovery.from, cut);
+            if (step.do === "join") erases(step.on[0]!, now, observed, spec.recovery.from, cut);
             return after(now, step);
           }, halfway),
           cut,
@@ -118,68 +118,75 @@ describe("galera plan by a person's decision", () => {
     }));
 
   it("reaches the same end though it is cut twice", () => {
-    const seen = of("whole@A:95", "whole@B:90", "emptied", "whole@C:7");
-    const want = { members: named(3), recovery: { from: "db-2", evidence: hash(seen) } };
-    for (const [first, halfway] of cuts(want, seen))
-      for (const [second, later] of cuts(want, halfway))
+    const observed = of("whole@A:95", "whole@B:90", "emptied", "whole@C:7");
+    const spec = { members: named(3), recovery: { from: "db-2", evidence: hash(observed) } };
+    for (const [first, halfway] of cuts(spec, observed))
+      for (const [second, later] of cuts(spec, halfway))
         ends(
-          want,
-          plan(want, later).reduce((now, step) => after(now, step), later),
+          spec,
+          plan(spec, later).reduce((now, step) => after(now, step), later),
           `${first}; ${second}`,
         );
   });
 
   it("is refused once anybody holds something else", () =>
-    always(500, ({ want, seen }) => {
-      const name = want.recovery.from;
+    always(500, ({ spec, seen: observed }) => {
+      const name = spec.recovery.from;
       const moved = {
-        ...seen,
-        [name]: { ...seen[name]!, data: { ...(seen[name] as { data: object }).data, seqno: 99 } } as Seen[string],
+        ...observed,
+        [name]: {
+          ...observed[name]!,
+          data: { ...(observed[name] as { data: object }).data, seqno: 99 },
+        } as Seen[string],
       };
-      throws(() => plan(want, moved), {
+      throws(() => plan(spec, moved), {
         name: "Refused",
         message: new RegExp(`a decision counts only for what was seen when it was made.*${hash(moved)}`),
       });
     }));
 
   it("is of no account once a cluster runs", () => {
-    for (const seen of [
+    for (const observed of [
       all(named(3), "synced"),
       of("synced/2", "whole:9", "synced/2"),
       of("synced/3,unconfigured", "synced/3", "synced/3,new"),
     ])
       for (const from of ["db-1", "db-9"])
         deepEqual(
-          lines(plan({ members: named(3), recovery: { from, evidence: "000000000000" } }, seen)),
-          lines(plan({ members: named(3) }, seen)),
+          lines(plan({ members: named(3), recovery: { from, evidence: "000000000000" } }, observed)),
+          lines(plan({ members: named(3) }, observed)),
         );
   });
 
   it("is remembered of the member that runs by it, also by a preview", () => {
-    const seen = of("whole@A:95", "synced@B/1,over=db-1=A:95");
-    const remembered = recall(named(2), kept(seen));
+    const observed = of("whole@A:95", "synced@B/1,over=db-1=A:95");
+    const remembered = recall(named(2), kept(observed));
     deepEqual(lines(plan({ members: named(2) }, remembered)), [
       "clean db-1 (what is there is kept aside)",
       "join db-1",
       "verify db-1 db-2",
     ]);
     deepEqual(
-      after(after(seen, { do: "recover", on: [] }), { do: "verify", on: ["db-2"] })["db-2"],
+      after(after(observed, { do: "recover", on: [] }), { do: "verify", on: ["db-2"] })["db-2"],
       sight("synced@B/1", 2),
     );
   });
 
-  const ends = (want: Wanted, end: Seen, cut: string) => {
+  const ends = (spec: Desired, end: Seen, cut: string) => {
     for (const [name, each] of Object.entries(end)) {
-      if (want.members.includes(name)) ok(runs(each), `${name} is ${each.is} ${cut}`);
+      if (spec.members.includes(name)) ok(runs(each), `${name} is ${each.is} ${cut}`);
       else ok(each.is === "down" && (each.data.is === "none" || each.left), `${name} is ${each.is} ${cut}`);
     }
-    deepEqual(plan(want, end), [], cut);
+    deepEqual(plan(spec, end), [], cut);
   };
 
   /** What joins is erased where its history is another, and kept apart where its writes are. */
-  const erases = (name: string, now: Seen, seen: Seen, from: string, cut: string) => {
-    const [each, before, chosen] = [now[name]!, seen[name]!, seen[from] as { data: { uuid: string; seqno: number } }];
+  const erases = (name: string, now: Seen, observed: Seen, from: string, cut: string) => {
+    const [each, before, chosen] = [
+      now[name]!,
+      observed[name]!,
+      observed[from] as { data: { uuid: string; seqno: number } },
+    ];
     if (
       each.is !== "down" ||
       each.data.is === "none" ||

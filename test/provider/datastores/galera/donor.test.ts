@@ -1,5 +1,5 @@
 import { match, rejects } from "node:assert/strict";
-import { whyNotGiven } from "../../../../provider/datastores/galera/transfer";
+import { whyNotGiven } from "../../../../provider/datastores/galera/join/transfer";
 import { loopback, type Loopback } from "./loopback";
 
 describe("a real Galera donor", function () {

@@ -3,8 +3,8 @@ import { readFileSync, rmSync } from "node:fs";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { alikeSettings } from "../../../../provider/datastores/galera/alike";
-import { isDropped } from "../../../../provider/datastores/galera/dropped";
+import { alikeSettings } from "../../../../provider/datastores/galera/upgrade/alike";
+import { isDropped } from "../../../../provider/datastores/galera/join/dropped";
 import { help, type Version } from "./versions";
 
 /**

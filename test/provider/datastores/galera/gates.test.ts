@@ -1,6 +1,6 @@
 import { rejects } from "node:assert/strict";
-import { onDisk, whileItMoves } from "../../../../provider/datastores/galera/gates";
-import { steps } from "../../../../provider/datastores/galera/steps";
+import { onDisk, whileItMoves } from "../../../../provider/datastores/galera/actions/gates";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import { eventually } from "../../../../provider/eventually";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
@@ -14,7 +14,7 @@ describe("galera: a wait for members that clients write to", () => {
   it("ends at its deadline where another member does not come", () =>
     fast(async () => {
       const { three } = guests(running("db-1", "db-2"), { traffic: written });
-      await rejects(steps.verify(three, member("db-1")), {
+      await rejects(handlers.verify(three, member("db-1")), {
         name: "TimedOut",
         message: /^waited 30\d s for db-1, db-2, db-3 to be one Synced cluster; last seen: .*db-3 does not answer yet$/,
       });
@@ -33,13 +33,13 @@ describe("galera: a wait for members that clients write to", () => {
     /** A member whose start has not ended, and which has so many MiB in memory that are to be written. */
     const settling = async (left: () => number): Promise<Guest> => {
       const guest = await guests(running("db-1", "db-2", "db-3"), { traffic: written }).three.guest("db-1");
-      const look: Guest["look"] = async (command, input) =>
+      const probe: Guest["probe"] = async (command, input) =>
         command.includes("-p ActiveState -p Job")
           ? "ActiveState=activating\nJob=\n"
           : command.includes("/proc/meminfo")
             ? `Dirty=${left() * 1024}\nWriteback=0\n`
-            : guest.look(command, input);
-      return { ...guest, look };
+            : guest.probe(command, input);
+      return { ...guest, probe };
     };
 
     it("ends at its deadline where as much as before stays to be written", () =>

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import { groupOf } from "../../../../provider/datastores/galera/group";
-import { openGroup } from "../../../../provider/datastores/galera/regroup";
+import { groupOf } from "../../../../provider/datastores/galera/settings/group";
+import { openGroup } from "../../../../provider/datastores/galera/actions/regroup";
 import { cluster } from "../../../support/cluster";
 import { loopback, type Loopback } from "./loopback";
 
@@ -14,8 +14,8 @@ describe("a Galera member that runs alone in a group whose name is too long", fu
 
   it("is joined by others once it has a name that fits, and keeps its data and their history", async () => {
     real = await loopback(["db-1", "db-2"]);
-    const { want, ...rest } = cluster(["db-1", "db-2"], {}, async (each) => real!.guest(each));
-    const long = { ...rest, want: { ...want, owner: { ...want.owner, cluster: name } } };
+    const { spec, ...rest } = cluster(["db-1", "db-2"], {}, async (each) => real!.guest(each));
+    const long = { ...rest, spec: { ...spec, owner: { ...spec.owner, cluster: name } } };
     await real.start("db-1", [`--wsrep-cluster-name=${name}`]);
     await real.sql(
       "db-1",
@@ -44,8 +44,8 @@ describe("a Galera member that runs alone in a group whose name is too long", fu
         asked.push(each);
         throw new Error("nobody is to be asked");
       }),
-      want: {
-        ...cluster([], {}, () => Promise.reject(new Error("nobody"))).want,
+      spec: {
+        ...cluster([], {}, () => Promise.reject(new Error("nobody"))).spec,
         owner: { project: "shop", stack: "test", cluster: cluster_ },
       },
     });

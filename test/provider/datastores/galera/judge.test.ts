@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { readJudgement } from "../../../../provider/datastores/galera/judge";
-import { steps } from "../../../../provider/datastores/galera/steps";
+import { readJudgement } from "../../../../provider/datastores/galera/settings/judge";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { member } from "../../../support/cluster";
 import { of } from "../../../support/document";
@@ -67,7 +67,7 @@ describe("options that MariaDB would not start with", () => {
     const [said, written] = [[] as string[], [] as string[]];
     const guest = (name: string): Guest => ({
       name,
-      look: async (command) =>
+      probe: async (command) =>
         command.includes("--help --verbose")
           ? "[ERROR] mariadbd: unknown variable 'foo=1'\nexit status 7\n"
           : command.includes("systemctl show")
@@ -81,12 +81,12 @@ describe("options that MariaDB would not start with", () => {
                 : "",
       run: async () => "",
       write: async (path) => written.push(path) > 0,
-      say: (line) => said.push(line),
+      log: (line) => said.push(line),
     });
-    const want = { ...of(1, 2), options: { vendor: "mariadb" as const, configuration: { foo: "1" } } };
-    await steps.configure(
+    const spec = { ...of(1, 2), options: { vendor: "mariadb" as const, configuration: { foo: "1" } } };
+    await handlers.configure(
       {
-        want,
+        spec,
         leaving: [],
         passwords: [""],
         authority: await newAuthority("orders"),

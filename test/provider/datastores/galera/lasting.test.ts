@@ -1,5 +1,5 @@
 import { equal, match } from "node:assert/strict";
-import { lasting } from "../../../../provider/datastores/galera/lasting";
+import { lasting } from "../../../../provider/datastores/galera/settings/lasting";
 import type { Options } from "../../../../provider/datastores/galera/options";
 
 describe("an option that counts when data are first made", () => {

@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { optionsText } from "../../../../provider/datastores/galera/configuration";
+import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
 import { observe } from "../../../../provider/datastores/galera/observe";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
@@ -59,10 +59,10 @@ export interface Answers {
   authority?: string;
   options?: { version?: string };
   passwords?: [string, ...string[]];
-  glance?: boolean;
+  passive?: boolean;
 }
 
-export function look({
+export function probe({
   unit = "inactive",
   job = "",
   wsrep = "",
@@ -85,7 +85,7 @@ export function look({
   authority,
   options = {},
   passwords = ["not-a-secret"],
-  glance,
+  passive,
 }: Answers) {
   const began = Date.now();
   const seconds = () => (Date.now() - began) / 1000;
@@ -95,7 +95,7 @@ export function look({
   const commands: string[] = [];
   const guest: Guest = {
     name: "db-2",
-    say: () => undefined,
+    log: () => undefined,
     run: async (command) => {
       changes.push(command);
       return "";
@@ -104,7 +104,7 @@ export function look({
       changes.push(path);
       return true;
     },
-    look: async (command) => {
+    probe: async (command) => {
       commands.push(command);
       if (shell && /datastores[-/]position/.test(command)) return shell(command);
       if (command.includes("systemd-run")) return "";
@@ -117,7 +117,7 @@ export function look({
       if (command.includes("sst_in_progress")) return transfer ? "yes\n" : "";
       if (command.startsWith("for name in")) return missing;
       if (command.includes("dpkg-query"))
-        return `version=${version}\nunheld=${unheld}\n${guarded ? "guarded=yes\n" : ""}options=${Buffer.from(text ?? optionsText(want.want, self, { certificate: authority ?? want.authority.certificate })).toString("base64")}\n`;
+        return `version=${version}\nunheld=${unheld}\n${guarded ? "guarded=yes\n" : ""}options=${Buffer.from(text ?? optionsText(spec.spec, self, { certificate: authority ?? spec.authority.certificate })).toString("base64")}\n`;
       if (
         command.includes("SELECT 1") &&
         command.includes("wsrep_dirty_reads") &&
@@ -129,8 +129,8 @@ export function look({
       throw new Error(`nobody asks ${command}`);
     },
   };
-  const want = cluster(["db-1", "db-2", "db-3"], options, async () => guest);
-  return observe({ ...want, passwords, glance }, self).then((sight) => ({
+  const spec = cluster(["db-1", "db-2", "db-3"], options, async () => guest);
+  return observe({ ...spec, passwords, passive }, self).then((sight) => ({
     sight,
     changes,
     commands,
@@ -139,7 +139,7 @@ export function look({
 }
 
 /** The same, however long it waits. */
-export const lookLong = (answers: Answers) => fast(() => look(answers));
+export const lookLong = (answers: Answers) => fast(() => probe(answers));
 export const prepared = {
   version: "10.11",
   installed: true,

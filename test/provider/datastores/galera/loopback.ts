@@ -6,7 +6,7 @@ import execa from "execa";
 import { newAuthority, newLeaf } from "../../../../provider/security/certificates";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
-import { environmentOf, mariadb } from "../../../../tools/mariadb";
+import { mariaDbEnvironment, unpackMariaDb } from "../../../../tools/mariadb";
 import { killMarked, markedAs } from "../../../support/processes";
 
 /** Ports of each member, on an address of its own: clients, the group, and writes that it missed. */
@@ -57,9 +57,9 @@ export interface Loopback {
  * can show.
  */
 export async function loopback(names: string[]): Promise<Loopback> {
-  const software = await mariadb((line) => console.log(line));
+  const software = await unpackMariaDb((line) => console.log(line));
   // The client would spend most of each query on loading the system's certificate authorities.
-  const env: Record<string, string> = { ...environmentOf(software), SSL_CERT_FILE: "/dev/null" };
+  const env: Record<string, string> = { ...mariaDbEnvironment(software), SSL_CERT_FILE: "/dev/null" };
   const root = mkdtempSync(join(tmpdir(), "galera-"));
   const net = `127.${1 + Math.floor(Math.random() * 250)}.${Math.floor(Math.random() * 250)}`;
   const address = (name: string) => `${net}.${names.indexOf(name) + 1}`;
@@ -210,8 +210,8 @@ esac
     limitFiles: (name, count) => void (count === undefined ? files.delete(name) : files.set(name, count)),
     guest: (name) => ({
       name,
-      say: () => undefined,
-      look: (command, stdin) => shell(name, command, stdin),
+      log: () => undefined,
+      probe: (command, stdin) => shell(name, command, stdin),
       run: (command, stdin) => shell(name, command, stdin),
       write: async (path, content) => {
         writeFileSync(

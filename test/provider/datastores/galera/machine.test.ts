@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { newHosts } from "../../../../provider/core/predict";
-import { model } from "../../../../provider/datastores/galera/memory";
-import { needs } from "../../../../provider/datastores/galera/machine";
+import { model } from "../../../../provider/datastores/galera/model";
+import { needs } from "../../../../provider/datastores/galera/requirements";
 import { sight } from "./model";
 
 describe("what a Galera member needs of its machine", () => {
@@ -27,8 +27,8 @@ describe("what a Galera member needs of its machine", () => {
 
 describe("newcomers to a Galera cluster", () => {
   const of = (...words: string[]) => {
-    const seen = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-    return newHosts(model, ["db-1", "db-2", "db-3"], seen);
+    const observed = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
+    return newHosts(model, ["db-1", "db-2", "db-3"], observed);
   };
 
   for (const [what, words, expected] of [

@@ -1,9 +1,9 @@
-import { versionsOfPercona } from "../../../../provider/datastores/galera/optionsOfPercona";
-import { runs, type Data, type Prepared, type Sight } from "../../../../provider/datastores/galera/sight";
+import { versionsOfPercona } from "../../../../provider/datastores/galera/vendors/perconaOptions";
+import { runs, type Data, type Prepared, type Status } from "../../../../provider/datastores/galera/status";
 import { isOlder } from "../../../../provider/planning/versions";
 import type { Step } from "../../../../provider/planning/step";
 
-export type Seen = Record<string, Sight>;
+export type Seen = Record<string, Status>;
 
 const prepared: Prepared = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
 const flags: Record<string, object> = {
@@ -41,7 +41,7 @@ const versions: Record<string, (version: string) => object> = {
  * colon a position in it, that after the slash a size of the cluster; `,flags` say what is not as usual, `,by=2+1`
  * whose certificates it has, `,over=db-1=B:95` over what it was chosen, `,knows=a` who may log in.
  */
-export function sight(text: string, members: number): Sight {
+export function sight(text: string, members: number): Status {
   const [head = "", ...rest] = text.split(",");
   const [, kind = "", uuid = "A", seqno, size = String(members)] =
     /^(\w+)(?:@(\w))?(?::(-?\d+))?(?:\/(\d+))?$/.exec(head) ?? [];
@@ -84,24 +84,24 @@ export function sight(text: string, members: number): Sight {
   if (!kinds[kind]) throw new Error(`no such sight: ${text}`);
   const over = rest.flatMap((flag) => (flag.startsWith("over=") ? [flag.split("=").slice(1)] : []));
   const [by] = rest.flatMap((flag) => (flag.startsWith("by=") ? [flag.slice(3).replaceAll("_", " ").split("+")] : []));
-  const seen = Object.assign(
+  const observed = Object.assign(
     {},
     kinds[kind],
     ...rest.map((flag) => flags[flag] ?? {}),
     over.length > 0 ? { chosenOver: Object.fromEntries(over) } : {},
     by && { authorities: by },
-  ) as Sight;
+  ) as Status;
   for (const flag of rest) {
     const [, what = "", version = ""] = /^(is|data|has|tables|knows)=(.+)$/.exec(flag) ?? [];
-    Object.assign(seen, versions[what]?.(version));
+    Object.assign(observed, versions[what]?.(version));
   }
-  if (seen.is === "down" && seen.data.is !== "none")
+  if (observed.is === "down" && observed.data.is !== "none")
     Object.assign(
-      seen.data,
+      observed.data,
       rest.includes("safe") ? { safeToBootstrap: true } : {},
       rest.includes("unasked") ? { asked: false } : {},
     );
-  return seen;
+  return observed;
 }
 
 /** The names of `count` members. */
@@ -112,12 +112,12 @@ export const all = (members: string[], text: string): Seen =>
   Object.fromEntries(members.map((name) => [name, sight(text, members.length)]));
 
 /** What the guests show once `step` is done on `on`: all of its members, or those that it reached before a cut. */
-export function after(seen: Seen, step: Step, on: string[] = step.on): Seen {
-  const next = structuredClone(seen);
+export function after(observed: Seen, step: Step, on: string[] = step.on): Seen {
+  const next = structuredClone(observed);
   const change = (change: object) => on.forEach((name) => Object.assign(next[name]!, change));
   switch (step.do) {
     case "install":
-      on.forEach((name) => install(next[name] as Prepared, step.words));
+      on.forEach((name) => install(next[name] as Prepared, step.note));
       break;
     case "upgrade":
       on.forEach((name) => Object.assign(next[name]!, { tables: (next[name] as Prepared).version }));
@@ -133,7 +133,7 @@ export function after(seen: Seen, step: Step, on: string[] = step.on): Seen {
     case "bootstrap":
     case "recover":
       on.forEach((name) => {
-        if (step.what !== undefined) decide(next, name, JSON.parse(step.what) as Record<string, string>);
+        if (step.argument !== undefined) decide(next, name, JSON.parse(step.argument) as Record<string, string>);
         start(next, name, step.do === "recover");
       });
       break;
@@ -152,15 +152,17 @@ export function after(seen: Seen, step: Step, on: string[] = step.on): Seen {
       on.forEach((name) => newDisk(next[name] as Prepared));
       break;
     case "resize":
-      return step.what === "idle" ? next : after(seen, { ...step, do: "restart" }, on);
+      return step.argument === "idle" ? next : after(observed, { ...step, do: "restart" }, on);
     // One that was to answer nobody and does is configured; where all let nobody in, one that is down is started.
     case "restart":
       on.filter(
         (name) =>
-          step.what === undefined || seen[name]!.is === "silent" || (step.what === "locked" && !runs(seen[name]!)),
+          step.argument === undefined ||
+          observed[name]!.is === "silent" ||
+          (step.argument === "locked" && !runs(observed[name]!)),
       ).forEach((name) => {
         stop(next, name);
-        start(next, name, step.what !== "locked");
+        start(next, name, step.argument !== "locked");
       });
       change({ configured: true });
       break;
@@ -190,16 +192,16 @@ export function after(seen: Seen, step: Step, on: string[] = step.on): Seen {
 }
 
 /** What the guests may show when `step` is cut on its first member, beside doing nothing and being done. */
-export function during(seen: Seen, step: Step): Seen[] {
+export function during(observed: Seen, step: Step): Seen[] {
   const [name] = step.on as [string];
-  const self = seen[name]!;
+  const self = observed[name]!;
   const shows = (...changes: Seen[]) =>
-    changes.map((change) => ({ ...structuredClone(seen), ...structuredClone(change) }));
+    changes.map((change) => ({ ...structuredClone(observed), ...structuredClone(change) }));
   const down = (data: Data): Seen => ({ [name]: { ...preparedOf(self), left: false, is: "down", data } });
   switch (step.do) {
     case "bootstrap":
     case "recover": {
-      const over = JSON.parse(step.what ?? "{}") as Record<string, string>;
+      const over = JSON.parse(step.argument ?? "{}") as Record<string, string>;
       // Killed: what it has committed is told by its data all the same.
       const begun =
         self.is === "down" && ["whole", "torn"].includes(self.data.is)
@@ -207,49 +209,50 @@ export function during(seen: Seen, step: Step): Seen[] {
           : step.do === "bootstrap"
             ? [{ is: "whole", uuid: "A", seqno: -1, safeToBootstrap: true } as Data]
             : [];
-      if (step.what === undefined) return shows(...begun.map(down));
-      const [marked, decided] = [structuredClone(seen), structuredClone(seen)];
+      if (step.argument === undefined) return shows(...begun.map(down));
+      const [marked, decided] = [structuredClone(observed), structuredClone(observed)];
       for (const other of Object.keys(over).slice(0, 1)) Object.assign(marked[other]!, { left: true });
       decide(decided, name, over);
-      return [marked, decided, ...begun.map((data) => ({ ...decided, [name]: { ...decided[name], data } as Sight }))];
+      return [marked, decided, ...begun.map((data) => ({ ...decided, [name]: { ...decided[name], data } as Status }))];
     }
     // The marker goes before the data: an empty volume never says that it had some.
     case "clean":
       return shows(
-        { [name]: { ...self, hasHadData: false } as Sight },
-        { [name]: { ...self, hasHadData: false, data: { is: "none" } } as Sight },
+        { [name]: { ...self, hasHadData: false } as Status },
+        { [name]: { ...self, hasHadData: false, data: { is: "none" } } as Status },
       );
     case "restart":
     case "resize":
     case "rebuild":
     case "leave": {
-      if (step.what === "idle") return [];
-      const stopped = structuredClone(seen);
+      if (step.argument === "idle") return [];
+      const stopped = structuredClone(observed);
       stop(stopped, name);
       return [stopped];
     }
     case "join": {
       const starting: Seen = { [name]: { ...preparedOf(self), left: false, is: "starting" } };
       return shows(
-        { [name]: { ...self, left: false } as Sight },
+        { [name]: { ...self, left: false } as Status },
         down({ is: "partial", uuid: "unknown", seqno: -1, safeToBootstrap: false }),
-        down({ is: "whole", uuid: historyOf(seen), seqno: 7, safeToBootstrap: false }),
+        down({ is: "whole", uuid: historyOf(observed), seqno: 7, safeToBootstrap: false }),
         starting,
-        { ...withDonor(seen), ...starting },
+        { ...withDonor(observed), ...starting },
       );
     }
     // Marked first, then stopped.
     case "hold":
-      return shows({ [name]: { ...self, held: true } as Sight });
+      return shows({ [name]: { ...self, held: true } as Status });
     default:
       return [];
   }
 }
 
 /** What one member is told of accounts all do: who had lost them lets us in again. */
-function secure(seen: Seen): void {
-  for (const [name, each] of Object.entries(seen)) if (each.is === "silent" && each.lockedOut) start(seen, name, true);
-  for (const each of Object.values(seen))
+function secure(observed: Seen): void {
+  for (const [name, each] of Object.entries(observed))
+    if (each.is === "silent" && each.lockedOut) start(observed, name, true);
+  for (const each of Object.values(observed))
     if (each.is === "up") Object.assign(each, { secured: true, ...(each.accounts && { accounts: "all" }) });
 }
 
@@ -261,10 +264,10 @@ function install(self: Prepared, words: string | undefined): void {
 }
 
 /** One has an older version's defaults while another has that, and one that is down takes over what others have. */
-function haveAlike(seen: Seen, name: string): void {
-  const self = seen[name] as Prepared;
-  const others = Object.entries(seen).flatMap(([other, sight]) =>
-    other !== name && "installed" in sight && sight.version !== undefined ? [sight] : [],
+function haveAlike(observed: Seen, name: string): void {
+  const self = observed[name] as Prepared;
+  const others = Object.entries(observed).flatMap(([other, status]) =>
+    other !== name && "installed" in status && status.version !== undefined ? [status] : [],
   );
   const { version } = self;
   if (
@@ -273,7 +276,7 @@ function haveAlike(seen: Seen, name: string): void {
     others.some(
       (other) =>
         isOlder(other.version!, version) ||
-        (seen[name]!.is === "down" && other.olderDefaults && other.version === version),
+        (observed[name]!.is === "down" && other.olderDefaults && other.version === version),
     )
   )
     self.olderDefaults = true;
@@ -291,20 +294,20 @@ function newDisk(self: Prepared): void {
 }
 
 /** Writes down what the cluster goes on without. */
-function decide(seen: Seen, name: string, chosenOver: Record<string, string>): void {
+function decide(observed: Seen, name: string, chosenOver: Record<string, string>): void {
   for (const other of Object.keys(chosenOver))
-    if ((seen[other] as Prepared).mounted) Object.assign(seen[other]!, { left: true });
-  Object.assign(seen[name]!, { left: false, chosenOver });
+    if ((observed[other] as Prepared).mounted) Object.assign(observed[other]!, { left: true });
+  Object.assign(observed[name]!, { left: false, chosenOver });
 }
 
 /** Starts a member in the cluster that runs; without one, from its own data or as a new cluster. */
-function start(seen: Seen, name: string, secured: boolean): void {
-  const uuid = historyOf(seen, name);
-  const had = seen[name]!;
+function start(observed: Seen, name: string, secured: boolean): void {
+  const uuid = historyOf(observed, name);
+  const had = observed[name]!;
   const { version } = had as Prepared;
   // Data of its own keep their system tables; what it is given has the giver's.
   const given = had.is === "down" && (had.data.is === "none" || had.data.is === "partial") && version !== undefined;
-  seen[name] = {
+  observed[name] = {
     ...preparedOf(had),
     ...(version && { writtenBy: version }),
     ...(given && { tables: version }),
@@ -317,55 +320,55 @@ function start(seen: Seen, name: string, secured: boolean): void {
     secured,
     current: true,
   };
-  agree(seen);
+  agree(observed);
 }
 
 /**
  * Stops a member gracefully: the others, who have received all that it has committed, shrink their cluster, and who is
  * the last of it knows that. One that was still starting has but a part of the data.
  */
-function stop(seen: Seen, name: string): void {
-  agree(seen);
-  const self = seen[name]!;
+function stop(observed: Seen, name: string): void {
+  agree(observed);
+  const self = observed[name]!;
   if (self.is === "down") return;
   const data: Data =
     self.is === "silent"
-      ? { is: "whole", uuid: historyOf(seen), seqno: 9, safeToBootstrap: false }
+      ? { is: "whole", uuid: historyOf(observed), seqno: 9, safeToBootstrap: false }
       : self.is === "up"
         ? {
             is: "whole",
             uuid: self.uuid,
             seqno: self.committed ?? 9,
-            safeToBootstrap: self.primary && inPrimary(seen).length === 1,
+            safeToBootstrap: self.primary && inPrimary(observed).length === 1,
           }
         : { is: "partial", uuid: "unknown", seqno: -1, safeToBootstrap: false };
-  seen[name] = { ...preparedOf(self), is: "down", data, ...("held" in self && { held: true }) };
-  agree(seen);
+  observed[name] = { ...preparedOf(self), is: "down", data, ...("held" in self && { held: true }) };
+  agree(observed);
 }
 
-const inPrimary = (seen: Seen) =>
-  Object.entries(seen).flatMap(([name, each]) => (each.is === "up" && each.primary ? [[name, each] as const] : []));
+const inPrimary = (observed: Seen) =>
+  Object.entries(observed).flatMap(([name, each]) => (each.is === "up" && each.primary ? [[name, each] as const] : []));
 
 /** Who answers nobody takes part all the same. */
-function agree(seen: Seen): void {
-  const members = inPrimary(seen);
-  const silent = Object.values(seen).filter(({ is }) => is === "silent").length;
+function agree(observed: Seen): void {
+  const members = inPrimary(observed);
+  const silent = Object.values(observed).filter(({ is }) => is === "silent").length;
   const last = Math.max(...members.map(([, { committed = -1 }]) => committed));
   for (const [, each] of members)
     Object.assign(each, { size: members.length + silent, state: "Synced", ...(last < 0 ? {} : { committed: last }) });
 }
 
-function historyOf(seen: Seen, seed?: string): string {
-  const own = seed && seen[seed];
+function historyOf(observed: Seen, seed?: string): string {
+  const own = seed && observed[seed];
   return (
-    inPrimary(seen)[0]?.[1].uuid ??
+    inPrimary(observed)[0]?.[1].uuid ??
     (own && own.is === "down" && ["whole", "torn"].includes(own.data.is) ? (own.data as { uuid: string }).uuid : "A")
   );
 }
 
 /** A state transfer takes one donor, which is not Synced for as long, and the one that joins counts already. */
-function withDonor(seen: Seen): Seen {
-  const members = inPrimary(seen);
+function withDonor(observed: Seen): Seen {
+  const members = inPrimary(observed);
   return Object.fromEntries(
     members.map(([name, each], index) => [
       name,
@@ -374,7 +377,7 @@ function withDonor(seen: Seen): Seen {
   );
 }
 
-const preparedOf = (sight: Sight): Prepared => {
+const preparedOf = (status: Status): Prepared => {
   const {
     installed,
     mounted,
@@ -388,7 +391,7 @@ const preparedOf = (sight: Sight): Prepared => {
     unheld,
     olderDefaults,
     recoveryOff,
-  } = { ...prepared, ...sight } as Prepared;
+  } = { ...prepared, ...status } as Prepared;
   return {
     installed,
     mounted,

@@ -1,7 +1,20 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { galera } from "../../../../provider/datastores/galera";
-import { sha256 } from "../../../../provider/datastores/galera/configuration";
-import { grastate, look, lookLong, marker, nil, prepared, self, status, uuid, volume, way, type Answers } from "./look";
+import { sha256 } from "../../../../provider/datastores/galera/settings/configuration";
+import {
+  grastate,
+  probe,
+  lookLong,
+  marker,
+  nil,
+  prepared,
+  self,
+  status,
+  uuid,
+  volume,
+  way,
+  type Answers,
+} from "./look";
 import { predictionsOf } from "../../../support/predictions";
 
 const sum = sha256(JSON.stringify(["shop", "test", "db", self.name, self.volume]));
@@ -11,18 +24,18 @@ const ourUuid = `${sum.slice(0, 8)}-${sum.slice(8, 12)}-5${sum.slice(13, 16)}-8$
 describe("galera observe", () => {
   it("of a new server sees what a preview takes for one", async () => {
     deepEqual(
-      (await look({ disk: "disk=blank\n", version: "", missing: "mariadb-server\n", text: "", authority: "" })).sight,
+      (await probe({ disk: "disk=blank\n", version: "", missing: "mariadb-server\n", text: "", authority: "" })).sight,
       galera.model.newServer,
     );
   });
 
   it("takes a volume for mounted only once it is marked: a cut between the two is mended by mounting again", async () => {
-    const { sight } = await look({ disk: `TYPE=xfs\nUUID=${ourUuid}\nmounted=yes\nfiles=0\n---\n` });
+    const { sight } = await probe({ disk: `TYPE=xfs\nUUID=${ourUuid}\nmounted=yes\nfiles=0\n---\n` });
     deepEqual(sight, { is: "down", data: { is: "none" }, ...prepared, mounted: false, hasHadData: false });
   });
 
   it("of a member that runs sees its own view", async () => {
-    const { sight } = await look({
+    const { sight } = await probe({
       unit: "active",
       wsrep: status({ cluster_size: 2, local_state_comment: "Donor/Desynced" }),
       disk: volume({ hasHadData: true }),
@@ -43,7 +56,7 @@ describe("galera observe", () => {
   });
 
   it("of a healthy member sees what a preview takes for one, but for its history", async () => {
-    const { sight } = await look({ unit: "active", wsrep: status(), disk: volume({ hasHadData: true }) });
+    const { sight } = await probe({ unit: "active", wsrep: status(), disk: volume({ hasHadData: true }) });
     deepEqual(
       { ...predictionsOf(galera.model).toStored({ "db-2": sight })["db-2"], uuid: "known" },
       { ...predictionsOf(galera.model).assume(["db-1", "db-2", "db-3"], {})["db-2"], version: "10.11" },
@@ -51,7 +64,7 @@ describe("galera observe", () => {
   });
 
   it("sees by which version its data were opened, of which its system tables are, and that its packages are not held", async () => {
-    const { sight } = await look({
+    const { sight } = await probe({
       disk: volume({ hasHadData: true }).replace("\nfiles", "\nwrittenBy=11.8\nfiles"),
       files: `${grastate(uuid, 95)}tables=10.11.19-MariaDB\n`,
       unheld: "mariadb-server",
@@ -98,7 +111,7 @@ describe("galera observe", () => {
       ],
       ["", ["not-a-secret"], false],
     ] as const) {
-      const { sight } = await look({
+      const { sight } = await probe({
         unit: "active",
         wsrep: status(),
         priv: priv === "" ? "" : JSON.stringify(priv),
@@ -111,7 +124,7 @@ describe("galera observe", () => {
   it("one that lets root in and do nothing has lost its accounts, as one that keeps it out", async () => {
     const denied =
       "ERROR 1142 (42000) at line 2: SELECT command denied to user 'root'@'localhost' for table `mysql`.`global_priv`";
-    const { sight } = await look({
+    const { sight } = await probe({
       unit: "active",
       wsrep: status(),
       disk: volume({ hasHadData: true }),
@@ -135,7 +148,7 @@ describe("galera observe", () => {
 
   it("one whose marker says so has left", async () => {
     for (const left of [true, false]) {
-      const { sight } = await look({ disk: volume({ hasHadData: true, left }), files: grastate(uuid, 95) });
+      const { sight } = await probe({ disk: volume({ hasHadData: true, left }), files: grastate(uuid, 95) });
       deepEqual(sight, {
         is: "down",
         data: { is: "whole", uuid, seqno: 95, safeToBootstrap: false },
@@ -148,7 +161,7 @@ describe("galera observe", () => {
 
   it("one whose marker says so was started by a person's decision", async () => {
     const chosenOver = { "db-1": `${uuid}:95` };
-    const { sight } = await look({ unit: "active", wsrep: status(), disk: volume({ hasHadData: true, chosenOver }) });
+    const { sight } = await probe({ unit: "active", wsrep: status(), disk: volume({ hasHadData: true, chosenOver }) });
     deepEqual("chosenOver" in sight && sight.chosenOver, chosenOver);
   });
 
@@ -199,14 +212,14 @@ describe("galera observe", () => {
         [{ unit: "active", wsrep: status({ cluster_status: "non-Primary" }) }, "up"],
         [{ disk: "disk=absent\n" }, "unreachable"],
       ] as [Answers, string][]) {
-        const { sight, waited } = await lookLong({ ...answers, glance: true });
+        const { sight, waited } = await lookLong({ ...answers, passive: true });
         deepEqual([sight.is, waited], [is, 0]);
       }
     });
 
     it("lets no data tell their position, and says that nobody asked; what they told before it takes", async () => {
-      const killed = { files: grastate(uuid), disk: volume({ hasHadData: true }), glance: true };
-      const { sight, commands } = await look(killed);
+      const killed = { files: grastate(uuid), disk: volume({ hasHadData: true }), passive: true };
+      const { sight, commands } = await probe(killed);
       deepEqual(sight.is === "down" && sight.data, {
         is: "whole",
         uuid,
@@ -218,18 +231,18 @@ describe("galera observe", () => {
         commands.filter((command) => /systemd-run|mkdir|--wsrep-recover/.test(command)),
         [],
       );
-      const told = await look({ ...killed, position: `[Note] WSREP: Recovered position: ${uuid}:42\n` });
+      const told = await probe({ ...killed, position: `[Note] WSREP: Recovered position: ${uuid}:42\n` });
       deepEqual(told.sight.is === "down" && told.sight.data, { is: "whole", uuid, seqno: 42, safeToBootstrap: false });
     });
 
     it("sees of one that runs what a look sees", async () => {
       const runs = { unit: "active", wsrep: status(), disk: volume({ hasHadData: true }) };
-      deepEqual((await look({ ...runs, glance: true })).sight, (await look(runs)).sight);
+      deepEqual((await probe({ ...runs, passive: true })).sight, (await probe(runs)).sight);
     });
   });
 
   for (const unit of ["inactive", "failed", "unknown"])
-    it(`one whose unit is ${unit} is down`, async () => equal((await look({ unit })).sight.is, "down"));
+    it(`one whose unit is ${unit} is down`, async () => equal((await probe({ unit })).sight.is, "down"));
 
   for (const unit of ["activating", "deactivating"])
     it(`one whose unit is ${unit} is taken for starting, after a minute`, async () =>
@@ -257,7 +270,7 @@ describe("galera observe", () => {
 
   describe("data", () => {
     const data = async (files: string) => {
-      const { sight } = await look({ files });
+      const { sight } = await probe({ files });
       return sight.is === "down" ? sight.data : sight.is;
     };
 
@@ -292,7 +305,7 @@ describe("galera observe", () => {
 
   describe("of a volume that is foreign for its marker alone says which file it is, and what is wrong in it", () => {
     const why = async (disk: string) => {
-      const { sight } = await look({ disk });
+      const { sight } = await probe({ disk });
       return sight.is === "foreign" ? sight.why : sight.is;
     };
     const marked = (text: string) => `TYPE=xfs\nUUID=c0ffee\nmounted=yes\nfiles=2\nmarker=${text}\n---\n`;
@@ -342,7 +355,7 @@ describe("galera observe", () => {
       ["PTTYPE=gpt\nmounted=no\n", "gpt"],
       ["disk=other\n", "another file system"],
     ] as const) {
-      const { sight } = await look({ disk });
+      const { sight } = await probe({ disk });
       ok(sight.is === "foreign" && sight.why.includes(why), JSON.stringify(sight));
     }
   });
@@ -356,12 +369,12 @@ describe("galera observe", () => {
     ["the wanted version", { options: { version: "10.11" } }, [true, true]],
   ] as const)
     it(`${what} is seen`, async () => {
-      const { sight } = await look(answers);
+      const { sight } = await probe(answers);
       deepEqual(sight.is === "down" && [sight.installed, sight.configured], expected);
     });
 
   it("of a healthy member takes six looks: unit, view, volume, packages, versions, login", async () => {
-    equal((await look({ unit: "active", wsrep: status() })).commands.length, 6);
+    equal((await probe({ unit: "active", wsrep: status() })).commands.length, 6);
   });
 
   it("changes nothing, and puts no password in a command", async () => {
@@ -371,7 +384,7 @@ describe("galera observe", () => {
       { disk: "disk=blank\n" },
       { files: grastate(uuid) },
     ]) {
-      const { changes, commands } = await look(answers);
+      const { changes, commands } = await probe(answers);
       deepEqual(changes, []);
       ok(commands.every((command) => !command.includes("not-a-secret")));
     }

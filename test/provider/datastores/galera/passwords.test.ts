@@ -1,8 +1,8 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/galera/plan";
-import { accountsOf } from "../../../../provider/datastores/galera/logins";
-import { steps } from "../../../../provider/datastores/galera/steps";
+import { accountsOf } from "../../../../provider/datastores/galera/accounts/logins";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { describe as lines } from "../../../../provider/planning/step";
 import { cluster, member } from "../../../support/cluster";
@@ -45,9 +45,9 @@ function guests() {
     );
   const guest = (name: string): Guest => ({
     name,
-    say: () => undefined,
+    log: () => undefined,
     write: () => Promise.reject(new Error("nothing is written")),
-    look: async (command, stdin = "") => {
+    probe: async (command, stdin = "") => {
       if (command.includes("wsrep_%")) return status();
       if (stdin.includes("USER_PRIVILEGES")) return "'root'@'localhost'\n";
       if (command.includes("LIMIT 0")) return "";
@@ -69,13 +69,13 @@ function guests() {
   const of = cluster(members, {}, async (name) => guest(name));
   /** One look, one plan and its steps but the last, which waits for the members. */
   const run = async (passwords: Passwords): Promise<string[]> => {
-    const seen = all(members, "synced");
-    for (const [name, sight] of Object.entries(seen))
+    const observed = all(members, "synced");
+    for (const [name, sight] of Object.entries(observed))
       Object.assign(sight, { secured: (await accountsOf(guest(name), passwords)).secured });
-    const planned = plan({ members }, seen);
+    const planned = plan({ members }, observed);
     try {
       for (const { do: act, on } of planned.filter((step) => step.do !== "verify"))
-        await steps[act]({ ...of, passwords }, member(on[0]!));
+        await handlers[act]({ ...of, passwords }, member(on[0]!));
     } catch (error) {
       equal((error as Error).message, "the run is cut");
     }

@@ -1,6 +1,6 @@
 import { equal } from "node:assert/strict";
 import execa from "execa";
-import { pauseFile, pauseRecovery } from "../../../../provider/datastores/galera/pause";
+import { pauseFile, pauseRecovery } from "../../../../provider/datastores/galera/recovery/pause";
 import type { Guest } from "../../../../provider/guest/guest";
 import { member } from "../../../support/cluster";
 import { needsRoot } from "../../guest/box";

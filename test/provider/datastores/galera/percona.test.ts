@@ -1,13 +1,13 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { accountsOf, secureAccounts } from "../../../../provider/datastores/galera/accountsInPercona";
-import { optionsText } from "../../../../provider/datastores/galera/configuration";
-import { doubts } from "../../../../provider/datastores/galera/doubts";
+import { accountsOf, secureAccounts } from "../../../../provider/datastores/galera/accounts/percona";
+import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
+import { unknownSettings } from "../../../../provider/datastores/galera/settings/unknownSettings";
 import type { Options } from "../../../../provider/datastores/galera/options";
-import { guarded, install } from "../../../../provider/datastores/galera/prepare";
-import { optionOf } from "../../../../provider/datastores/galera/spelling";
-import { withVendor } from "../../../../provider/datastores/galera/vendor";
+import { guarded, install } from "../../../../provider/datastores/galera/actions/prepare";
+import { optionOf } from "../../../../provider/datastores/galera/settings/spelling";
+import { withVendor } from "../../../../provider/datastores/galera/vendors/vendor";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 
@@ -24,8 +24,8 @@ function guestOf(answer: (command: string, input: string) => string = () => "") 
   const files = new Map<string, string>();
   const guest: Guest = {
     name: "db-1",
-    say: () => undefined,
-    look: async (command, input = "") => answer(command, input),
+    log: () => undefined,
+    probe: async (command, input = "") => answer(command, input),
     run: async (_, input = "") => (told.push(input), ""),
     write: async (path, content) => Boolean(files.set(path, content)),
   };
@@ -35,8 +35,8 @@ function guestOf(answer: (command: string, input: string) => string = () => "") 
 describe("a Galera member with Percona's server", () => {
   it("has options that this server knows, and none of MariaDB's own", () => {
     const options: Partial<Options> = { vendor: "percona", gcacheSize: "1G", configuration: { max_connections: 5 } };
-    const { want } = cluster(["db-1"], options, () => Promise.reject(new Error("nobody")));
-    const text = optionsText(want, member("db-1"), { certificate: "" });
+    const { spec } = cluster(["db-1"], options, () => Promise.reject(new Error("nobody")));
+    const text = optionsText(spec, member("db-1"), { certificate: "" });
     match(text, /^max_connections = "5"$/m);
     match(text, /^wsrep_provider_options = "gcache\.size=1G"$/m);
     const keys = [...text.matchAll(/^([a-z]\w+)/gm)].map(([, key = ""]) => optionOf(key));
@@ -106,8 +106,8 @@ describe("a Galera member with Percona's server", () => {
 
   it("is asked for settings that Percona's server has, and not for MariaDB's", () => {
     const wanted = { vendor: "percona", version: "8.0" };
-    deepEqual(doubts(["max_connections", "pxc_strict_mode"], wanted), []);
-    equal(doubts(["aria_block_size"], wanted).length, 1);
-    equal(doubts(["pxc_strict_mode"], { vendor: "mariadb", version: "10.11" }).length, 1);
+    deepEqual(unknownSettings(["max_connections", "pxc_strict_mode"], wanted), []);
+    equal(unknownSettings(["aria_block_size"], wanted).length, 1);
+    equal(unknownSettings(["pxc_strict_mode"], { vendor: "mariadb", version: "10.11" }).length, 1);
   });
 });

@@ -1,9 +1,9 @@
 import { deepEqual, notDeepEqual, ok, throws } from "node:assert/strict";
 import { galera } from "../../../../provider/datastores/galera";
-import { model as previewModel } from "../../../../provider/datastores/galera/memory";
+import { model as previewModel } from "../../../../provider/datastores/galera/model";
 import { plan } from "../../../../provider/datastores/galera/plan";
 import { describe as lines } from "../../../../provider/planning/step";
-import type { Wanted } from "../../../../provider/planning/topology";
+import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { all, named, sight, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
@@ -14,7 +14,7 @@ const { toStored: kept, assume: recall, afterServerReplaced: underNew } = predic
  * The words of `seen:` are of db-1, db-2, … in turn, or of the member that one names: `db-7=synced`. Who is seen and
  * not wanted leaves.
  */
-const sights = (words: string[]): Seen =>
+const statuses = (words: string[]): Seen =>
   Object.fromEntries(
     words.map((word, index) => {
       const [, name = `db-${index + 1}`, text = ""] = /^(?:(db-\d+)=)?(.+)$/.exec(word) ?? [];
@@ -22,20 +22,20 @@ const sights = (words: string[]): Seen =>
     }),
   );
 
-const answer = (want: Wanted, seen: Seen): string[] => answerOf(galera, want, seen);
+const answer = (spec: Desired, observed: Seen): string[] => answerOf(galera, spec, observed);
 
 /** Plans, and expects the same steps for Percona wherever no version matters. The others stand in `*-with-percona.plan`. */
-function planForBoth(want: Wanted, seen: Seen) {
-  const steps = plan(want, seen);
-  if (!Object.values(seen).some((each) => "version" in each || "writtenBy" in each))
-    deepEqual(plan({ ...want, vendor: "percona" }, seen), steps);
+function planForBoth(spec: Desired, observed: Seen) {
+  const steps = plan(spec, observed);
+  if (!Object.values(observed).some((each) => "version" in each || "writtenBy" in each))
+    deepEqual(plan({ ...spec, vendor: "percona" }, observed), steps);
   return steps;
 }
 
 describe("galera plan", () => {
-  goldens(`${__dirname}/plans`, { ...galera, plan: planForBoth }, ({ want = [], seen = [] }) => ({
-    members: want,
-    seen: sights(seen),
+  goldens(`${__dirname}/plans`, { ...galera, plan: planForBoth }, ({ want: spec = [], seen: observed = [] }) => ({
+    members: spec,
+    seen: statuses(observed),
   }));
 
   it("what a preview takes for a new server is what the planner knows as such", () => {
@@ -65,9 +65,9 @@ describe("galera plan", () => {
   });
 
   it("a member that nobody looked at is no reason to act", () => {
-    const seen = all(named(3), "synced");
-    delete seen["db-2"];
-    throws(() => plan({ members: named(3) }, seen), {
+    const observed = all(named(3), "synced");
+    delete observed["db-2"];
+    throws(() => plan({ members: named(3) }, observed), {
       name: "Refused",
       message: /db-2 cannot be seen \(not looked at\)/,
     });
@@ -95,7 +95,7 @@ describe("galera recall", () => {
       named(words.length),
       Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, word ? sight(word, words.length) : undefined])),
     );
-  const well = (seen: Seen) => plan({ members: Object.keys(seen) }, seen).length === 0;
+  const well = (observed: Seen) => plan({ members: Object.keys(observed) }, observed).length === 0;
 
   it("of members of whom nothing is known is a well cluster of them", () => {
     for (const count of [1, 3, 5]) ok(well(recall(named(count), {})));
@@ -105,9 +105,9 @@ describe("galera recall", () => {
     ok(well(recalled("synced@B/2", "starting", "joining@B/1", "joining@A/9", undefined))));
 
   it("keeps what does not pass by itself: who is down, and whose volume is somebody else's", () => {
-    const seen = recalled("synced@B/2", "whole@B:95", "foreign", "blank", "whole@B:95,left");
+    const observed = recalled("synced@B/2", "whole@B:95", "foreign", "blank", "whole@B:95,left");
     deepEqual(
-      [seen["db-2"], seen["db-3"], seen["db-4"], seen["db-5"]],
+      [observed["db-2"], observed["db-3"], observed["db-4"], observed["db-5"]],
       ["whole@B:95", "foreign", "blank", "whole@B:95,left"].map((word) => sight(word, 5)),
     );
     deepEqual(lines(plan({ members: ["db-1", "db-2"] }, recalled("synced@B/2", "whole@B:95"))), [
@@ -148,9 +148,9 @@ describe("galera recall", () => {
   });
 
   it("counts only those who are up", () => {
-    const seen = recalled("synced/3", "synced/3", "whole:95");
+    const observed = recalled("synced/3", "synced/3", "whole:95");
     deepEqual(
-      [seen["db-1"], seen["db-2"]].map((each) => each?.is === "up" && each.size),
+      [observed["db-1"], observed["db-2"]].map((each) => each?.is === "up" && each.size),
       [2, 2],
     );
   });
@@ -164,8 +164,10 @@ describe("galera recall", () => {
 
   it("keeps that a member outside holds newer data than the cluster, and only then how far that has come", () => {
     const remembered = (...words: string[]) => {
-      const seen = kept(Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)])));
-      return recall(Object.keys(seen), seen);
+      const observed = kept(
+        Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)])),
+      );
+      return recall(Object.keys(observed), observed);
     };
     for (const inside of ["synced:90/1", "donor:90/1"])
       throws(
@@ -173,9 +175,9 @@ describe("galera recall", () => {
         /a cluster that runs on older data takes nobody in who holds newer/,
         inside,
       );
-    const seen = remembered("synced:95/2", "synced:95/2", "whole:90");
-    deepEqual(lines(plan({ members: named(3) }, seen)), ["join db-3", "verify db-1 db-2 db-3"]);
-    ok(seen["db-1"]!.is === "up" && !("committed" in seen["db-1"]!));
+    const observed = remembered("synced:95/2", "synced:95/2", "whole:90");
+    deepEqual(lines(plan({ members: named(3) }, observed)), ["join db-3", "verify db-1 db-2 db-3"]);
+    ok(observed["db-1"]!.is === "up" && !("committed" in observed["db-1"]!));
   });
 
   it("is of the names asked for", () => deepEqual(Object.keys(recall(named(2), all(named(3), "synced"))), named(2)));

@@ -3,13 +3,13 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { mariadb } from "../../../../provider/datastores/galera/vendor";
-import { grastate, look, lookLong, nil, status, uuid, volume, type Answers } from "./look";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
+import { grastate, probe, lookLong, nil, status, uuid, volume, type Answers } from "./look";
 
 describe("galera observe: a position that the data do not tell", () => {
   const crashed = { files: grastate(uuid), disk: volume({ hasHadData: true }) };
   const position = async (answers: Answers) => {
-    const { sight, commands } = await look({ ...crashed, ...answers });
+    const { sight, commands } = await probe({ ...crashed, ...answers });
     return {
       seqno: sight.is === "down" && sight.data.is !== "none" ? sight.data.seqno : undefined,
       asked: commands.filter((command) => command.includes("--wsrep-recover")).length,

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { guarded, judge } from "../../../../provider/datastores/galera/prepare";
+import { guarded, judge } from "../../../../provider/datastores/galera/actions/prepare";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster } from "../../../support/cluster";
 
@@ -13,8 +13,8 @@ describe("galera: what a member's unit is given", () => {
     const ran: string[] = [];
     await guarded({
       name: "db-1",
-      say: () => undefined,
-      look: async () => "",
+      log: () => undefined,
+      probe: async () => "",
       run: async (command) => (ran.push(command), ""),
       write: async (path, content) => Boolean(files.set(path, content)),
     });
@@ -103,8 +103,8 @@ describe("galera: a member that comes back with another major version", () => {
     const versions: Record<string, string> = { "db-1": "10.11", "db-2": version };
     const guest = (name: string): Guest => ({
       name,
-      say: (line) => void said.push(line),
-      look: async (command, stdin = "") => {
+      log: (line) => void said.push(line),
+      probe: async (command, stdin = "") => {
         if (command.includes("dpkg-query")) return `1:${versions[name]}.0-0+deb\n`;
         if (stdin.includes("mysql.plugin")) return name === "db-1" ? plugins : "";
         if (command.includes("SHOW GLOBAL STATUS"))

@@ -1,16 +1,16 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { plan, type Do } from "../../../../provider/datastores/galera/plan";
-import { isKnown, tellsPosition } from "../../../../provider/datastores/galera/sight";
+import { plan, type Action } from "../../../../provider/datastores/galera/plan";
+import { isKnown, tellsPosition } from "../../../../provider/datastores/galera/status";
 import { Refused } from "../../../../provider/errors";
 import { describe as lines, type Step } from "../../../../provider/planning/step";
-import type { Wanted } from "../../../../provider/planning/topology";
+import type { Desired } from "../../../../provider/planning/spec";
 import { under } from "../../../support/cluster";
 import { after, during, sight, type Seen } from "./model";
 import { scaled } from "../../../support/depth";
 
-type Case = Wanted & { seen: Seen };
-type Sight = Seen[string];
+type Case = Desired & { seen: Seen };
+type Status = Seen[string];
 
 const flags = fc.subarray(["new", "uninstalled", "unmounted", "unconfigured", "unsecured", "safe", "left", "old"]);
 /** Anything at all. */
@@ -90,8 +90,8 @@ const well = fc
  */
 const cases = (words: fc.Arbitrary<string[]>): fc.Arbitrary<Case> =>
   words.chain((texts) => {
-    const seen = Object.fromEntries(texts.map((text, index) => [`db-${index + 1}`, sight(text, texts.length)]));
-    const names = Object.keys(seen);
+    const observed = Object.fromEntries(texts.map((text, index) => [`db-${index + 1}`, sight(text, texts.length)]));
+    const names = Object.keys(observed);
     const mostlyNone = (arbitrary: fc.Arbitrary<string[]>) =>
       fc.oneof({ weight: 3, arbitrary: fc.constant<string[]>([]) }, { weight: 1, arbitrary });
     return fc.shuffledSubarray(names, { minLength: 1 }).chain((members) =>
@@ -99,19 +99,19 @@ const cases = (words: fc.Arbitrary<string[]>): fc.Arbitrary<Case> =>
         members: fc.constant(members),
         forget: mostlyNone(fc.subarray(names)),
         replace: mostlyNone(fc.constantFrom(...members).map((name) => [name])),
-        seen: fc.constant(seen),
+        seen: fc.constant(observed),
       }),
     );
   });
 const all = fc.oneof(cases(members(any)), cases(members(outage)), cases(well));
 
-const runs = (each: Sight) => each.is === "up" && each.primary && ["Synced", "Donor/Desynced"].includes(each.state);
-const running = (seen: Seen) => Object.keys(seen).filter((name) => runs(seen[name]!));
+const runs = (each: Status) => each.is === "up" && each.primary && ["Synced", "Donor/Desynced"].includes(each.state);
+const running = (observed: Seen) => Object.keys(observed).filter((name) => runs(observed[name]!));
 
 /** The steps, or their refusal; any other error is a fault of the planner. */
-function planned({ seen, ...wanted }: Case): Step<Do>[] | Refused {
+function planned({ seen: observed, ...wanted }: Case): Step<Action>[] | Refused {
   try {
-    return plan(wanted, seen);
+    return plan(wanted, observed);
   } catch (error) {
     if (error instanceof Refused) return error;
     throw error;
@@ -123,7 +123,7 @@ function refusal(it: Case): Refused | undefined {
 }
 
 describe("galera plan, whatever is seen", () => {
-  const always = (holds: (it: Case, steps: Step<Do>[]) => void) =>
+  const always = (holds: (it: Case, steps: Step<Action>[]) => void) =>
     fc.assert(
       fc.property(all, (it) => {
         if (isLost(it.seen)) return;
@@ -132,52 +132,52 @@ describe("galera plan, whatever is seen", () => {
       }),
       { numRuns: scaled(5000) },
     );
-  const on = (steps: Step<Do>[], ...what: Do[]) =>
+  const on = (steps: Step<Action>[], ...what: Action[]) =>
     steps.filter((step) => what.includes(step.do)).flatMap((step) => step.on);
   /** Nothing is known to run, and somebody may soon, or does; or one that answers nobody is given room first. */
-  const isLost = (seen: Seen) =>
-    Object.values(seen).some((each) => each.is === "silent" && each.configured) ||
-    (running(seen).length === 0 &&
-      Object.values(seen).some(({ is }) => is === "up" || is === "starting" || is === "silent"));
-  const holders = (seen: Seen) =>
-    Object.entries(seen).flatMap(([name, each]) =>
+  const isLost = (observed: Seen) =>
+    Object.values(observed).some((each) => each.is === "silent" && each.configured) ||
+    (running(observed).length === 0 &&
+      Object.values(observed).some(({ is }) => is === "up" || is === "starting" || is === "silent"));
+  const holders = (observed: Seen) =>
+    Object.entries(observed).flatMap(([name, each]) =>
       each.is === "down" && each.data.is !== "none" ? [{ name, ...each, ...each.data }] : [],
     );
   /** Prepares servers, and says that a start follows on somebody who is seen only then. */
-  const prepares = (steps: Step<Do>[]) => steps.at(-1)?.on.length === 0;
-  const isGone = (each: Sight) =>
+  const prepares = (steps: Step<Action>[]) => steps.at(-1)?.on.length === 0;
+  const isGone = (each: Status) =>
     each.is === "foreign" || (each.is === "down" && (each.data.is === "none" || each.left));
 
   describe("a start", () => {
-    const starts = (holds: (seed: string, it: Case, steps: Step<Do>[]) => void) =>
+    const starts = (holds: (seed: string, it: Case, steps: Step<Action>[]) => void) =>
       always((it, steps) => on(steps, "bootstrap", "recover").forEach((seed) => holds(seed, it, steps)));
 
     it("is one at most", () => always((_, steps) => ok(on(steps, "bootstrap", "recover").length <= 1)));
 
     it("is none while a member is up, starting or unseen, though it is to be forgotten, or a wanted one's volume is somebody else's", () =>
-      starts((_, { members, seen }) => {
-        for (const [name, { is }] of Object.entries(seen))
+      starts((_, { members, seen: observed }) => {
+        for (const [name, { is }] of Object.entries(observed))
           ok(is === "down" || (is === "foreign" && !members.includes(name)), `${name} is ${is}`);
       }));
 
     it("without data is of the first wanted, and only where nobody has or had data", () =>
-      starts((seed, { members, seen }, steps) => {
-        if (holders(seen).length > 0) return;
+      starts((seed, { members, seen: observed }, steps) => {
+        if (holders(observed).length > 0) return;
         deepEqual([on(steps, "bootstrap"), seed], [[members[0]], members[0]]);
-        ok(Object.values(seen).every((each) => !(each.is === "down" && each.hasHadData)));
+        ok(Object.values(observed).every((each) => !(each.is === "down" && each.hasHadData)));
       }));
 
     it("with data is of the newest, which is whole, did not leave, and has the only history", () =>
-      starts((seed, { seen }) => {
-        const whole = holders(seen).filter((each) => each.is !== "partial" && !each.left);
+      starts((seed, { seen: observed }) => {
+        const whole = holders(observed).filter((each) => each.is !== "partial" && !each.left);
         const from = whole.find(({ name }) => name === seed);
-        if (holders(seen).length === 0) return;
+        if (holders(observed).length === 0) return;
         ok(from);
         deepEqual(new Set(whole.map(({ uuid }) => uuid).filter(isKnown)).size, 1);
-        for (const each of holders(seen))
+        for (const each of holders(observed))
           ok(each.seqno <= from.seqno || (each.is !== "partial" && each.uuid !== from.uuid), `${each.name} is newer`);
         const verified = whole.filter(({ hasHadData }) => hasHadData);
-        if (holders(seen).length > 1)
+        if (holders(observed).length > 1)
           ok(
             (verified.length > 0 ? verified : whole).every(({ seqno }) => seqno >= 0),
             "a position is unknown",
@@ -194,8 +194,8 @@ describe("galera plan, whatever is seen", () => {
       }));
 
     it("is a recovery once any data were in use, and else a bootstrap, which is secured", () =>
-      starts((seed, { seen }, steps) => {
-        const used = holders(seen).some(({ hasHadData }) => hasHadData);
+      starts((seed, { seen: observed }, steps) => {
+        const used = holders(observed).some(({ hasHadData }) => hasHadData);
         deepEqual(
           [on(steps, "recover"), on(steps, "bootstrap"), on(steps, "secure")],
           used ? [[seed], [], []] : [[], [seed], [seed]],
@@ -204,17 +204,19 @@ describe("galera plan, whatever is seen", () => {
   });
 
   it("acts only on members that were seen and can be: joins the wanted, prepares them and where the cluster may start, and only others leave", () =>
-    always(({ members, seen }, steps) => {
+    always(({ members, seen: observed }, steps) => {
       ok(
         (prepares(steps) ? steps.slice(0, -1) : steps).every(
           (step) =>
             step.on.length > 0 &&
-            step.on.every((name) => seen[name] && seen[name].is !== "unreachable" && seen[name].is !== "foreign"),
+            step.on.every(
+              (name) => observed[name] && observed[name].is !== "unreachable" && observed[name].is !== "foreign",
+            ),
         ),
       );
       for (const name of on(steps, "clean", "join", "restart", "verify"))
         ok(members.includes(name), `${name} is not wanted`);
-      const seed = prepares(steps) ? holders(seen).map(({ name }) => name) : on(steps, "bootstrap", "recover");
+      const seed = prepares(steps) ? holders(observed).map(({ name }) => name) : on(steps, "bootstrap", "recover");
       for (const name of on(steps, "install", "mount", "configure"))
         ok(members.includes(name) || seed.includes(name), `${name} is not wanted, nor where the cluster may start`);
       for (const name of on(steps, "leave")) ok(!members.includes(name), `${name} is wanted`);
@@ -264,16 +266,16 @@ describe("galera plan, whatever is seen", () => {
     }));
 
   it("restarts those of the cluster that wait for it, each once and those last whose clients write more", () =>
-    always(({ members, seen }, steps) => {
+    always(({ members, seen: observed }, steps) => {
       const written = (name: string) => {
-        const each = seen[name]!;
+        const each = observed[name]!;
         return (each.is === "up" && each.written) || 0;
       };
       const old = members.filter((name) => {
-        const each = seen[name]!;
+        const each = observed[name]!;
         return each.is === "up" && each.primary && !each.current;
       });
-      const silent = members.filter((name) => seen[name]!.is === "silent");
+      const silent = members.filter((name) => observed[name]!.is === "silent");
       deepEqual(on(steps, "restart").slice(0, silent.length), silent);
       deepEqual(on(steps, "restart").sort(), [...silent, ...old].sort());
       const then = on(steps, "restart").slice(silent.length).map(written);
@@ -286,8 +288,8 @@ describe("galera plan, whatever is seen", () => {
   it("of silent members restarts only those whose options are to be others, and bootstraps nobody beside one", () =>
     fc.assert(
       fc.property(all, (it) => {
-        const sights = Object.entries(it.seen);
-        const silent = sights.filter(([, { is }]) => is === "silent");
+        const statuses = Object.entries(it.seen);
+        const silent = statuses.filter(([, { is }]) => is === "silent");
         if (silent.length === 0 || refusal(it)) return;
         const steps = plan(it, it.seen);
         for (const [name, each] of silent)
@@ -319,25 +321,26 @@ describe("galera plan, whatever is seen", () => {
     }));
 
   it("joins the wanted that do not run, when some member does or is started", () =>
-    always(({ members, seen }, steps) => {
+    always(({ members, seen: observed }, steps) => {
       const seed = on(steps, "bootstrap", "recover");
-      if (running(seen).length + seed.length === 0)
+      if (running(observed).length + seed.length === 0)
         deepEqual(on(steps, "join", "leave", "clean", "secure", "verify"), []);
       else
         deepEqual(
           on(steps, "join"),
           members.filter(
-            (name) => !running(seen).includes(name) && !seed.includes(name) && seen[name]!.is !== "silent",
+            (name) => !running(observed).includes(name) && !seed.includes(name) && observed[name]!.is !== "silent",
           ),
         );
     }));
 
   it("moves aside only what a member took along that left, and lets no other history join", () =>
-    always(({ seen }, steps) => {
-      const [from = ""] = [...running(seen), ...on(steps, "bootstrap", "recover")];
+    always(({ seen: observed }, steps) => {
+      const [from = ""] = [...running(observed), ...on(steps, "bootstrap", "recover")];
       const history =
-        holders(seen).find(({ name }) => name === from)?.uuid ?? (seen[from] as { uuid?: string } | undefined)?.uuid;
-      const joining = holders(seen)
+        holders(observed).find(({ name }) => name === from)?.uuid ??
+        (observed[from] as { uuid?: string } | undefined)?.uuid;
+      const joining = holders(observed)
         .filter(({ name, is }) => on(steps, "join").includes(name) && is !== "partial")
         .filter(({ uuid }) => isKnown(uuid));
       deepEqual(
@@ -348,21 +351,21 @@ describe("galera plan, whatever is seen", () => {
     }));
 
   it("lets nobody join who holds later writes than those that run", () =>
-    always(({ seen }, steps) => {
+    always(({ seen: observed }, steps) => {
       const last = Math.max(
-        ...running(seen).map((name) => (seen[name] as { committed?: number }).committed ?? Infinity),
+        ...running(observed).map((name) => (observed[name] as { committed?: number }).committed ?? Infinity),
       );
-      const history = new Set(running(seen).map((name) => (seen[name] as { uuid: string }).uuid));
-      if (running(seen).length === 0) return;
-      for (const { name, uuid, is, seqno } of holders(seen))
+      const history = new Set(running(observed).map((name) => (observed[name] as { uuid: string }).uuid));
+      if (running(observed).length === 0) return;
+      for (const { name, uuid, is, seqno } of holders(observed))
         if (on(steps, "join").includes(name) && is !== "partial" && history.has(uuid))
           ok(seqno <= last, `${name} is newer`);
       for (const name of on(steps, "stop"))
-        ok(((seen[name] as { committed?: number }).committed ?? -1) <= last, `${name} is newer`);
+        ok(((observed[name] as { committed?: number }).committed ?? -1) <= last, `${name} is newer`);
     }));
 
   describe("done step by step", () => {
-    const walk = (holds: (before: Seen, step: Step<Do>, now: Seen, it: Case) => void) =>
+    const walk = (holds: (before: Seen, step: Step<Action>, now: Seen, it: Case) => void) =>
       always((it, steps) => {
         steps.reduce((before, step) => {
           const now = after(before, step);
@@ -404,7 +407,7 @@ describe("galera plan, whatever is seen", () => {
 
     it("ends with all wanted running, the others gone, and nothing to do, or with members prepared of which more can be seen", () =>
       always((it, steps) => {
-        const end = steps.reduce((seen, step) => after(seen, step), it.seen);
+        const end = steps.reduce((observed, step) => after(observed, step), it.seen);
         if (prepares(steps)) return;
         for (const [name, each] of Object.entries(end))
           ok(
@@ -437,9 +440,9 @@ describe("galera plan, whatever is seen", () => {
     }));
 
   /** A server may be taken away, or none is to be: not of two, and only while all other wanted members run. */
-  const mayReplace = ({ members, replace = [], seen }: Case) =>
+  const mayReplace = ({ members, replace = [], seen: observed }: Case) =>
     replace.length === 0 ||
-    (members.length !== 2 && members.every((name) => replace.includes(name) || runs(seen[name]!)));
+    (members.length !== 2 && members.every((name) => replace.includes(name) || runs(observed[name]!)));
 
   it("takes a server away only of more or fewer than two, and while all other wanted members run", () =>
     fc.assert(
@@ -497,26 +500,26 @@ describe("galera plan, while servers are to have another flavor or image", () =>
             sight(words[index]!.replace("synced", `synced/${size}`), members.length),
           ]),
         ) as Seen,
-        due: { resize: given(1, "large"), rebuild: given(2, "debian-13") },
+        pending: { resize: given(1, "large"), rebuild: given(2, "debian-13") },
       };
     });
 
   it("cut after any step and planned again, each gets it once, one at a time of those that run, and then there is nothing to do", () =>
     fc.assert(
-      fc.property(cases, fc.nat(), ({ members, seen, due }, at) => {
-        const left = structuredClone(due);
+      fc.property(cases, fc.nat(), ({ members, seen: observed, pending }, at) => {
+        const left = structuredClone(pending);
         const done = { resize: [] as string[], rebuild: [] as string[] };
-        let now = seen;
-        const go = (steps: Step<Do>[]) =>
+        let now = observed;
+        const go = (steps: Step<Action>[]) =>
           steps
             .filter(({ on }) => on.length > 0)
             .forEach((step) => {
               if (step.do === "resize" || step.do === "rebuild") {
-                ok(step.what === "idle" || step.on.length === 1);
+                ok(step.argument === "idle" || step.on.length === 1);
                 for (const name of step.on) {
-                  equal(now[name]!.is === "down", step.what === "idle", name);
+                  equal(now[name]!.is === "down", step.argument === "idle", name);
                   // One more may fail: all others are in.
-                  if (step.what !== "idle")
+                  if (step.argument !== "idle")
                     ok(
                       members.every((other) => now[other]!.is === "up"),
                       `${name} is taken away while another is`,
@@ -527,15 +530,15 @@ describe("galera plan, while servers are to have another flavor or image", () =>
               }
               now = after(now, step);
             });
-        const first = plan({ members, due: left }, now);
+        const first = plan({ members, pending: left }, now);
         go(first.slice(0, at % (first.length + 1)));
-        for (let round = 0; round < 2; round++) go(plan({ members, due: left }, now));
+        for (let round = 0; round < 2; round++) go(plan({ members, pending: left }, now));
         deepEqual(left, { resize: {}, rebuild: {} });
         deepEqual(
           [done.resize.sort(), done.rebuild.sort()],
-          [Object.keys(due.resize).sort(), Object.keys(due.rebuild).sort()],
+          [Object.keys(pending.resize).sort(), Object.keys(pending.rebuild).sort()],
         );
-        deepEqual(lines(plan({ members, due: left }, now)), []);
+        deepEqual(lines(plan({ members, pending: left }, now)), []);
         for (const name of members) equal(now[name]!.is, "up");
       }),
       { numRuns: scaled(500) },
@@ -543,7 +546,7 @@ describe("galera plan, while servers are to have another flavor or image", () =>
 });
 
 describe("galera plan, of a cluster that is to be stopped", () => {
-  const stops = (it: Case): Step<Do>[] | undefined => {
+  const stops = (it: Case): Step<Action>[] | undefined => {
     try {
       return plan({ members: it.members, state: "stopped" }, it.seen);
     } catch (error) {
@@ -551,18 +554,18 @@ describe("galera plan, of a cluster that is to be stopped", () => {
       throw error;
     }
   };
-  const isHeld = (each: Sight) => each.is === "down" && each.held === true;
+  const isHeld = (each: Status) => each.is === "down" && each.held === true;
   const whole = fc.integer({ min: 1, max: 5 }).map((count) => {
     const members = Array.from({ length: count }, (_, index) => `db-${index + 1}`);
     return { members, seen: Object.fromEntries(members.map((name) => [name, sight("synced", count)])) as Seen };
   });
   /** All that may be seen of it once it is cut in one of its steps. */
-  const middles = (steps: Step<Do>[], seen: Seen): Seen[] =>
+  const middles = (steps: Step<Action>[], observed: Seen): Seen[] =>
     steps.flatMap((step, index) => {
-      const before = steps.slice(0, index).reduce((now, each) => after(now, each), seen);
+      const before = steps.slice(0, index).reduce((now, each) => after(now, each), observed);
       return [before, ...during(before, step), after(before, step)];
     });
-  const end = (want: Wanted, seen: Seen) => plan(want, seen).reduce((now, step) => after(now, step), seen);
+  const end = (spec: Desired, observed: Seen) => plan(spec, observed).reduce((now, step) => after(now, step), observed);
 
   it("whatever is seen, holds and does nothing else, one at a time of those that run; then all are held, and nothing is to do", () =>
     fc.assert(
@@ -595,10 +598,10 @@ describe("galera plan, of a cluster that is to be stopped", () => {
 
   it("cut anywhere, and cut again, is gone on from, or taken back; and the start after it is from who was last, and cut anywhere ends whole or stopped again", () =>
     fc.assert(
-      fc.property(whole, fc.nat(), fc.nat(), ({ members, seen }, first, second) => {
+      fc.property(whole, fc.nat(), fc.nat(), ({ members, seen: observed }, first, second) => {
         const pick = (from: Seen[], at: number, otherwise: Seen) => from[at % Math.max(1, from.length)] ?? otherwise;
         const [stopping, starting] = [{ members, state: "stopped" as const }, { members }];
-        const cut = pick(middles(plan(stopping, seen), seen), first, seen);
+        const cut = pick(middles(plan(stopping, observed), observed), first, observed);
         const again = pick(middles(plan(stopping, cut), cut), second, cut);
         for (const halfway of [cut, again]) {
           ok(members.every((name) => runs(end(starting, halfway)[name]!)));
@@ -646,27 +649,32 @@ describe("galera plan, while the major version is to be another", () => {
     .filter((words) => words.filter((word) => word.startsWith("synced")).length * 2 > words.length)
     .map((words) => {
       const size = words.filter((word) => word.startsWith("synced")).length;
-      const seen: Seen = Object.fromEntries(
+      const observed: Seen = Object.fromEntries(
         words.map((word, index) => [`db-${index + 1}`, sight(word.replace("synced", `synced/${size}`), words.length)]),
       );
-      const old = Object.keys(seen).filter((_, index) => words[index]!.includes(`,is=${was}`));
-      return { members: Object.keys(seen), seen, rebuild: Object.fromEntries(old.map((name) => [name, "debian-13"])) };
+      const old = Object.keys(observed).filter((_, index) => words[index]!.includes(`,is=${was}`));
+      return {
+        members: Object.keys(observed),
+        seen: observed,
+        rebuild: Object.fromEntries(old.map((name) => [name, "debian-13"])),
+      };
     });
-  const versionsOf = (seen: Seen) =>
-    Object.values(seen).map((each) =>
+  const versionsOf = (observed: Seen) =>
+    Object.values(observed).map((each) =>
       "installed" in each ? [each.version, each.writtenBy, each.tables, each.unheld] : [],
     );
 
   it("cut after any step and planned again, all get it once, one at a time of those that run, each with its system tables, and then there is nothing to do", () =>
     fc.assert(
-      fc.property(cases, fc.nat(), fc.nat(), ({ members, seen, rebuild }, ...cuts) => {
+      fc.property(cases, fc.nat(), fc.nat(), ({ members, seen: observed, rebuild }, ...cuts) => {
         const left = { ...rebuild };
-        let now = seen;
-        const plans = () => plan({ members, due: { resize: {}, rebuild: left }, version: wanted }, under(wanted, now));
-        const go = (steps: Step<Do>[]) =>
+        let now = observed;
+        const plans = () =>
+          plan({ members, pending: { resize: {}, rebuild: left }, version: wanted }, under(wanted, now));
+        const go = (steps: Step<Action>[]) =>
           steps.forEach((step) => {
             if (step.do === "rebuild") {
-              if (step.what !== "idle")
+              if (step.argument !== "idle")
                 ok(
                   step.on.length === 1 && members.every((other) => now[other]!.is === "up"),
                   `${step.on.join()} is taken away while another is`,
@@ -708,19 +716,23 @@ describe("galera plan, while the major version is to be another", () => {
 
   it("is never an older one, where any member's data were opened by a later, nor one that no vendor names", () =>
     fc.assert(
-      fc.property(cases, fc.constantFrom(was, "10.6", "12.3", "11.4"), ({ members, seen, rebuild }, version) => {
-        const opened = Object.values(seen).map((each) => (each as { writtenBy?: string }).writtenBy);
-        const isBack =
-          version === was &&
-          !opened.includes(wanted) &&
-          !Object.values(seen).some((each) => (each as { version?: string }).version === wanted);
-        const isNext =
-          version === "11.4" &&
-          !opened.includes(wanted) &&
-          !Object.values(seen).some((each) => (each as { version?: string }).version === wanted);
-        const refused = refusal({ members, seen, due: { resize: {}, rebuild }, version });
-        equal(refused === undefined, isBack || isNext, refused?.message);
-      }),
+      fc.property(
+        cases,
+        fc.constantFrom(was, "10.6", "12.3", "11.4"),
+        ({ members, seen: observed, rebuild }, version) => {
+          const opened = Object.values(observed).map((each) => (each as { writtenBy?: string }).writtenBy);
+          const isBack =
+            version === was &&
+            !opened.includes(wanted) &&
+            !Object.values(observed).some((each) => (each as { version?: string }).version === wanted);
+          const isNext =
+            version === "11.4" &&
+            !opened.includes(wanted) &&
+            !Object.values(observed).some((each) => (each as { version?: string }).version === wanted);
+          const refused = refusal({ members, seen: observed, pending: { resize: {}, rebuild }, version });
+          equal(refused === undefined, isBack || isNext, refused?.message);
+        },
+      ),
       { numRuns: scaled(1000) },
     ));
 });
@@ -742,17 +754,17 @@ describe("galera plan, while members let nobody in", () => {
       ) as Seen;
     });
   /** What may be seen once a plan is cut, in any of its steps. */
-  const middles = (steps: Step<Do>[], seen: Seen): Seen[] =>
+  const middles = (steps: Step<Action>[], observed: Seen): Seen[] =>
     steps.flatMap((step, index) => {
-      const before = steps.slice(0, index).reduce((now, each) => after(now, each), seen);
+      const before = steps.slice(0, index).reduce((now, each) => after(now, each), observed);
       return [before, ...(step.on.length > 0 ? during(before, step) : []), after(before, step)];
     });
 
   it("cut anywhere, and cut again, all members run and know each other's accounts within the plans of one run, and no cluster is started beside another", () =>
     fc.assert(
-      fc.property(cases, fc.nat(), fc.nat(), (seen, ...cuts) => {
-        const members = Object.keys(seen);
-        const go = (now: Seen, steps: Step<Do>[]) =>
+      fc.property(cases, fc.nat(), fc.nat(), (observed, ...cuts) => {
+        const members = Object.keys(observed);
+        const go = (now: Seen, steps: Step<Action>[]) =>
           steps.reduce((before, step) => {
             if (["bootstrap", "recover"].includes(step.do))
               ok(
@@ -761,7 +773,7 @@ describe("galera plan, while members let nobody in", () => {
               );
             return after(before, step);
           }, now);
-        let now = seen;
+        let now = observed;
         for (const cut of cuts) {
           const all = middles(plan({ members }, now), now);
           now = all[cut % Math.max(1, all.length)] ?? now;

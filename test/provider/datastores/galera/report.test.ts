@@ -1,5 +1,5 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { report } from "../../../../provider/datastores/galera/report";
+import { report } from "../../../../provider/datastores/galera/report/report";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 import { status, way } from "./look";
@@ -40,10 +40,10 @@ async function told({
   const commands: string[] = [];
   const guest: Guest = {
     name: "db-2",
-    say: () => undefined,
+    log: () => undefined,
     run: () => Promise.reject(new Error("a report changes nothing")),
     write: () => Promise.reject(new Error("a report changes nothing")),
-    look: async (command, stdin = "") => {
+    probe: async (command, stdin = "") => {
       if (stdin.includes("INNODB_TRX")) return busy;
       if (stdin.includes("information_schema.TABLES")) return own.map((table) => `(SELECT '${table}')\n`).join("");
       if (stdin.startsWith("(SELECT")) return `${own.join("\n")}\n`;
@@ -59,7 +59,7 @@ async function told({
     },
   };
   const of = cluster(["db-1", "db-2", "db-3"], {}, async () => guest);
-  return { commands, ...(await report({ ...of, want: { ...of.want, state: wanted } }, member("db-2"))) };
+  return { commands, ...(await report({ ...of, spec: { ...of.spec, state: wanted } }, member("db-2"))) };
 }
 
 describe("galera report", () => {

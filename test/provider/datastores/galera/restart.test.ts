@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { steps } from "../../../../provider/datastores/galera/steps";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running, synced, type View } from "./servers";
@@ -23,7 +23,7 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, asked, at } = guests(views);
-      await Promise.all([steps.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
       const places = [unit, stop, start].map((what) => at(what));
       ok(
         places.every((place, index) => place > (places[index - 1] ?? -1)),
@@ -42,7 +42,7 @@ describe("a restart of a galera member", () => {
       const views: Record<string, View | undefined> = {};
       const locked = ["db-1", "db-2", "db-3"];
       const { three, ran, at } = guests(views, { locked, mute: locked });
-      const restarted = steps.restart(three, member("db-1"), { do: "restart", on: ["db-1"], what: "locked" });
+      const restarted = handlers.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
       while (at(start) < 0) await sleep(10);
       Object.assign(views, { "db-1": synced(3) });
       await restarted;
@@ -76,7 +76,7 @@ describe("a restart of a galera member", () => {
         down: ["db-1"],
         unit: "ActiveState=activating\nNRestarts=0",
       });
-      const restarted = steps.restart(three, member("db-1"), { do: "restart", on: ["db-1"], what: "locked" });
+      const restarted = handlers.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
       while (at(start) < 0) await sleep(10);
       Object.assign(views, { "db-1": synced(3) });
       await restarted;
@@ -91,7 +91,7 @@ describe("a restart of a galera member", () => {
   it("of one that lets root in by now stops nobody", () =>
     fast(async () => {
       const { three, ran } = guests(running("db-1", "db-2", "db-3"));
-      await steps.restart(three, member("db-1"), { do: "restart", on: ["db-1"], what: "locked" });
+      await handlers.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
       deepEqual(ran, []);
     }));
 
@@ -100,7 +100,7 @@ describe("a restart of a galera member", () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, at } = guests(views);
       const step = { do: "restart" as const, on: ["db-2", "db-3"] };
-      const both = Promise.all(step.on.map((name) => steps.restart(three, member(name), step)));
+      const both = Promise.all(step.on.map((name) => handlers.restart(three, member(name), step)));
       while (at(start) < 0) await sleep(10);
       deepEqual(
         ran
@@ -124,7 +124,7 @@ describe("a restart of a galera member", () => {
         unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0",
       });
       const step = { do: "restart" as const, on: ["db-2", "db-3"] };
-      const ends = await Promise.allSettled(step.on.map((name) => steps.restart(three, member(name), step)));
+      const ends = await Promise.allSettled(step.on.map((name) => handlers.restart(three, member(name), step)));
       const reasons = ends.map((end) => String((end as PromiseRejectedResult).reason)).sort();
       match(reasons[0]!, /MariaDB does not start on db-[23]/);
       match(reasons[1]!, /db-[23] waits in vain for another that was to come back before it/);
@@ -139,7 +139,7 @@ describe("a restart of a galera member", () => {
         "db-3": synced(3, { cached: 21 }),
       };
       const { three, ran, at } = guests(views);
-      await Promise.all([steps.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
       ok(
         ran.includes("db-2 says the others keep the last 39 writes: for as long it gets only what it misses"),
         ran.join("\n"),
@@ -154,7 +154,7 @@ describe("a restart of a galera member", () => {
         "db-3": synced(3, { cached: 50 }),
       };
       const { three, ran, at } = guests(views);
-      await Promise.all([steps.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
       ok(ran.includes("db-2 says the others keep no writes: it gets all data anew"), ran.join("\n"));
     }));
 
@@ -162,7 +162,7 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, at } = guests(views, { forgetful: ["db-3"] });
-      await Promise.all([steps.restart(three, member("db-2")), comesBack(views, at)]);
+      await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
       const said = at("db-2 says whether the others keep the writes that it misses is not known: db-3: `mariadb");
       ok(said >= 0 && said < at(stop), ran.join("\n"));
     }));
@@ -182,7 +182,7 @@ describe("a restart of a galera member", () => {
     it(`stops nothing while ${what}`, () =>
       fast(async () => {
         const { three, ran } = guests(views);
-        await rejects(steps.restart(three, member("db-2")), {
+        await rejects(handlers.restart(three, member("db-2")), {
           name: "TimedOut",
           message: /waited 3[01]0 s for db-\d, db-\d, db-\d to be one Synced cluster/,
         });
@@ -195,10 +195,10 @@ describe("a restart of a galera member", () => {
   it("of one that was to answer nobody, answers, and takes its settings is none", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-1": synced(3), "db-2": synced(3), "db-3": undefined }, { mute: ["db-3"] });
-      await steps.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
+      await handlers.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
         do: "restart",
         on: ["db-2"],
-        what: "silent",
+        argument: "silent",
       });
       ok(
         ran.includes("db-2 says it answers again, and took its settings: it is not restarted") &&
@@ -211,10 +211,10 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = { "db-1": synced(3), "db-2": synced(3), "db-3": undefined };
       const { three, ran, at } = guests(views, { mute: ["db-3"], deaf: true });
-      const restarted = steps.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
+      const restarted = handlers.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
         do: "restart",
         on: ["db-2"],
-        what: "silent",
+        argument: "silent",
       });
       while (at(start) < 0) await sleep(10);
       Object.assign(views, { "db-1": synced(3), "db-2": synced(3) });
@@ -229,7 +229,7 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = { "db-1": synced(3), "db-2": undefined, "db-3": undefined };
       const { three, ran, at } = guests(views, { mute: ["db-2", "db-3"] });
-      const restarted = steps.restart(three, member("db-2"), { do: "restart", on: ["db-2"], what: "silent" });
+      const restarted = handlers.restart(three, member("db-2"), { do: "restart", on: ["db-2"], argument: "silent" });
       while (at(start) < 0) await sleep(10);
       Object.assign(views, { "db-1": synced(3), "db-2": synced(3) });
       await restarted;
@@ -240,7 +240,7 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = {};
       const { three, ran, at } = guests(views, { mute: ["db-1", "db-2", "db-3"] });
-      const restarted = steps.restart(three, member("db-2"), { do: "restart", on: ["db-2"], what: "silent" });
+      const restarted = handlers.restart(three, member("db-2"), { do: "restart", on: ["db-2"], argument: "silent" });
       while (at(start) < 0) await sleep(10);
       views["db-2"] = synced(3);
       await restarted;
@@ -263,7 +263,7 @@ describe("a restart of a galera member", () => {
         return { ...now, run };
       };
       const resize = async () => void boots++;
-      await steps.resize({ ...three, guest, resize }, member("db-2"), { do: "resize", on: ["db-2"] });
+      await handlers.resize({ ...three, guest, resize }, member("db-2"), { do: "resize", on: ["db-2"] });
       deepEqual([boots, at(stop) < at(start)], [1, true], ran.join("\n"));
     }));
 
@@ -271,12 +271,12 @@ describe("a restart of a galera member", () => {
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1");
       const {
-        three: { want, ...rest },
+        three: { spec, ...rest },
         ran,
         at,
       } = guests(views);
-      const alone = { ...rest, want: { ...want, members: want.members.slice(0, 1) } };
-      const restarted = steps.restart(alone, member("db-1"));
+      const alone = { ...rest, spec: { ...spec, members: spec.members.slice(0, 1) } };
+      const restarted = handlers.restart(alone, member("db-1"));
       while (at("galera_new_cluster") < 0) await sleep(10);
       views["db-1"] = synced(1);
       await restarted;

@@ -1,11 +1,11 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import type { Authority } from "../../../../provider/document/inputs";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { dataPath, optionsText } from "../../../../provider/datastores/galera/configuration";
-import { makeData } from "../../../../provider/datastores/galera/lasting";
+import { dataPath, optionsText } from "../../../../provider/datastores/galera/settings/configuration";
+import { makeData } from "../../../../provider/datastores/galera/settings/lasting";
 import type { Options } from "../../../../provider/datastores/galera/options";
-import { steps } from "../../../../provider/datastores/galera/steps";
-import { provideFor } from "../../../../provider/datastores/galera/surroundings";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { provideFor } from "../../../../provider/datastores/galera/actions/surroundings";
 import { cluster, member } from "../../../support/cluster";
 import { Room } from "./room";
 
@@ -26,7 +26,7 @@ describe("Galera's settings on a real MariaDB", function () {
   const configure = async (configuration: Options["configuration"]): Promise<string[]> => {
     const before = room.said.length;
     const one = { ...cluster(["db-1"], { configuration }, async () => room.guest), authority };
-    await steps.configure(one, member("db-1"));
+    await handlers.configure(one, member("db-1"));
     return room.said.slice(before).filter((line) => !line.includes("MAC address"));
   };
   const has = async (...variables: string[]) =>
@@ -49,7 +49,7 @@ describe("Galera's settings on a real MariaDB", function () {
       "1",
     ]);
     await room.ask("SET long_query_time = 0; SELECT 'this was slow'");
-    match(await room.guest.look(`cat ${log}/slow.log`), /this was slow/);
+    match(await room.guest.probe(`cat ${log}/slow.log`), /this was slow/);
   });
 
   it("are given to it while it runs, a file before its switch, and Galera's own among them", async () => {
@@ -124,7 +124,7 @@ describe("Galera's settings on a real MariaDB", function () {
   });
 
   const optionsOf = (configuration: Options["configuration"]) =>
-    optionsText(cluster(["db-1"], { configuration }, async () => room.guest).want, member("db-1"), authority);
+    optionsText(cluster(["db-1"], { configuration }, async () => room.guest).spec, member("db-1"), authority);
   /** What becomes of these settings on a new disk, where the running members have those of `others`. */
   const provided = async (configuration: Options["configuration"], others?: Options["configuration"]) => {
     const before = room.said.length;

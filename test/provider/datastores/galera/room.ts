@@ -4,10 +4,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
-import { mariadb, type Vendor } from "../../../../provider/datastores/galera/vendor";
+import { mariadb, type Vendor } from "../../../../provider/datastores/galera/vendors/vendor";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
-import { unpacked, type Suite } from "../../../../tools/unpacked";
+import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
 
 /**
  * A room on this machine in which Debian's MariaDB is installed: folders, processes and a loopback of its own. What the
@@ -25,8 +25,8 @@ export class Room {
     private readonly vendor: Vendor,
   ) {}
 
-  static async open(suite: Suite = "bookworm"): Promise<Room> {
-    return Room.with(await unpacked(suite, "mariadb-server", console.log), mariadb);
+  static async open(suite: DebianSuite = "bookworm"): Promise<Room> {
+    return Room.with(await unpackDebianPackage(suite, "mariadb-server", console.log), mariadb);
   }
 
   /** A room with the files of a folder installed, which has a server under the names of this vendor. */
@@ -59,8 +59,8 @@ export class Room {
 
   readonly guest: Guest = {
     name: "db-1",
-    say: (line) => this.said.push(line),
-    look: (command, input) => this.shell(command, input),
+    log: (line) => this.said.push(line),
+    probe: (command, input) => this.shell(command, input),
     run: (command, input) => this.shell(command, input),
     write: async (path, text) => {
       await this.shell(`cat >'${path}'`, text);

@@ -74,8 +74,8 @@ export function guests(
   };
   const guest = (name: string): Guest => ({
     name,
-    say: (line) => note(`${name} says ${line}`),
-    look: async (command, stdin = "") => {
+    log: (line) => note(`${name} says ${line}`),
+    probe: async (command, stdin = "") => {
       const view = views[name];
       if (command.includes("echo held")) return marks[name]?.held ? "held\n" : "";
       if (command.includes("blkid"))

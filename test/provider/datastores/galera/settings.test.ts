@@ -3,11 +3,11 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { galera } from "../../../../provider/datastores/galera";
-import { optionsText } from "../../../../provider/datastores/galera/configuration";
+import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
 import { observe } from "../../../../provider/datastores/galera/observe";
-import { differing } from "../../../../provider/datastores/galera/settings";
-import type { Sight } from "../../../../provider/datastores/galera/sight";
-import { steps } from "../../../../provider/datastores/galera/steps";
+import { differing } from "../../../../provider/datastores/galera/settings/settings";
+import type { Status } from "../../../../provider/datastores/galera/status";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { cluster, member } from "../../../support/cluster";
@@ -55,7 +55,7 @@ async function server(
     authority,
   });
   const textOf = (wish: Wish) =>
-    optionsText(clusterOf(wish, () => Promise.reject(new Error("nobody"))).want, self, authority);
+    optionsText(clusterOf(wish, () => Promise.reject(new Error("nobody"))).spec, self, authority);
   const files = new Map([
     [optionsFile, textOf(options)],
     ...(running ? [[runningFile, textOf(running)] as const] : []),
@@ -64,8 +64,8 @@ async function server(
   const said: string[] = [];
   const guest: Guest = {
     name: "db-2",
-    say: (line) => said.push(line),
-    look: async (command, input = "") => {
+    log: (line) => said.push(line),
+    probe: async (command, input = "") => {
       if (command.includes("blkid"))
         return `TYPE=xfs\nUUID=c0ffee\nmounted=yes\nfiles=2\nmarker=${marker({ hasHadData: true })}\n---\n`;
       if (command.includes("-p ActiveState -p Job")) return "ActiveState=active\nJob=\n";
@@ -102,11 +102,13 @@ async function server(
     },
   };
   const it = clusterOf(wanted, async () => guest);
-  return { configure: () => steps.configure(it, self), observe: () => observe(it, self), files, told, said, textOf };
+  return { configure: () => handlers.configure(it, self), observe: () => observe(it, self), files, told, said, textOf };
 }
 
-const settled = (seen: Sight) =>
-  "configured" in seen && seen.is === "up" ? { configured: seen.configured, current: seen.current } : undefined;
+const settled = (observed: Status) =>
+  "configured" in observed && observed.is === "up"
+    ? { configured: observed.configured, current: observed.current }
+    : undefined;
 
 describe("galera settings", () => {
   it("differ by their variables, however they are written, and only by what is not the package's own", async () => {
@@ -155,8 +157,8 @@ describe("galera settings", () => {
         },
       });
     const changed = (was: Wish, wanted: Wish) => {
-      const { settings, ...seen } = outdated(was, wanted) as Extract<Sight, { is: "up" }>;
-      return { settings, ...settled(seen) };
+      const { settings, ...observed } = outdated(was, wanted) as Extract<Status, { is: "up" }>;
+      return { settings, ...settled(observed) };
     };
     deepEqual(changed({ configuration: { max_connections: 100 } }, { configuration: { "max-connections": 200 } }), {
       settings: "max_connections live",
@@ -219,7 +221,7 @@ describe("galera settings", () => {
       fast(async () => {
         const {
           configure,
-          observe: look,
+          observe: probe,
           told,
           files,
           textOf,
@@ -248,7 +250,7 @@ describe("galera settings", () => {
           files.get(optionsFile),
           textOf({ configuration: { max_connections: "1K", sql_mode: "ANSI", slow_query_log: true } }),
         );
-        deepEqual(settled(await look()), { configured: true, current: true });
+        deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 
     it("are told by what it made of them", () =>
@@ -315,8 +317,8 @@ describe("galera settings", () => {
     it("are given to one that was configured while it received its data", () =>
       fast(async () => {
         const wish = { configuration: { max_connections: 100 } };
-        const { observe: look } = await server(wish, { options: wish, running: {}, types });
-        deepEqual(settled(await look()), { configured: false, current: true });
+        const { observe: probe } = await server(wish, { options: wish, running: {}, types });
+        deepEqual(settled(await probe()), { configured: false, current: true });
       }));
   });
 
@@ -326,7 +328,7 @@ describe("galera settings", () => {
         const wish = { configuration: { performance_schema: true, max_connections: 100 } };
         const {
           configure,
-          observe: look,
+          observe: probe,
           told,
           files,
           textOf,
@@ -336,35 +338,35 @@ describe("galera settings", () => {
           [told, differing(files.get(runningFile)!, textOf({})), files.get(optionsFile)],
           [["SET GLOBAL max_connections = 100;"], ["max_connections"], textOf(wish)],
         );
-        deepEqual(settled(await look()), { configured: true, current: false });
+        deepEqual(settled(await probe()), { configured: true, current: false });
         files.set(runningFile, files.get(optionsFile)!);
-        deepEqual(settled(await look()), { configured: true, current: true });
+        deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 
     it("taken back before it, wait for none", () =>
       fast(async () => {
         const {
           configure,
-          observe: look,
+          observe: probe,
           files,
         } = await server({}, { options: { configuration: { performance_schema: true } }, running: {} });
         await configure();
         deepEqual(differing(files.get(runningFile)!, files.get(optionsFile)!), []);
-        deepEqual(settled(await look()), { configured: true, current: true });
+        deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 
     it("are those too of which only the server knows", () =>
       fast(async () => {
         const wish = { configuration: { max_connections: 100 } };
-        const { configure, observe: look, told } = await server(wish, { options: {} });
+        const { configure, observe: probe, told } = await server(wish, { options: {} });
         await configure();
-        deepEqual([told, settled(await look())], [[], { configured: true, current: false }]);
+        deepEqual([told, settled(await probe())], [[], { configured: true, current: false }]);
       }));
 
     it("of one that was configured before that was remembered, are none: what it runs with is what its file said", () =>
       fast(async () => {
-        const { observe: look } = await server({}, { options: {} });
-        deepEqual(settled(await look()), { configured: true, current: true });
+        const { observe: probe } = await server({}, { options: {} });
+        deepEqual(settled(await probe()), { configured: true, current: true });
       }));
   });
 
@@ -401,7 +403,7 @@ describe("galera settings", () => {
   });
 
   it("the names that are live are variables in lower case, each once", () => {
-    const text = readFileSync(join(__dirname, "../../../../provider/datastores/galera/live.ts"), "utf8");
+    const text = readFileSync(join(__dirname, "../../../../provider/datastores/galera/settings/live.ts"), "utf8");
     const [, list = ""] = /new Set\(\s*`([^`]*)`/.exec(text) ?? [];
     const names = list.trim().split(/\s+/);
     ok(names.length > 300 && names.every((name) => /^[a-z][a-z0-9_]+$/.test(name)));

@@ -3,9 +3,9 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { ofVersion } from "../../../../provider/datastores/galera/configuration";
-import { mariadb } from "../../../../provider/datastores/galera/vendor";
-import { install } from "../../../../provider/datastores/galera/prepare";
+import { ofVersion } from "../../../../provider/datastores/galera/settings/configuration";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
+import { install } from "../../../../provider/datastores/galera/actions/prepare";
 import { cluster, member } from "../../../support/cluster";
 
 /** What MariaDB's own repository has of one version: each depends on others of just that one. */
@@ -71,9 +71,9 @@ describe("galera: package sources that offer several major versions", function (
       const env = { APT_CONFIG: join(folder, "apt.conf") };
       const guest = {
         name: "db-1",
-        say: () => undefined,
+        log: () => undefined,
         run: async () => "",
-        look: async (command: string) =>
+        probe: async (command: string) =>
           command.includes("dpkg-query -W -f '${db:Status-Abbrev}${Version}'") ? `1:${version}.1\n` : "",
         write: async (path: string, content: string) => {
           if (path.startsWith("/etc/apt/preferences.d/"))

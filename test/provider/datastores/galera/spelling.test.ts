@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { optionOf, settingLine } from "../../../../provider/datastores/galera/spelling";
+import { optionOf, settingLine } from "../../../../provider/datastores/galera/settings/spelling";
 
 describe("a setting as people write it", () => {
   for (const [option, value, line] of [

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import execa from "execa";
-import { steps } from "../../../../provider/datastores/galera/steps";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { needsRoot } from "../../guest/box";
@@ -19,7 +19,7 @@ describe("galera steps: what a start makes of the data", () => {
     files: Files,
   ): Promise<{ exitCode: number; told: string; left: Files }> {
     const { three, ran } = guests(step === "join" ? running("db-2", "db-3") : {});
-    await fast(() => steps[step](three, member("db-1"))).catch(() => undefined);
+    await fast(() => handlers[step](three, member("db-1"))).catch(() => undefined);
     const script = ran.find((line) => /galera_new_cluster|systemctl start/.test(line))!.replace(/^db-1 runs /, "");
     const { exitCode, stdout } = await execa(
       "unshare",

@@ -1,8 +1,8 @@
 import { deepEqual, doesNotMatch, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { closePromise } from "../../../../provider/datastores/galera/promise";
-import { steps } from "../../../../provider/datastores/galera/steps";
+import { closePromise } from "../../../../provider/datastores/galera/recovery/promise";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import { transferred } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
@@ -14,7 +14,7 @@ describe("galera steps", () => {
     it("has the server guarded and its packages spared from unattended upgrades before they are there", () =>
       fast(async () => {
         const { three, ran, at } = guests({}, { bare: true, unit: "inactive" });
-        await steps.install(three, member("db-2"));
+        await handlers.install(three, member("db-2"));
         // By the guard an installation that was cut is seen: what comes before it is there where it is.
         const places = [
           "systemctl mask",
@@ -44,8 +44,8 @@ describe("galera steps", () => {
           return "";
         },
         write: async () => true,
-        say: () => undefined,
-        look: async (command) =>
+        log: () => undefined,
+        probe: async (command) =>
           command.includes("journalctl")
             ? journal
             : command.includes("systemctl show")
@@ -56,7 +56,7 @@ describe("galera steps", () => {
                   ? offered
                   : "1:10.11.19-0+deb12u1\n",
       };
-      return steps.install(
+      return handlers.install(
         cluster(["db-1"], { version }, async () => guest),
         member("db-1"),
       );
@@ -67,9 +67,9 @@ describe("galera steps", () => {
       await installed("10.11");
     });
 
-    const refused = (seen: string) => ({
+    const refused = (observed: string) => ({
       message:
-        `refused: members run one major version of the database, the one that \`version\` names. Seen: db-1 ${seen} MariaDB 1:10.11.19-0+deb12u1, wanted 11.4. ` +
+        `refused: members run one major version of the database, the one that \`version\` names. Seen: db-1 ${observed} MariaDB 1:10.11.19-0+deb12u1, wanted 11.4. ` +
         "Way forward: give `image` one whose package sources have that version, or `version` the one that `image` has; before there is a cluster, `version` may be left out.",
     });
     const missing = "mariadb-server\nmariadb-backup\n";
@@ -124,7 +124,7 @@ describe("galera steps", () => {
     const configured = async (views: Record<string, View>, more = {}) => {
       const { three, ...rest } = guests(views, more);
       const authority = await newAuthority("db");
-      return { done: () => steps.configure({ ...three, authority }, member("db-2")), ...rest };
+      return { done: () => handlers.configure({ ...three, authority }, member("db-2")), ...rest };
     };
 
     it("lets a server that runs take the certificates before the options file says that all is done", () =>
@@ -157,14 +157,14 @@ describe("galera steps", () => {
     it("passes its gate while another member is still in the transfer that a dead run began", () =>
       fast(async () => {
         const { three } = guests({ "db-1": synced(3), "db-2": synced(3) });
-        await steps.join(three, member("db-2"));
+        await handlers.join(three, member("db-2"));
       }));
 
     it("finds the cluster in its donor alone", () =>
       fast(async () => {
         const views: Record<string, View> = { "db-1": { state: "Donor/Desynced", size: 2 }, "db-2": synced(2) };
         const { three, ran } = guests(views);
-        const joined = steps.join(three, member("db-2"));
+        const joined = handlers.join(three, member("db-2"));
         setTimeout(() => {
           views["db-1"] = synced(2);
         }, 300);
@@ -175,7 +175,7 @@ describe("galera steps", () => {
     it("finds the cluster in members that are to leave", () =>
       fast(async () => {
         const { three, ran } = guests(running("db-2", "db-3"), { leaving: ["db-3"] });
-        await steps.join(three, member("db-2"));
+        await handlers.join(three, member("db-2"));
         match(
           ran.join("\n"),
           /MYSQLD_OPTS=--wsrep-sst-donor=db-3, --wsrep-cluster-address=gcomm:\/\/198\.18\.0\.13'\n/,
@@ -185,7 +185,7 @@ describe("galera steps", () => {
     it("is refused when no cluster runs: it could start one", () =>
       fast(async () => {
         const { three, ran } = guests({ "db-1": synced(1, { primary: false }) });
-        await rejects(steps.join(three, member("db-2")), {
+        await rejects(handlers.join(three, member("db-2")), {
           name: "Refused",
           message: /a member joins a cluster that runs/,
         });
@@ -197,7 +197,7 @@ describe("galera steps", () => {
         const { three, at } = guests(running("db-1", "db-2", "db-3"), {
           marks: { "db-2": { hasHadData: true, left: true } },
         });
-        await steps.join(three, member("db-2"));
+        await handlers.join(three, member("db-2"));
         const marked = at('db-2 marked {"hasHadData":true,"left":false}');
         ok(marked >= 0 && marked < at("systemctl start --no-block mariadb"));
       }));
@@ -207,13 +207,13 @@ describe("galera steps", () => {
         const held = (seqno: number) =>
           guests(running("db-1", "db-3"), { files: `tablespace=yes\nuuid=A\nseqno=${seqno}\n` });
         const { three, ran } = held(51);
-        await rejects(steps.join(three, member("db-2")), {
+        await rejects(handlers.join(three, member("db-2")), {
           name: "Refused",
           message: /takes nobody in who holds newer.*the cluster was started without db-2/s,
         });
         deepEqual(ran, []);
         const older = held(50);
-        const joined = steps.join(older.three, member("db-2"));
+        const joined = handlers.join(older.three, member("db-2"));
         joined.catch(() => undefined);
         while (older.at("systemctl start --no-block mariadb") < 0) await sleep(10);
       }));
@@ -224,8 +224,8 @@ describe("galera steps", () => {
           { ...running("db-1", "db-3"), "db-2": synced(0, { state: "Inconsistent", primary: false }) },
           { marks: { "db-2": { hasHadData: true, left: false } } },
         );
-        await steps.stop(three, member("db-2"));
-        const joined = steps.join(three, member("db-2"));
+        await handlers.stop(three, member("db-2"));
+        const joined = handlers.join(three, member("db-2"));
         joined.catch(() => undefined);
         while (at("systemctl start --no-block mariadb") < 0) await sleep(10);
         const places = [
@@ -244,7 +244,7 @@ describe("galera steps", () => {
     it("begins without a state where a transfer was cut off from power, so that it gets all anew", () =>
       fast(async () => {
         const { three, ran } = guests(running("db-1", "db-2", "db-3"));
-        await steps.join(three, member("db-2"));
+        await handlers.join(three, member("db-2"));
         const begun = ran.find((line) => line.includes("systemctl start"))!;
         ok(
           begun.includes(
@@ -274,7 +274,7 @@ describe("galera steps", () => {
             { ...running("db-1", "db-3") },
             { files: "cut\n", unreadable, marks: { "db-2": { hasHadData: true, left: false } } },
           );
-          const joined = steps.join(three, member("db-2"));
+          const joined = handlers.join(three, member("db-2"));
           joined.catch(() => undefined);
           while (!ran.some((line) => line.includes("systemctl start"))) await sleep(10);
           deepEqual(
@@ -292,7 +292,7 @@ describe("galera steps", () => {
           unreadable: true,
           marks: { "db-2": { hasHadData: true, left: false } },
         });
-        const joined = steps.join(three, member("db-2"));
+        const joined = handlers.join(three, member("db-2"));
         while (at("systemctl start") < 0) await sleep(10);
         Object.assign(views, running("db-1", "db-2", "db-3"));
         await joined;
@@ -309,7 +309,7 @@ describe("galera steps", () => {
         const { three, at } = guests(running("db-1", "db-2", "db-3"), {
           marks: { "db-2": { hasHadData: true, left: false } },
         });
-        await steps.join(three, member("db-2"));
+        await handlers.join(three, member("db-2"));
         equal(at("marked"), -1);
       }));
 
@@ -325,8 +325,8 @@ describe("galera steps", () => {
             ),
             "db-4": synced(4),
           });
-          await steps.join(
-            { ...three, want: { ...three.want, members: [...three.want.members, member("db-4")] } },
+          await handlers.join(
+            { ...three, spec: { ...three.spec, members: [...three.spec.members, member("db-4")] } },
             member("db-4"),
           );
           match(
@@ -352,7 +352,7 @@ describe("galera steps", () => {
       fast(async () => {
         const views: Record<string, View | undefined> = running("db-1", "db-3");
         const { three } = guests(views, { traffic: during(6), unit: "ActiveState=activating" });
-        const joined = steps.join(three, member("db-2"));
+        const joined = handlers.join(three, member("db-2"));
         const began = Date.now();
         joined.catch(() => undefined);
         while (Date.now() - began < 6 * hour) await sleep(60_000);
@@ -367,7 +367,7 @@ describe("galera steps", () => {
           unit: "ActiveState=activating",
           busy: { "db-3": "2000\t0\tupdate shop.big set b = 'very secret'\n" },
         });
-        await rejects(steps.join(three, member("db-2")), {
+        await rejects(handlers.join(three, member("db-2")), {
           name: "TimedOut",
           message:
             /^waited 5[34]\d\d s for .*; last seen: db-1 .*; db-2 does not answer yet; db-3 has applied `update shop\.big` for 2000 s, .*, 439\d\d\d MiB read and written there, .*and no more for 1800 s$/,
@@ -382,7 +382,7 @@ describe("galera steps", () => {
         given: "InnoDB: Error number 24 means 'Too many open files'\n",
       });
       await rejects(
-        steps.join(three, member("db-2")),
+        handlers.join(three, member("db-2")),
         /MariaDB does not start on db-2: .*\. db-1, which was to give the data, says: InnoDB: Error number 24 means 'Too many open files'\. Way forward: change `restartTrigger`/,
       );
       for (const donor of ["db-1", "db-3"])
@@ -397,9 +397,9 @@ describe("galera steps", () => {
       (running: Record<string, View>, joining = "db-2") =>
       async () => {
         const { three, ran } = guests({ ...running, [joining]: undefined });
-        steps
+        handlers
           .join(
-            { ...three, want: { ...three.want, members: [...Object.keys(running), joining].map(member) } },
+            { ...three, spec: { ...three.spec, members: [...Object.keys(running), joining].map(member) } },
             member(joining),
           )
           .catch(() => undefined);
@@ -437,7 +437,7 @@ describe("galera steps", () => {
         const views: Record<string, View | undefined> = {};
         const { three, ran } = guests(views, { leaving: ["db-3"] });
         setTimeout(() => (views["db-2"] = synced(1)), 200);
-        await steps.recover(three, member("db-2"));
+        await handlers.recover(three, member("db-2"));
         deepEqual(
           ran.map((line) => (closesPromise(line) ? line.split(" ")[0] : "start")),
           ["db-1", "db-2", "db-3", "start"],
@@ -448,7 +448,10 @@ describe("galera steps", () => {
       it(`is refused when a server runs on any member: ${step}`, () =>
         fast(async () => {
           const { three, ran } = guests({ "db-3": { state: "Initialized", size: 0, primary: false } });
-          await rejects(steps[step](three, member("db-1")), { name: "Refused", message: /MariaDB on db-3 is active/ });
+          await rejects(handlers[step](three, member("db-1")), {
+            name: "Refused",
+            message: /MariaDB on db-3 is active/,
+          });
           deepEqual(ran, []);
         }));
 
@@ -458,7 +461,10 @@ describe("galera steps", () => {
             { "db-3": { state: "Initialized", size: 0, primary: false } },
             { leaving: ["db-3"] },
           );
-          await rejects(steps[step](three, member("db-1")), { name: "Refused", message: /MariaDB on db-3 is active/ });
+          await rejects(handlers[step](three, member("db-1")), {
+            name: "Refused",
+            message: /MariaDB on db-3 is active/,
+          });
           deepEqual(ran, []);
         }));
     }
@@ -476,7 +482,7 @@ describe("galera steps", () => {
           };
           return { ...each, run };
         };
-        await rejects(steps.recover({ ...three, guest }, member("db-1")), {
+        await rejects(handlers.recover({ ...three, guest }, member("db-1")), {
           name: "Refused",
           message: /no cluster is bootstrapped while a member is up.*MariaDB on db-3 is active/,
         });
@@ -487,7 +493,7 @@ describe("galera steps", () => {
       fast(async () => {
         const views: Record<string, View | undefined> = {};
         const { three, ran } = guests(views);
-        const recovered = steps.recover(three, member("db-2"));
+        const recovered = handlers.recover(three, member("db-2"));
         setTimeout(() => {
           views["db-2"] = synced(1);
         }, 200);
@@ -512,10 +518,10 @@ describe("galera steps", () => {
             "db-3": { hasHadData: true, left: false },
           },
         });
-        const recovered = steps.recover(three, member("db-2"), {
+        const recovered = handlers.recover(three, member("db-2"), {
           do: "recover",
           on: ["db-2"],
-          what: JSON.stringify(over),
+          argument: JSON.stringify(over),
         });
         setTimeout(() => {
           views["db-2"] = synced(1);
@@ -535,10 +541,10 @@ describe("galera steps", () => {
         const { three, ran } = guests(views, {
           disk: `TYPE=xfs\nUUID=c0ffee\nmounted=no\nfiles=2\nmarker=${JSON.stringify({ project: "shop", stack: "test", cluster: "db", member: "db-1", hasHadData: true, left: false })}\n---\n`,
         });
-        const recovered = steps.recover(three, member("db-2"), {
+        const recovered = handlers.recover(three, member("db-2"), {
           do: "recover",
           on: ["db-2"],
-          what: '{"db-1":"A:95"}',
+          argument: '{"db-1":"A:95"}',
         });
         setTimeout(() => {
           views["db-2"] = synced(1);
@@ -559,7 +565,7 @@ describe("galera steps", () => {
       it(`keeps on its volume what is there: ${kept}`, () =>
         fast(async () => {
           const { three, ran } = guests({}, { marks: { "db-2": { hasHadData: true, left: true } } });
-          await steps.clean(three, member("db-2"), { do: "clean", on: ["db-2"], what });
+          await handlers.clean(three, member("db-2"), { do: "clean", on: ["db-2"], argument: what });
           deepEqual(
             [ran.length, ran[0], ran[2]],
             [4, 'db-2 marked {"hasHadData":false,"left":true}', 'db-2 marked {"hasHadData":false,"left":false}'],
@@ -582,7 +588,7 @@ describe("galera steps", () => {
       fast(async () => {
         const views: Record<string, View> = { "db-1": synced(3), "db-2": synced(3), "db-3": synced(3) };
         const { three, ran } = guests(views, { leaving: ["db-3"] });
-        const verified = steps.verify(three, member("db-1"));
+        const verified = handlers.verify(three, member("db-1"));
         await sleep(700);
         deepEqual(ran, []);
         Object.assign(views, { "db-1": synced(2), "db-2": synced(2) });
@@ -595,19 +601,19 @@ describe("galera steps", () => {
         const { three } = guests(running("db-1", "db-2", "db-3"), {
           unit: "ActiveState=active\nResult=success\nNRestarts=4",
         });
-        await steps.verify(three, member("db-1"));
+        await handlers.verify(three, member("db-1"));
       }));
 
     it("of a server that starts again and again ends at once", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=activating\nResult=exit-code\nNRestarts=2" });
-        await rejects(steps.verify(three, member("db-1")), /MariaDB does not start on db-1/);
+        await rejects(handlers.verify(three, member("db-1")), /MariaDB does not start on db-1/);
       }));
 
     it("of a server that gave up ends at once, with what its journal says", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0" });
-        await rejects(steps.verify(three, member("db-1")), {
+        await rejects(handlers.verify(three, member("db-1")), {
           message: "MariaDB does not start on db-1: not started: /var/lib/datastore is not the data volume",
         });
       }));
@@ -617,7 +623,7 @@ describe("galera steps", () => {
         const journal = "[ERROR] Plugin 'InnoDB' registration as a STORAGE ENGINE failed.\n";
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0", journal });
         await rejects(
-          steps.verify(three, member("db-1")),
+          handlers.verify(three, member("db-1")),
           /delete the server and the volume of db-1, then `pulumi refresh` and `pulumi up`$/,
         );
       }));
@@ -628,7 +634,7 @@ describe("galera steps", () => {
           {},
           { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0", df: "1063256064 1063256064\n" },
         );
-        await rejects(steps.verify(three, member("db-1")), {
+        await rejects(handlers.verify(three, member("db-1")), {
           message:
             "MariaDB does not start on db-1: not started: /var/lib/datastore is not the data volume. Its volume is full: 1014 of 1014 MiB. " +
             "Way forward: see with `sudo du -xh --max-depth=2 /var/lib/datastore` what may go, make room, then run `pulumi up` again",

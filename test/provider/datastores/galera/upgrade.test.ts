@@ -1,11 +1,11 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
-import { steps } from "../../../../provider/datastores/galera/steps";
-import { noteTables } from "../../../../provider/datastores/galera/tables";
+import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { noteTables } from "../../../../provider/datastores/galera/upgrade/tables";
 import { signed } from "../../../../provider/guest/guard";
 import type { Step } from "../../../../provider/planning/step";
-import type { Do } from "../../../../provider/datastores/galera/plan";
+import type { Action } from "../../../../provider/datastores/galera/plan";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running, synced, type View } from "./servers";
@@ -18,10 +18,10 @@ describe("galera: a rebuild for another major version", () => {
   const rebuilt = async (
     views: Record<string, View | undefined>,
     more: Parameters<typeof guests>[1] = {},
-    step: Step<Do> = { do: "rebuild", on: ["db-2"] },
+    step: Step<Action> = { do: "rebuild", on: ["db-2"] },
   ) => {
     const { three, ran } = guests(views, { versions, version: "11.8", ...more });
-    const done = steps.rebuild(
+    const done = handlers.rebuild(
       { ...three, rebuild: async ({ name }) => void ran.push(`Nova rebuilds ${name}`) },
       member("db-2"),
       step,
@@ -94,7 +94,7 @@ describe("galera: a rebuild for another major version", () => {
 
   it("of one that is down is refused where the others do not keep what it missed, unless one has the new version already", () =>
     fast(async () => {
-      const idle: Step<Do> = { do: "rebuild", on: ["db-2"], what: "idle" };
+      const idle: Step<Action> = { do: "rebuild", on: ["db-2"], argument: "idle" };
       const uuid = "6a1f6d3e-0b1c-11f0-9d2a-2f5d7c2b9a10";
       const views = (cached: number) => ({ "db-1": synced(2, { cached }), "db-3": synced(2, { cached }) });
       const files = `tablespace=yes\nuuid=${uuid}\nseqno=20\n`;
@@ -115,7 +115,7 @@ describe("galera: a join among members of several major versions", () => {
       { versions: { ...versions, ...own }, version: "11.8", files: `tablespace=yes\nuuid=${uuid}\nseqno=20\n` },
     );
   const donorsOf = async ({ three, ran, at }: ReturnType<typeof guests>) => {
-    steps.join(three, member("db-2")).catch(() => undefined);
+    handlers.join(three, member("db-2")).catch(() => undefined);
     while (at("systemctl start") < 0) await sleep(10);
     return /--wsrep-sst-donor=(\S+)/.exec(ran.join("\n"))![1];
   };
@@ -124,8 +124,8 @@ describe("galera: a join among members of several major versions", () => {
     fast(async () => deepEqual(await donorsOf(among({ "db-2": "11.8" }, 20)), "db-1,")));
   it("counts on nothing that Galera gives nobody: the oldest part of what is kept", () =>
     fast(async () => {
-      await rejects(steps.join(among({ "db-2": "11.8" }, 21).three, member("db-2")), { name: "Refused" });
-      await rejects(steps.join(among({ "db-2": "11.8" }, 10, 10 + 11 * 128).three, member("db-2")), {
+      await rejects(handlers.join(among({ "db-2": "11.8" }, 21).three, member("db-2")), { name: "Refused" });
+      await rejects(handlers.join(among({ "db-2": "11.8" }, 10, 10 + 11 * 128).three, member("db-2")), {
         name: "Refused",
       });
       equal(await donorsOf(among({ "db-2": "11.8" }, 10, 10 + 10 * 128)), "db-1,");
@@ -135,7 +135,7 @@ describe("galera: a join among members of several major versions", () => {
   it("is refused all data of another version", () =>
     fast(async () => {
       const { three, ran } = among({ "db-2": "11.8" }, 30);
-      await rejects(steps.join(three, member("db-2")), {
+      await rejects(handlers.join(three, member("db-2")), {
         name: "Refused",
         message:
           /a member gets all data from one of its own major version.*db-2 is of 11\.8, the others of 10\.11.*set `version` and `image` back/,
@@ -151,7 +151,7 @@ describe("galera: an upgrade of the system tables", () => {
       version: "11.8",
       ...more,
     });
-    const ended = await steps.upgrade(three, member("db-2")).then(
+    const ended = await handlers.upgrade(three, member("db-2")).then(
       () => "done",
       (error: Error) => error.message,
     );
@@ -178,13 +178,13 @@ describe("galera: an upgrade of the system tables", () => {
       const systemctl = () => `systemctl() { echo ${states.shift()}; return 3; }; pgrep() { return 1; }`;
       return {
         ...each,
-        look: async (command: string, stdin?: string) =>
+        probe: async (command: string, stdin?: string) =>
           command.includes("is-active datastores-upgrade")
             ? (await execa("bash", ["-euo", "pipefail", "-c", `${systemctl()}\n${command}`])).stdout
-            : each.look(command, stdin),
+            : each.probe(command, stdin),
       };
     };
-    await steps.upgrade({ ...three, guest }, member("db-2"));
+    await handlers.upgrade({ ...three, guest }, member("db-2"));
     deepEqual(states, []);
   });
   it("that came to nothing says so, with the server's words and how the member gets it", () =>

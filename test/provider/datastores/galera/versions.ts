@@ -5,10 +5,10 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
-import type { Galera } from "../../../../provider/datastores/galera/gates";
+import type { Galera } from "../../../../provider/datastores/galera/actions/gates";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
-import { unpacked, type Suite } from "../../../../tools/unpacked";
+import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
 import { cluster } from "../../../support/cluster";
 
 /** What Debian's releases have of MariaDB, and where its files lie there. */
@@ -19,11 +19,11 @@ export const releases = {
     own: "character-set-server = utf8mb4\ncollation-server = utf8mb4_general_ci\n",
   },
   "11.8": { suite: "trixie", share: "usr/share/mariadb", own: "" },
-} as const satisfies Record<string, { suite: Suite; share: string; own: string }>;
+} as const satisfies Record<string, { suite: DebianSuite; share: string; own: string }>;
 export type Version = keyof typeof releases;
 
 export const programsOf = (version: Version): Promise<string> =>
-  unpacked(releases[version].suite, "mariadb-server", () => undefined);
+  unpackDebianPackage(releases[version].suite, "mariadb-server", () => undefined);
 
 /** What a server says of its options when it is started with some. `folder` is an empty one. */
 export async function help(version: Version, folder: string, options: string[] = []): Promise<execa.ExecaReturnValue> {
@@ -220,8 +220,8 @@ exec ${programs}/usr/lib64/ld-linux-x86-64.so.2 --library-path "$libraries" ${bi
   /** A guest whose commands run here, and reach its own server. */
   guest = (name: string): Guest => ({
     name,
-    say: () => undefined,
-    look: (command, stdin) => this.shell(name, command, stdin),
+    log: () => undefined,
+    probe: (command, stdin) => this.shell(name, command, stdin),
     run: (command, stdin) => this.shell(name, command, stdin),
     write: async (path, content) => {
       const file = path.replace("/etc/mysql", this.place(name, "etc"));

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { outdated } from "../../../../provider/datastores/mongodb/change";
-import { needs } from "../../../../provider/datastores/mongodb/machine";
+import { withPendingChange } from "../../../../provider/datastores/mongodb/change";
+import { needs } from "../../../../provider/datastores/mongodb/requirements";
 import { options as schema, type Options } from "../../../../provider/datastores/mongodb/options";
 import { plan } from "../../../../provider/datastores/mongodb/plan";
 import { describe as lines } from "../../../../provider/planning/step";
@@ -13,8 +13,8 @@ const members = named({ shards: 1, members: 1, config: 1, routers: 1 });
 /** The plan once the options are others, or the password. */
 function planned(wanted: Options, more: object = {}): string[] {
   const change = { members: false, options: { was: options(), wanted }, ...more };
-  const seen = Object.entries(running(members)).map(([name, sight]) => [name, outdated(sight, change)]);
-  return lines(plan({ members }, Object.fromEntries(seen) as Seen)).slice(0, -1);
+  const observed = Object.entries(running(members)).map(([name, status]) => [name, withPendingChange(status, change)]);
+  return lines(plan({ members }, Object.fromEntries(observed) as Seen)).slice(0, -1);
 }
 
 describe("mongodb: what a preview sees of members once other arguments are wanted", () => {
@@ -38,7 +38,7 @@ describe("mongodb: what a preview sees of members once other arguments are wante
 
   it("is as before of a member that cannot be seen", () => {
     const unseen = { is: "unreachable", why: "timed out" } as const;
-    equal(outdated(unseen, { members: true }), unseen);
+    equal(withPendingChange(unseen, { members: true }), unseen);
   });
 });
 

@@ -1,23 +1,23 @@
 import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import { ups, type Sharding, type Up } from "../../../../provider/datastores/mongodb/sight";
-import { during } from "./cuts";
+import { runningMembers, type Sharding, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import { during } from "./interruptions";
 import { after, copied, stop } from "./model";
 import { settle } from "./replication";
-import { blank, type Seen, type Sight } from "./server";
+import { blank, type Seen, type Status } from "./server";
 
-type Happens = (seen: Seen, name: string, words: string[]) => Seen | void;
+type Happens = (observed: Seen, name: string, words: string[]) => Seen | void;
 
 const set =
   (change: object): Happens =>
-  (seen, name) =>
-    void Object.assign(seen[name]!, change);
+  (observed, name) =>
+    void Object.assign(observed[name]!, change);
 
 /** Puts another sight in a member's place. The others see it no more. */
 const replace =
-  (sight: Sight): Happens =>
-  (seen, name) => {
-    seen[name] = structuredClone(sight);
-    settle(seen);
+  (status: Status): Happens =>
+  (observed, name) => {
+    observed[name] = structuredClone(status);
+    settle(observed);
   };
 
 const happens: Record<string, Happens> = {
@@ -26,81 +26,83 @@ const happens: Record<string, Happens> = {
   // Its server and volume are new.
   blank: replace(blank),
   // Its volume is there, and empty.
-  emptied: (seen, name) => {
-    stop(seen, name);
-    Object.assign(seen[name]!, { data: false });
+  emptied: (observed, name) => {
+    stop(observed, name);
+    Object.assign(observed[name]!, { data: false });
   },
   unreachable: replace({ is: "unreachable", why: "timed out" }),
   // The provider does not reach it, and the others do.
-  cut: (seen, name) => void (seen[name] = { is: "unreachable", why: "timed out" }),
+  cut: (observed, name) => void (observed[name] = { is: "unreachable", why: "timed out" }),
   foreign: replace({ is: "foreign", why: "it holds ext4" }),
-  silent: (seen, name) => {
-    const was = seen[name] as Up;
+  silent: (observed, name) => {
+    const was = observed[name] as RunningStatus;
     const { installed, mounted, configured, hasHadData, left } = was;
-    seen[name] = { is: "silent", why: "timed out", installed, mounted, configured, hasHadData, left, was };
-    settle(seen);
+    observed[name] = { is: "silent", why: "timed out", installed, mounted, configured, hasHadData, left, was };
+    settle(observed);
   },
   old: set({ current: false }),
   unconfigured: set({ configured: false }),
-  unsecured: (seen, name) => void (hasVolume(name) && Object.assign(seen[name]!, { secured: false })),
+  unsecured: (observed, name) => void (hasVolume(name) && Object.assign(observed[name]!, { secured: false })),
   unheld: set({ unheld: true }),
-  unmounted: (seen, name) => void (hasVolume(name) && Object.assign(seen[name]!, { mounted: false })),
+  unmounted: (observed, name) => void (hasVolume(name) && Object.assign(observed[name]!, { mounted: false })),
   new: set({ hasHadData: false }),
-  is: (seen, name, [version, features = version]) =>
-    void Object.assign(seen[name]!, { version, ...(hasVolume(name) && { writtenBy: version, features }) }),
-  by: (seen, name, [authorities = ""]) => void Object.assign(seen[name]!, { authorities: authorities.split("+") }),
+  is: (observed, name, [version, features = version]) =>
+    void Object.assign(observed[name]!, { version, ...(hasVolume(name) && { writtenBy: version, features }) }),
+  by: (observed, name, [authorities = ""]) =>
+    void Object.assign(observed[name]!, { authorities: authorities.split("+") }),
   // GiB that it holds, and that are free.
-  holds: (seen, name, [held, free]) =>
-    void Object.assign(seen[name]!, { space: { held: Number(held) * 2 ** 30, free: Number(free) * 2 ** 30 } }),
+  holds: (observed, name, [held, free]) =>
+    void Object.assign(observed[name]!, { space: { held: Number(held) * 2 ** 30, free: Number(free) * 2 ** 30 } }),
   // How far its data are: the term, and the second.
-  at: (seen, name, [term, second]) => void Object.assign(seen[name]!, { optime: [Number(term), Number(second), 1] }),
+  at: (observed, name, [term, second]) =>
+    void Object.assign(observed[name]!, { optime: [Number(term), Number(second), 1] }),
   // Its set has another member, which nobody knows.
-  "lets-in": (seen, name, [stranger = ""]) => {
-    for (const [other, view] of ups(Object.entries(seen)))
+  "lets-in": (observed, name, [stranger = ""]) => {
+    for (const [other, view] of runningMembers(Object.entries(observed)))
       if (groupOf(other) === groupOf(name)) view.others = [...view.others, stranger];
   },
   "of-another-set": set({ set: "another" }),
   // No member of its set is primary, though most are there.
-  elects: (seen, name) => {
-    for (const [other, view] of ups(Object.entries(seen)))
+  elects: (observed, name) => {
+    for (const [other, view] of runningMembers(Object.entries(observed)))
       if (groupOf(other) === groupOf(name) && view.state === "primary") view.state = "secondary";
   },
-  balancer: (seen, _, [balancer]) => {
-    for (const [, view] of ups(Object.entries(seen)))
+  balancer: (observed, _, [balancer]) => {
+    for (const [, view] of runningMembers(Object.entries(observed)))
       if (view.sharding) view.sharding = { ...view.sharding, balancer: balancer as Sharding["balancer"] };
   },
-  held: (seen, name) => {
-    stop(seen, name);
-    Object.assign(seen[name]!, { held: true });
+  held: (observed, name) => {
+    stop(observed, name);
+    Object.assign(observed[name]!, { held: true });
   },
   // A step on it was cut: `db-1-4=cut-in:join:2` shows the third of what may be seen then.
-  "cut-in": (seen, name, [act = "", index, what]) => {
-    Object.assign(seen[name]!, { installed: true, mounted: true, configured: true });
-    const on = what === groupOf(name) || what === "shard" ? membersOf(seen, name) : [name];
-    const middles = during(seen, { do: act, on, ...(what && { what }) }, Object.keys(seen));
+  "cut-in": (observed, name, [act = "", index, what]) => {
+    Object.assign(observed[name]!, { installed: true, mounted: true, configured: true });
+    const on = what === groupOf(name) || what === "shard" ? membersOf(observed, name) : [name];
+    const middles = during(observed, { do: act, on, ...(what && { argument: what }) }, Object.keys(observed));
     if (!middles[Number(index)]) throw new Error(`${act} has no cut ${index}`);
     return middles[Number(index)];
   },
   // A step on it was done: `db-1-1=did:drain:db-1`.
-  did: (seen, name, [act = "", what]) => {
-    const on = what === groupOf(name) || what === "shard" ? membersOf(seen, name) : [name];
-    return after(seen, { do: act, on, ...(what && { what }) }, Object.keys(seen));
+  did: (observed, name, [act = "", what]) => {
+    const on = what === groupOf(name) || what === "shard" ? membersOf(observed, name) : [name];
+    return after(observed, { do: act, on, ...(what && { argument: what }) }, Object.keys(observed));
   },
 };
 
-const membersOf = (seen: Seen, name: string): string[] =>
-  Object.keys(seen).filter((other) => groupOf(other) === groupOf(name));
+const membersOf = (observed: Seen, name: string): string[] =>
+  Object.keys(observed).filter((other) => groupOf(other) === groupOf(name));
 
 /**
  * What happens to members, one word each: `db-1-2=blank`; to those of a group: `db-1=down`; or to all: `all=old`.
  */
-export function happened(seen: Seen, word: string): Seen {
+export function happened(observed: Seen, word: string): Seen {
   const [, who = "", act = "", rest] = /^(all|db-[a-z0-9-]+)=([a-z-]+)(?::(.+))?$/.exec(word) ?? [];
-  const names = Object.keys(seen).filter((name) => who === "all" || name === who || groupOf(name) === who);
+  const names = Object.keys(observed).filter((name) => who === "all" || name === who || groupOf(name) === who);
   const happening = happens[act];
   if (!happening || names.length === 0) throw new Error(`nothing like ${word} happens`);
   return names.reduce((now, name) => {
     const next = copied(now);
     return happening(next, name, rest?.split(":") ?? []) ?? next;
-  }, seen);
+  }, observed);
 }

@@ -14,10 +14,13 @@ describe("mongodb: a member of a shard that is removed", () => {
   function leaveWith(entries: object[]) {
     const { set, done } = servers(whole);
     const reply = JSON.stringify([{ ok: 1, cursor: { firstBatch: entries } }]);
-    const look = async (command: string) => (command.includes("mongosh") ? reply : "ActiveState=active");
-    const guest = async (name: string) => ({ ...(await set.guest(name)), ...(name === "db-router-1" && { look }) });
-    const cluster = { ...set, guest, want: { ...set.want, members: [member("db-router-1")] } };
-    return { done, step: fast(() => leave(cluster, member("db-1-1"), { do: "leave", on: ["db-1-1"], what: "shard" })) };
+    const probe = async (command: string) => (command.includes("mongosh") ? reply : "ActiveState=active");
+    const guest = async (name: string) => ({ ...(await set.guest(name)), ...(name === "db-router-1" && { probe }) });
+    const cluster = { ...set, guest, spec: { ...set.spec, members: [member("db-router-1")] } };
+    return {
+      done,
+      step: fast(() => leave(cluster, member("db-1-1"), { do: "leave", on: ["db-1-1"], argument: "shard" })),
+    };
   }
 
   it("keeps running while its shard is still draining", async () => {
@@ -53,8 +56,8 @@ describe("mongodb: a primary that leaves", () => {
 
   it("stays, and does not wait, once the connection to another voter is lost", async () => {
     const { set, done } = servers(whole);
-    const look = (command: string) => Promise.reject(new CommandFailed("db-1-3", command, null, "Not connected"));
-    const guest = async (name: string) => ({ ...(await set.guest(name)), ...(name === "db-1-3" && { look }) });
+    const probe = (command: string) => Promise.reject(new CommandFailed("db-1-3", command, null, "Not connected"));
+    const guest = async (name: string) => ({ ...(await set.guest(name)), ...(name === "db-1-3" && { probe }) });
     await rejects(primaryLeaves({ set: { ...set, guest }, done }), { name: "Error", message: /connection was lost/ });
     deepEqual(done, []);
   });

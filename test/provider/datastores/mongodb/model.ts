@@ -1,8 +1,14 @@
 import { groupOf, hasVolume, roleOf } from "../../../../provider/datastores/mongodb/roles";
-import { serves, ups, type Prepared, type Sharding, type Up } from "../../../../provider/datastores/mongodb/sight";
+import {
+  serves,
+  runningMembers,
+  type Prepared,
+  type Sharding,
+  type RunningStatus,
+} from "../../../../provider/datastores/mongodb/status";
 import type { Step } from "../../../../provider/planning/step";
 import { enter, reconfigure, settle, stepDown } from "./replication";
-import { fresh, marksOf, startEmpty, type Down, type Seen, type Sight } from "./server";
+import { fresh, marksOf, startEmpty, type Down, type Seen, type Status } from "./server";
 
 export interface Size {
   shards: number;
@@ -24,8 +30,8 @@ export const named = ({ shards, members, config = 3, routers = 2 }: Size): strin
 /** A cluster that lacks nothing. */
 export function running(names: string[]): Seen {
   const shards = [...new Set(names.filter((name) => roleOf(name) === "shard").map(groupOf))];
-  const seen: Seen = Object.fromEntries(
-    names.map((name): [string, Sight] => [
+  const observed: Seen = Object.fromEntries(
+    names.map((name): [string, Status] => [
       name,
       hasVolume(name)
         ? {
@@ -40,125 +46,127 @@ export function running(names: string[]): Seen {
         : fresh(name),
     ]),
   );
-  settle(seen);
-  return seen;
+  settle(observed);
+  return observed;
 }
 
 /** Each sight anew. Lists in it are shared: whoever changes one gives a member another. */
-export const copied = (seen: Seen): Seen =>
-  Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, { ...sight }]));
+export const copied = (observed: Seen): Seen =>
+  Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, { ...status }]));
 
 /** What the config servers have of the cluster. */
-export const shardingIn = (seen: Seen): Sharding | undefined =>
-  ups(Object.entries(seen)).find(([, { state, sharding }]) => state === "primary" && sharding)?.[1].sharding;
+export const shardingIn = (observed: Seen): Sharding | undefined =>
+  runningMembers(Object.entries(observed)).find(([, { state, sharding }]) => state === "primary" && sharding)?.[1]
+    .sharding;
 
 /** Changes what the config servers have, as a router does it. */
-export function reshard(seen: Seen, what: string, change: (now: Sharding) => Partial<Sharding>): void {
-  const now = shardingIn(seen);
+export function reshard(observed: Seen, what: string, change: (now: Sharding) => Partial<Sharding>): void {
+  const now = shardingIn(observed);
   if (!now) throw new Error(`${what} waits in vain for the config servers`);
-  if (!Object.values(seen).some((sight) => sight.is === "up" && sight.state === "routes"))
+  if (!Object.values(observed).some((status) => status.is === "up" && status.state === "routes"))
     throw new Error(`${what} waits in vain for a router`);
   const sharding = { ...now, ...change(now) };
-  for (const [, view] of ups(Object.entries(seen))) if (view.sharding) view.sharding = sharding;
+  for (const [, view] of runningMembers(Object.entries(observed))) if (view.sharding) view.sharding = sharding;
 }
 
 /** Stops a server, or has it lose power: its volume holds all that it had. */
-export function stop(seen: Seen, name: string): void {
-  const sight = seen[name]!;
-  if (sight.is === "down") return;
-  const was = sight.is === "up" ? sight : sight.was;
-  seen[name] = { is: "down", data: hasVolume(name), ...marksOf(sight), ...(was && { was }) };
-  settle(seen);
+export function stop(observed: Seen, name: string): void {
+  const status = observed[name]!;
+  if (status.is === "down") return;
+  const was = status.is === "up" ? status : status.was;
+  observed[name] = { is: "down", data: hasVolume(name), ...marksOf(status), ...(was && { was }) };
+  settle(observed);
 }
 
 /** Starts a server on what it has. */
-export function start(seen: Seen, name: string): void {
-  const self = seen[name]!;
+export function start(observed: Seen, name: string): void {
+  const self = observed[name]!;
   if (self.is === "up") return;
   const marks = { ...marksOf(self), left: false };
   delete marks.held;
   if (marks.version !== undefined && hasVolume(name)) marks.writtenBy = marks.version;
   if (!hasVolume(name)) {
-    if (!shardingIn(seen)) throw new Error(`${name} waits in vain for the config servers`);
-    seen[name] = { ...fresh(name), ...marks };
+    if (!shardingIn(observed)) throw new Error(`${name} waits in vain for the config servers`);
+    observed[name] = { ...fresh(name), ...marks };
     return;
   }
   if (self.is === "down" && !self.data) throw new Error(`${name} has no data to start on`);
   const { away: _, ...was } = self.was ?? fresh(name);
   // It reads its settings anew.
-  seen[name] = { ...was, state: was.state === "primary" ? "secondary" : was.state, current: true, ...marks };
-  settle(seen);
+  observed[name] = { ...was, state: was.state === "primary" ? "secondary" : was.state, current: true, ...marks };
+  settle(observed);
 }
 
 /** Initiates a replica set of one member, and makes its administrator. */
-function initiate(seen: Seen, name: string): void {
+function initiate(observed: Seen, name: string): void {
   const group = groupOf(name);
-  const used = Object.entries(seen).filter(
-    ([other, sight]) => groupOf(other) === group && !(sight.is === "down" && !sight.data) && !isNew(sight),
+  const used = Object.entries(observed).filter(
+    ([other, status]) => groupOf(other) === group && !(status.is === "down" && !status.data) && !isNew(status),
   );
   if (used.length > 0) throw new Error(`${used[0]![0]} is up, unknown, or has data: ${group} is not initiated`);
-  if (shardingIn(seen)?.shards[group]) throw new Error(`${group} is a shard already: it is not initiated again`);
-  if (roleOf(name) === "shard" && !shardingIn(seen)) throw new Error(`${group} comes before the config servers`);
-  startEmpty(seen, name);
-  Object.assign(seen[name]!, {
+  if (shardingIn(observed)?.shards[group]) throw new Error(`${group} is a shard already: it is not initiated again`);
+  if (roleOf(name) === "shard" && !shardingIn(observed)) throw new Error(`${group} comes before the config servers`);
+  startEmpty(observed, name);
+  Object.assign(observed[name]!, {
     ...{ state: "secondary", set: `set-of-${group}`, voters: [name], others: [], hasHadData: true },
     ...(roleOf(name) === "config" && { sharding: { shards: {}, balancer: "on" } }),
   });
-  settle(seen);
+  settle(observed);
 }
 
-const isNew = (sight: Sight): boolean => sight.is === "up" && sight.state === "new";
+const isNew = (status: Status): boolean => status.is === "up" && status.state === "new";
 
-function leave(seen: Seen, name: string, { what }: Step): void {
+function leave(observed: Seen, name: string, { argument: what }: Step): void {
   const group = groupOf(name);
-  if (what === "shard" && shardingIn(seen)?.shards[group]) throw new Error(`${group} still has data of the cluster`);
+  if (what === "shard" && shardingIn(observed)?.shards[group])
+    throw new Error(`${group} still has data of the cluster`);
   if (hasVolume(name) && what !== "shard") {
-    stepDown(seen, name);
-    reconfigure(seen, group, { remove: name });
+    stepDown(observed, name);
+    reconfigure(observed, group, { remove: name });
   }
-  stop(seen, name);
-  Object.assign(seen[name]!, hasVolume(name) ? { hasHadData: true, left: true } : {});
+  stop(observed, name);
+  Object.assign(observed[name]!, hasVolume(name) ? { hasHadData: true, left: true } : {});
 }
 
 /** Fails where another member with a vote in the same set is away. */
-function expectOthers(seen: Seen, name: string, what: string): void {
-  const { voters = [] } = seen[name] as Partial<Up>;
-  const away = voters.filter((other) => other !== name && !(seen[other] && serves(seen[other])));
+function expectOthers(observed: Seen, name: string, what: string): void {
+  const { voters = [] } = observed[name] as Partial<RunningStatus>;
+  const away = voters.filter((other) => other !== name && !(observed[other] && serves(observed[other])));
   if (away.length > 0) throw new Error(`a ${what} of ${name} waits in vain for ${away.join(", ")}`);
 }
 
-function restart(seen: Seen, name: string, { do: act, what }: Step): void {
+function restart(observed: Seen, name: string, { do: act, argument: what }: Step): void {
   if (what === "idle") return;
   const isSilent = what === "silent";
-  if (isSilent && seen[name]!.is !== "silent") return;
+  if (isSilent && observed[name]!.is !== "silent") return;
   if (!isSilent) {
-    expectOthers(seen, name, act);
-    stepDown(seen, name);
+    expectOthers(observed, name, act);
+    stepDown(observed, name);
   }
-  stop(seen, name);
-  start(seen, name);
-  Object.assign(seen[name]!, { current: true, ...(isSilent && { configured: true }) });
+  stop(observed, name);
+  start(observed, name);
+  Object.assign(observed[name]!, { current: true, ...(isSilent && { configured: true }) });
 }
 
-function rebuild(seen: Seen, name: string, { what }: Step): void {
+function rebuild(observed: Seen, name: string, { argument: what }: Step): void {
   if (what !== "idle") {
-    expectOthers(seen, name, "rebuild");
-    stepDown(seen, name);
+    expectOthers(observed, name, "rebuild");
+    stepDown(observed, name);
   }
-  stop(seen, name);
-  const self = seen[name] as Down;
+  stop(observed, name);
+  const self = observed[name] as Down;
   if (self.version !== undefined && hasVolume(name)) self.writtenBy ??= self.version;
   Object.assign(self, { installed: false, mounted: false, configured: false });
   delete self.version;
   delete self.unheld;
 }
 
-function hold(seen: Seen, name: string): void {
+function hold(observed: Seen, name: string): void {
   const later = { router: [], shard: ["router"], config: ["router", "shard"] }[roleOf(name)] as string[];
-  const first = Object.keys(seen).find((other) => later.includes(roleOf(other)) && seen[other]!.is === "up");
+  const first = Object.keys(observed).find((other) => later.includes(roleOf(other)) && observed[other]!.is === "up");
   if (first !== undefined) throw new Error(`${name} is stopped before ${first}`);
-  stop(seen, name);
-  Object.assign(seen[name]!, { held: true });
+  stop(observed, name);
+  Object.assign(observed[name]!, { held: true });
 }
 
 /** The version that is wanted, where that is another; else the one that was there. */
@@ -168,61 +176,71 @@ function install(self: Prepared, words: string | undefined): void {
   delete self.unheld;
 }
 
-function commit(seen: Seen, version: string): void {
-  const views = ups(Object.entries(seen));
+function commit(observed: Seen, version: string): void {
+  const views = runningMembers(Object.entries(observed));
   if (views.some(([, view]) => view.version !== version)) throw new Error(`not all have version ${version}`);
   for (const [, view] of views) if (view.features) view.features = version;
 }
 
-function clean(seen: Seen, name: string): void {
-  const { was: _, ...self } = seen[name] as Down;
+function clean(observed: Seen, name: string): void {
+  const { was: _, ...self } = observed[name] as Down;
   if (self.is !== "down" || !self.left) throw new Error(`${name} did not leave: nothing is set aside`);
-  seen[name] = { ...self, data: false, hasHadData: false, left: false };
+  observed[name] = { ...self, data: false, hasHadData: false, left: false };
 }
 
-type Act = (seen: Seen, name: string, step: Step) => void;
+type Act = (observed: Seen, name: string, step: Step) => void;
 
 const acts: Record<string, Act> = {
-  install: (seen, name, { words }) => install(seen[name] as Prepared, words),
-  mount: (seen, name) => {
+  install: (observed, name, { note: words }) => install(observed[name] as Prepared, words),
+  mount: (observed, name) => {
     if (!hasVolume(name)) throw new Error(`${name} has no volume`);
-    Object.assign(seen[name]!, { mounted: true });
+    Object.assign(observed[name]!, { mounted: true });
   },
-  configure: (seen, name) => void (seen[name]!.is !== "silent" && Object.assign(seen[name]!, { configured: true })),
+  configure: (observed, name) =>
+    void (observed[name]!.is !== "silent" && Object.assign(observed[name]!, { configured: true })),
   start,
-  secure: (seen, name) => {
-    if ((seen[name] as Up).state !== "primary") throw new Error(`${name} is not primary`);
-    for (const [other, view] of ups(Object.entries(seen))) if (groupOf(other) === groupOf(name)) view.secured = true;
+  secure: (observed, name) => {
+    if ((observed[name] as RunningStatus).state !== "primary") throw new Error(`${name} is not primary`);
+    for (const [other, view] of runningMembers(Object.entries(observed)))
+      if (groupOf(other) === groupOf(name)) view.secured = true;
   },
   clean,
   bootstrap: initiate,
   initiate,
-  remove: (seen, name, { what = "" }) => {
-    if (seen[what]?.is === "up") throw new Error(`${what} is up: it is not taken out`);
-    reconfigure(seen, groupOf(name), { remove: what });
+  remove: (observed, name, { argument: what = "" }) => {
+    if (observed[what]?.is === "up") throw new Error(`${what} is up: it is not taken out`);
+    reconfigure(observed, groupOf(name), { remove: what });
   },
-  recover: (seen, name) => {
-    const self = seen[name] as Up;
-    if (ups(Object.entries(seen)).some(([other, { state }]) => groupOf(other) === groupOf(name) && state === "primary"))
+  recover: (observed, name) => {
+    const self = observed[name] as RunningStatus;
+    if (
+      runningMembers(Object.entries(observed)).some(
+        ([other, { state }]) => groupOf(other) === groupOf(name) && state === "primary",
+      )
+    )
       throw new Error(`${groupOf(name)} has a primary: it is not forced`);
     const others = [...self.voters, ...self.others].filter((other) => other !== name);
     Object.assign(self, { state: "primary", voters: [name], others });
-    settle(seen);
+    settle(observed);
   },
   join: enter,
-  add: (seen, name, { what = "" }) => {
-    if (!ups(Object.entries(seen)).some(([other, { state }]) => groupOf(other) === what && state === "primary"))
+  add: (observed, name, { argument: what = "" }) => {
+    if (
+      !runningMembers(Object.entries(observed)).some(
+        ([other, { state }]) => groupOf(other) === what && state === "primary",
+      )
+    )
       throw new Error(`${what} has no primary: it is not added`);
-    reshard(seen, `an addition of ${name}`, ({ shards }) => ({ shards: { ...shards, [what]: "serves" } }));
-    Object.assign(seen[name]!, { left: false });
+    reshard(observed, `an addition of ${name}`, ({ shards }) => ({ shards: { ...shards, [what]: "serves" } }));
+    Object.assign(observed[name]!, { left: false });
   },
-  pause: (seen) =>
-    reshard(seen, "a pause", ({ balancer }) => {
+  pause: (observed) =>
+    reshard(observed, "a pause", ({ balancer }) => {
       if (balancer === "off") throw new Error("the balancer is off by a person's word");
       return { balancer: "paused" };
     }),
-  resume: (seen) =>
-    reshard(seen, "a resumption", ({ balancer }) => {
+  resume: (observed) =>
+    reshard(observed, "a resumption", ({ balancer }) => {
       if (balancer === "off") throw new Error("the balancer is off by a person's word");
       return { balancer: "on" };
     }),
@@ -230,7 +248,7 @@ const acts: Record<string, Act> = {
   resize: restart,
   rebuild,
   leave,
-  commit: (seen, _, { what = "" }) => commit(seen, what),
+  commit: (observed, _, { argument: what = "" }) => commit(observed, what),
   hold,
 };
 
@@ -238,10 +256,10 @@ const acts: Record<string, Act> = {
  * Has a shard's data go to the others. All its volumes first say that it leaves: to ask how far MongoDB has come may be
  * the end of it.
  */
-function drain(seen: Seen, { on: all, what = "" }: Step, on: string[]): void {
-  for (const name of on) Object.assign(seen[name]!, { left: true });
+function drain(observed: Seen, { on: all, argument: what = "" }: Step, on: string[]): void {
+  for (const name of on) Object.assign(observed[name]!, { left: true });
   if (on.length < all.length) return;
-  reshard(seen, `the end of ${what}`, ({ shards, balancer }) => {
+  reshard(observed, `the end of ${what}`, ({ shards, balancer }) => {
     if (balancer !== "on") throw new Error(`${what} waits in vain for the balancer`);
     const { [what]: _, ...others } = shards;
     if (!Object.values(others).includes("serves")) throw new Error(`${what} is the last shard`);
@@ -249,18 +267,18 @@ function drain(seen: Seen, { on: all, what = "" }: Step, on: string[]): void {
   });
 }
 
-function verify(seen: Seen, wanted: string[], on: string[]): void {
-  const missing = wanted.filter((name) => !serves(seen[name]!));
+function verify(observed: Seen, wanted: string[], on: string[]): void {
+  const missing = wanted.filter((name) => !serves(observed[name]!));
   if (missing.length > 0) throw new Error(`a verification waits in vain for ${missing.join(", ")}`);
   for (const name of on) {
-    if (hasVolume(name)) Object.assign(seen[name]!, { hasHadData: true, left: false });
-    delete (seen[name] as Prepared).held;
+    if (hasVolume(name)) Object.assign(observed[name]!, { hasHadData: true, left: false });
+    delete (observed[name] as Prepared).held;
   }
 }
 
 /** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
-export function after(seen: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
-  const next = copied(seen);
+export function after(observed: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
+  const next = copied(observed);
   if (step.do === "verify") verify(next, wanted, on);
   else if (step.do === "drain") drain(next, step, on);
   else for (const name of on) acts[step.do]!(next, name, step);

@@ -1,8 +1,8 @@
 import { deepEqual, match } from "node:assert/strict";
-import { model as previewModel } from "../../../../provider/datastores/mongodb/memory";
-import { plan, type Do } from "../../../../provider/datastores/mongodb/plan";
-import { unreachable } from "../../../../provider/member/memory";
-import type { Wanted } from "../../../../provider/planning/topology";
+import { model as previewModel } from "../../../../provider/datastores/mongodb/model";
+import { plan, type Action } from "../../../../provider/datastores/mongodb/plan";
+import { unreachable } from "../../../../provider/member/model";
+import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
 import { named, running } from "./model";
@@ -19,7 +19,7 @@ const {
 } = predictionsOf(previewModel);
 
 /** A golden shows each of them. */
-const steps: Record<Do, true> = {
+const steps: Record<Action, true> = {
   install: true,
   mount: true,
   configure: true,
@@ -55,27 +55,27 @@ describe("mongodb plan", () => {
   goldens(
     `${__dirname}/plans`,
     { plan, actions: { handlers: steps } },
-    ({ want = [], without = [], seen = [], then = [] }) => {
-      const wanted = members(want).filter((name) => !without.includes(name));
-      const there = seen[0] === "nothing" ? {} : running(members(seen));
+    ({ want: spec = [], without = [], seen: observed = [], then = [] }) => {
+      const wanted = members(spec).filter((name) => !without.includes(name));
+      const there = observed[0] === "nothing" ? {} : running(members(observed));
       const before: Seen = { ...Object.fromEntries(wanted.map((name) => [name, structuredClone(blank)])), ...there };
       return { members: wanted, seen: then.reduce(happened, before) };
     },
   );
 });
 
-const answer = (want: Wanted, seen: Seen): string[] => answerOf({ plan }, want, seen);
+const answer = (spec: Desired, observed: Seen): string[] => answerOf({ plan }, spec, observed);
 const cluster = named({ shards: 2, members: 3 });
 const seenAs = (...words: string[]): Seen => words.reduce(happened, running(cluster));
-const recalled = (seen: Seen): Seen => recall(Object.keys(seen), kept(seen));
+const recalled = (observed: Seen): Seen => recall(Object.keys(observed), kept(observed));
 
 describe("mongodb: what a preview remembers", () => {
   it("of a cluster of which nothing is known is that it is well", () =>
     deepEqual(answer({ members: cluster }, recall(cluster, {})), []));
 
   it("of one that was seen is what was seen", () => {
-    const seen = seenAs("db-1-2=old");
-    deepEqual(recalled(seen), seen);
+    const observed = seenAs("db-1-2=old");
+    deepEqual(recalled(observed), observed);
   });
 
   it("of a member that was starting is that it is back, and of a set without a primary that it has one", () => {
@@ -85,10 +85,10 @@ describe("mongodb: what a preview remembers", () => {
   });
 
   it("lists the commit of an upgrade although all config servers were starting", () => {
-    const seen = seenAs("all=is:7.0", "db-config=is:8.0:7.0", "db-config=down", "db-config=cut-in:start:0");
+    const observed = seenAs("all=is:7.0", "db-config=is:8.0:7.0", "db-config=down", "db-config=cut-in:start:0");
     const outdated = cluster.filter((name) => !name.includes("config"));
-    const due = { resize: {}, rebuild: Object.fromEntries(outdated.map((name) => [name, "debian-13"])) };
-    match(answer({ members: cluster, version: "8.0", due }, recalled(seen)).join("; "), /commit db-router-1/);
+    const pending = { resize: {}, rebuild: Object.fromEntries(outdated.map((name) => [name, "debian-13"])) };
+    match(answer({ members: cluster, version: "8.0", pending }, recalled(observed)).join("; "), /commit db-router-1/);
   });
 
   it("of a member of which nothing is known beside others is that it is one of them", () => {
@@ -105,15 +105,17 @@ describe("mongodb: what a preview remembers", () => {
   it("of members that are to be forgotten is that the others do not reach them", () => {
     const gone = ["db-2-2"];
     const there = cluster.filter((name) => !gone.includes(name));
-    const seen = { ...recall(there, kept(seenAs())), "db-2-2": unreachable("gone") };
-    deepEqual(answer({ members: there, forget: gone }, seen).slice(0, 1), ["remove db-2-1 (db-2-2 is gone for good)"]);
+    const observed = { ...recall(there, kept(seenAs())), "db-2-2": unreachable("gone") };
+    deepEqual(answer({ members: there, forget: gone }, observed).slice(0, 1), [
+      "remove db-2-1 (db-2-2 is gone for good)",
+    ]);
   });
 
   it("of a member without a primary is how far its data are, so that a decision can be previewed", () => {
-    const seen = seenAs("db-1-1=at:5:100", "db-1-2=blank", "db-1-3=blank");
-    Object.assign(seen["db-1-1"]!, { hasNoPrimary: true });
-    match(answer({ members: cluster }, recalled(seen))[0]!, /recovery: \{ from: "db-1-1", evidence: "\w{12}" \}/);
-    deepEqual(answer({ members: cluster }, recalled(seen)), answer({ members: cluster }, seen));
+    const observed = seenAs("db-1-1=at:5:100", "db-1-2=blank", "db-1-3=blank");
+    Object.assign(observed["db-1-1"]!, { hasNoPrimary: true });
+    match(answer({ members: cluster }, recalled(observed))[0]!, /recovery: \{ from: "db-1-1", evidence: "\w{12}" \}/);
+    deepEqual(answer({ members: cluster }, recalled(observed)), answer({ members: cluster }, observed));
   });
 
   it("is nothing that changes by itself", () =>

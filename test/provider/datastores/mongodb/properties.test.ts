@@ -2,13 +2,13 @@ import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/mongodb/plan";
 import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import { serves, ups } from "../../../../provider/datastores/mongodb/sight";
+import { serves, runningMembers } from "../../../../provider/datastores/mongodb/status";
 import { Refused } from "../../../../provider/errors";
 import { approval } from "../../../../provider/datastores/mongodb/approval";
 import { unapprovedSteps } from "../../../../provider/planning/approval";
 import { describe as lines, type Step } from "../../../../provider/planning/step";
-import type { Wanted } from "../../../../provider/planning/topology";
-import { during } from "./cuts";
+import type { Desired } from "../../../../provider/planning/spec";
+import { during } from "./interruptions";
 import { happened } from "./happened";
 import { after, named, running } from "./model";
 import { isWell, run } from "./run";
@@ -17,13 +17,13 @@ import { scaled } from "../../../support/depth";
 
 const pick = <Each>(from: Each[], at: number): Each => from[at % from.length]!;
 const done = (steps: Step[]): Step[] => steps.filter(({ on }) => on.length > 0);
-const endOf = (want: Wanted, seen: Seen): Seen =>
-  done(run(want, seen)).reduce((now, step) => after(now, step, want.members), seen);
+const endOf = (spec: Desired, observed: Seen): Seen =>
+  done(run(spec, observed)).reduce((now, step) => after(now, step, spec.members), observed);
 
 /** All that may be seen of a plan that is cut, in any of its steps. */
-function middles(steps: Step[], seen: Seen, members: string[]): Seen[] {
-  const all: Seen[] = [seen];
-  let now = seen;
+function middles(steps: Step[], observed: Seen, members: string[]): Seen[] {
+  const all: Seen[] = [observed];
+  let now = observed;
   for (const step of done(steps)) {
     all.push(...during(now, step, members));
     now = after(now, step, members);
@@ -41,20 +41,20 @@ const clusters = fc.tuple(sizes, sizes).map(([from, to]) => {
 });
 
 /** The members of each replica set that have a vote, as its primary says. */
-const votersIn = (seen: Seen): string[][] =>
-  ups(Object.entries(seen)).flatMap(([, { state, voters }]) => (state === "primary" ? [voters] : []));
+const votersIn = (observed: Seen): string[][] =>
+  runningMembers(Object.entries(observed)).flatMap(([, { state, voters }]) => (state === "primary" ? [voters] : []));
 
 describe("mongodb plan, at any moment of a change", () => {
   it("has no vote at a member without data, and at most one member of a set away", () =>
     fc.assert(
-      fc.property(clusters, fc.nat(), fc.boolean(), ({ members, seen }, who, loses) => {
-        const holders = Object.keys(seen).filter((name) => hasVolume(name) && seen[name]!.is === "up");
+      fc.property(clusters, fc.nat(), fc.boolean(), ({ members, seen: observed }, who, loses) => {
+        const holders = Object.keys(observed).filter((name) => hasVolume(name) && observed[name]!.is === "up");
         const lost = pick(holders, who);
-        const before = loses ? happened(seen, `${lost}=blank`) : seen;
+        const before = loses ? happened(observed, `${lost}=blank`) : observed;
         // A voter whose volume was lost has its vote until the first step that could start it.
         const isEmpty = (name: string, now: Seen) => {
-          const sight = now[name];
-          return sight?.is === "up" && ["new", "syncing"].includes(sight.state);
+          const status = now[name];
+          return status?.is === "up" && ["new", "syncing"].includes(status.state);
         };
         for (const now of middles(run({ members }, before), before, members))
           for (const voters of votersIn(now)) {
@@ -73,8 +73,8 @@ describe("mongodb plan, at any moment of a change", () => {
 describe("mongodb plan, after power was lost", () => {
   it("in any step and by any members, starts all that have data, and initiates nothing where there was some", () =>
     fc.assert(
-      fc.property(clusters, fc.nat(), fc.nat(), ({ members, seen }, at, who) => {
-        const cut = pick(middles(run({ members }, seen), seen, members), at);
+      fc.property(clusters, fc.nat(), fc.nat(), ({ members, seen: observed }, at, who) => {
+        const cut = pick(middles(run({ members }, observed), observed, members), at);
         const dark = Object.keys(cut)
           .filter((_, index) => (who >> index) % 2 === 0)
           .reduce((now, name) => happened(now, `${name}=down`), cut);
@@ -82,7 +82,7 @@ describe("mongodb plan, after power was lost", () => {
         for (const name of begun.flatMap(({ on }) => on)) {
           const group = Object.entries(dark).filter(([other]) => groupOf(other) === groupOf(name));
           ok(
-            group.every(([, sight]) => !("hasHadData" in sight) || !sight.hasHadData || sight.left),
+            group.every(([, status]) => !("hasHadData" in status) || !status.hasHadData || status.left),
             `${name} is initiated beside data`,
           );
         }
@@ -95,8 +95,8 @@ describe("mongodb plan, after power was lost", () => {
 describe("mongodb plan, where more is seen only later", () => {
   it("has announced all that is grave, whoever lost power in any step", () =>
     fc.assert(
-      fc.property(clusters, fc.nat(), fc.nat(), fc.boolean(), ({ members, seen }, at, who, isOld) => {
-        const before = isOld ? happened(seen, "db-1=old") : seen;
+      fc.property(clusters, fc.nat(), fc.nat(), fc.boolean(), ({ members, seen: observed }, at, who, isOld) => {
+        const before = isOld ? happened(observed, "db-1=old") : observed;
         const cut = pick(middles(run({ members }, before), before, members), at);
         const dark = Object.keys(cut)
           .filter((_, index) => (who >> index) % 2 === 0)
@@ -124,8 +124,8 @@ describe("mongodb plan, while servers are to have another flavor or image", () =
     fc.assert(
       fc.property(fc.nat(1023), fc.nat(1023), fc.nat(), fc.nat(2), (resizes, rebuilds, at, most) => {
         const members = named({ shards: 2, members: 3, config: 3, routers: 1 });
-        const due = { resize: given(members, resizes, "large"), rebuild: given(members, rebuilds, "debian-13") };
-        const wanted = structuredClone(due);
+        const pending = { resize: given(members, resizes, "large"), rebuild: given(members, rebuilds, "debian-13") };
+        const wanted = structuredClone(pending);
         const all = { resize: [] as string[], rebuild: [] as string[] };
         let now = running(members);
         const go = (steps: Step[]) => {
@@ -133,17 +133,17 @@ describe("mongodb plan, while servers are to have another flavor or image", () =
             if (step.do === "resize" || step.do === "rebuild") {
               const { do: act, on } = step;
               deepEqual(new Set(on.map(groupOf)).size, on.length);
-              on.forEach((name) => delete due[act][name]);
+              on.forEach((name) => delete pending[act][name]);
               all[act].push(...on);
             }
             now = after(now, step, members);
           }
         };
-        const want = () => ({ members, due, maxUnavailable: most + 1 });
-        const first = plan(want(), now);
+        const spec = () => ({ members, pending, maxUnavailable: most + 1 });
+        const first = plan(spec(), now);
         go(first.slice(0, at % (first.length + 1)));
-        for (let round = 0; round < 3; round++) go(plan(want(), now));
-        deepEqual(plan(want(), now), []);
+        for (let round = 0; round < 3; round++) go(plan(spec(), now));
+        deepEqual(plan(spec(), now), []);
         deepEqual(all.resize.sort(), Object.keys(wanted.resize).sort());
         deepEqual(all.rebuild.sort(), Object.keys(wanted.rebuild).sort());
         deepEqual(isWell(members, now), []);
@@ -157,11 +157,11 @@ describe("mongodb plan, of a cluster that is to be stopped", () => {
     fc.assert(
       fc.property(sizes, fc.nat(), (size, at) => {
         const members = named(size);
-        const seen = running(members);
+        const observed = running(members);
         const stop = { members, state: "stopped" as const };
-        const cut = pick(middles(run(stop, seen), seen, members), at);
+        const cut = pick(middles(run(stop, observed), observed, members), at);
         const held = endOf(stop, cut);
-        ok(Object.values(held).every((sight) => sight.is === "down" && sight.held));
+        ok(Object.values(held).every((status) => status.is === "down" && status.held));
         for (const halfway of [cut, held]) deepEqual(isWell(members, endOf({ members }, halfway)), []);
       }),
       { numRuns: scaled(100) },
@@ -178,13 +178,13 @@ describe("mongodb plan, whatever may have happened", () => {
   it("brings the cluster to what is wanted within one run, or says why not", () => {
     let [ended, refused] = [0, 0];
     fc.assert(
-      fc.property(clusters, happenings, ({ members, seen }, happening) => {
+      fc.property(clusters, happenings, ({ members, seen: observed }, happening) => {
         const now = happening.reduce((each, [who, word]) => {
           const name = pick(Object.keys(each), who);
           return each[name]!.is === "up" ? happened(each, `${name}=${word}`) : each;
-        }, seen);
+        }, observed);
         try {
-          const end = endOf({ members, forget: Object.keys(seen) }, now);
+          const end = endOf({ members, forget: Object.keys(observed) }, now);
           const isOff = happening.some(([, word]) => word === "balancer:off");
           deepEqual(
             isWell(members, end).filter((line) => !isOff || !line.startsWith("the cluster has")),
@@ -208,8 +208,11 @@ describe("mongodb plan, whatever may have happened", () => {
         const members = named({ shards: 1, members: count });
         const shard = members.filter((name) => groupOf(name) === "db-1");
         const lost = shard.filter((_, index) => (which >> index) % 2 === 1);
-        const seen = [...shard.map((name, index) => `${name}=at:${index}:1`), ...lost.map((name) => `${name}=blank`)];
-        const now = seen.reduce(happened, running(members));
+        const observed = [
+          ...shard.map((name, index) => `${name}=at:${index}:1`),
+          ...lost.map((name) => `${name}=blank`),
+        ];
+        const now = observed.reduce(happened, running(members));
         try {
           run({ members }, now);
           ok(lost.length < count / 2, `${lost.length} of ${count} were lost`);

@@ -1,19 +1,19 @@
 import { groupOf } from "../../../../provider/datastores/mongodb/roles";
-import { serves, ups, type Up } from "../../../../provider/datastores/mongodb/sight";
+import { serves, runningMembers, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import { startEmpty, type Seen } from "./server";
 
 /** The members of a set that run in it. */
-const viewsOf = (seen: Seen, group: string): [string, Up][] =>
-  ups(Object.entries(seen)).filter(([name, view]) => groupOf(name) === group && view.set !== undefined);
+const viewsOf = (observed: Seen, group: string): [string, RunningStatus][] =>
+  runningMembers(Object.entries(observed)).filter(([name, view]) => groupOf(name) === group && view.set !== undefined);
 
-const primaryOf = (seen: Seen, group: string): [string, Up] | undefined =>
-  viewsOf(seen, group).find(([, { state }]) => state === "primary");
+const primaryOf = (observed: Seen, group: string): [string, RunningStatus] | undefined =>
+  viewsOf(observed, group).find(([, { state }]) => state === "primary");
 
 /** Has the members of each set agree on who is in it and on a primary, where most of the votes are there. */
-export function settle(seen: Seen): void {
-  for (const group of new Set(Object.keys(seen).map(groupOf))) {
-    const views = viewsOf(seen, group);
-    const teller = primaryOf(seen, group) ?? views.find(([, { state }]) => state !== "removed");
+export function settle(observed: Seen): void {
+  for (const group of new Set(Object.keys(observed).map(groupOf))) {
+    const views = viewsOf(observed, group);
+    const teller = primaryOf(observed, group) ?? views.find(([, { state }]) => state !== "removed");
     if (!teller) continue;
     const { voters, others, sharding } = teller[1];
     for (const [name, view] of views) {
@@ -24,7 +24,7 @@ export function settle(seen: Seen): void {
   }
 }
 
-function elect(views: [string, Up][], first: string): void {
+function elect(views: [string, RunningStatus][], first: string): void {
   const { voters, others } = views.find(([name]) => name === first)![1];
   const able = views.filter(([name, view]) => voters.includes(name) && serves(view));
   const leader = able.find(([, { state }]) => state === "primary") ?? able[0];
@@ -42,8 +42,8 @@ function elect(views: [string, Up][], first: string): void {
 type Change = { remove: string } | { add: string } | { vote: string } | { silence: string };
 
 /** Changes a set as its server would: by its primary, one vote at a time, and with most of the votes there. */
-export function reconfigure(seen: Seen, group: string, change: Change): void {
-  const primary = primaryOf(seen, group);
+export function reconfigure(observed: Seen, group: string, change: Change): void {
+  const primary = primaryOf(observed, group);
   if (!primary) throw new Error(`${group} has no primary: it is not reconfigured`);
   const [leader, { voters, others }] = primary;
   const next = changed({ voters, others }, change);
@@ -54,16 +54,16 @@ export function reconfigure(seen: Seen, group: string, change: Change): void {
   if (votes.length > 1) throw new Error(`${group} changes only one vote at a time, not ${votes.join(", ")}`);
   if (next.voters.length > 7) throw new Error(`${group} has seven votes at most`);
   const [vote] = votes;
-  if (vote !== undefined && next.voters.includes(vote) && !serves(seen[vote]!))
+  if (vote !== undefined && next.voters.includes(vote) && !serves(observed[vote]!))
     throw new Error(`${vote} has not all data: it gets no vote`);
   for (const all of [voters, next.voters])
-    if (all.filter((name) => serves(seen[name] ?? { is: "unreachable", why: "" })).length <= all.length / 2)
+    if (all.filter((name) => serves(observed[name] ?? { is: "unreachable", why: "" })).length <= all.length / 2)
       throw new Error(`${group} waits in vain for most of ${all.join(", ")}`);
   Object.assign(primary[1], next);
-  settle(seen);
+  settle(observed);
 }
 
-type Config = Pick<Up, "voters" | "others">;
+type Config = Pick<RunningStatus, "voters" | "others">;
 
 function changed({ voters, others }: Config, change: Change): Config {
   const [[act, name]] = Object.entries(change) as [[string, string]];
@@ -73,22 +73,22 @@ function changed({ voters, others }: Config, change: Change): Config {
 }
 
 /** Has another member take over from a primary, where its set has others. Nobody is forced. */
-export function stepDown(seen: Seen, name: string): void {
-  const self = seen[name]!;
+export function stepDown(observed: Seen, name: string): void {
+  const self = observed[name]!;
   if (self.is !== "up" || self.state !== "primary" || self.voters.length === 1) return;
-  const heir = viewsOf(seen, groupOf(name)).find(
+  const heir = viewsOf(observed, groupOf(name)).find(
     ([other, view]) => other !== name && self.voters.includes(other) && serves(view),
   );
   if (!heir) throw new Error(`${name} does not step down: nobody could take over`);
   self.state = "secondary";
   heir[1].state = "primary";
-  settle(seen);
+  settle(observed);
 }
 
 /** The stages in which a member comes into its set. Who had a vote and lost its data first loses that too. */
-export function stagesOf(seen: Seen, name: string): ((seen: Seen) => void)[] {
+export function stagesOf(observed: Seen, name: string): ((observed: Seen) => void)[] {
   const group = groupOf(name);
-  const primary = primaryOf(seen, group);
+  const primary = primaryOf(observed, group);
   if (!primary) throw new Error(`${group} has no primary: ${name} does not join`);
   const [, { set, voters, others, sharding }] = primary;
   return [
@@ -96,7 +96,7 @@ export function stagesOf(seen: Seen, name: string): ((seen: Seen) => void)[] {
     (now) => startEmpty(now, name),
     (now) => {
       if (![...voters, ...others].includes(name)) reconfigure(now, group, { add: name });
-      const self = now[name] as Up;
+      const self = now[name] as RunningStatus;
       if (!serves(self)) Object.assign(self, { state: "syncing", set });
       settle(now);
     },
@@ -110,6 +110,6 @@ export function stagesOf(seen: Seen, name: string): ((seen: Seen) => void)[] {
 }
 
 /** Brings a member into its set, with all data and a vote. */
-export function enter(seen: Seen, name: string): void {
-  for (const stage of stagesOf(seen, name)) stage(seen);
+export function enter(observed: Seen, name: string): void {
+  for (const stage of stagesOf(observed, name)) stage(observed);
 }

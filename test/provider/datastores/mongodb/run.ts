@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { plan } from "../../../../provider/datastores/mongodb/plan";
 import { groupOf, hasVolume, roleOf } from "../../../../provider/datastores/mongodb/roles";
-import { serves } from "../../../../provider/datastores/mongodb/sight";
+import { serves } from "../../../../provider/datastores/mongodb/status";
 import { runBy } from "../../../support/rounds";
 import { after, shardingIn } from "./model";
 import type { Seen } from "./server";
@@ -9,30 +9,30 @@ import type { Seen } from "./server";
 export const run = runBy<Seen>({ plan, after });
 
 /** What these members lack to be a cluster of nobody else. */
-export function isWell(members: string[], seen: Seen): string[] {
+export function isWell(members: string[], observed: Seen): string[] {
   const shards = [...new Set(members.filter((name) => roleOf(name) === "shard").map(groupOf))];
   const sharding = { shards: Object.fromEntries(shards.map((name) => [name, "serves"])), balancer: "on" };
-  const now = shardingIn(seen);
+  const now = shardingIn(observed);
   const isWhole =
     now?.balancer === "on" &&
     isDeepStrictEqual(Object.entries(now.shards).sort(), Object.entries(sharding.shards).sort());
   return [
     ...(isWhole ? [] : [`the cluster has ${JSON.stringify(now)}`]),
-    ...members.flatMap((name) => wrongWith(name, members, seen)),
+    ...members.flatMap((name) => wrongWith(name, members, observed)),
   ];
 }
 
-function wrongWith(name: string, members: string[], seen: Seen): string[] {
-  const sight = seen[name]!;
-  if (sight.is !== "up" || !serves(sight)) return [`${name} does not serve`];
+function wrongWith(name: string, members: string[], observed: Seen): string[] {
+  const status = observed[name]!;
+  if (status.is !== "up" || !serves(status)) return [`${name} does not serve`];
   const well = { secured: true, current: true, installed: true, configured: true, left: false, held: undefined };
   const wrong = Object.entries({ ...well, ...(hasVolume(name) && { mounted: true, hasHadData: true }) }).filter(
-    ([key, value]) => (sight as unknown as Record<string, unknown>)[key] !== value,
+    ([key, value]) => (status as unknown as Record<string, unknown>)[key] !== value,
   );
   const group = hasVolume(name) ? members.filter((each) => groupOf(each) === groupOf(name)) : [];
-  const isSet = isDeepStrictEqual([...sight.voters].sort(), [...group].sort()) && sight.others.length === 0;
+  const isSet = isDeepStrictEqual([...status.voters].sort(), [...group].sort()) && status.others.length === 0;
   return [
     ...wrong.map(([key]) => `${name} has ${key}`),
-    ...(isSet ? [] : [`the set of ${name} is ${sight.voters.join()} and ${sight.others.join()}`]),
+    ...(isSet ? [] : [`the set of ${name} is ${status.voters.join()} and ${status.others.join()}`]),
   ];
 }

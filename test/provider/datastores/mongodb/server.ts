@@ -1,13 +1,13 @@
 import { hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import type { Prepared, Sight as Shown, Up } from "../../../../provider/datastores/mongodb/sight";
+import type { Prepared, Status as Shown, RunningStatus } from "../../../../provider/datastores/mongodb/status";
 
 /** What a guest shows, and what its volume holds of it while its server does not run. */
-export type Sight = Shown & { was?: Up };
-export type Seen = Record<string, Sight>;
-export type Down = Extract<Shown, { is: "down" }> & { was?: Up };
+export type Status = Shown & { was?: RunningStatus };
+export type Seen = Record<string, Status>;
+export type Down = Extract<Shown, { is: "down" }> & { was?: RunningStatus };
 
 export const prepared = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
-export const blank: Sight = {
+export const blank: Status = {
   is: "down",
   data: false,
   installed: false,
@@ -18,7 +18,7 @@ export const blank: Sight = {
 };
 
 /** A server that has just been started, without data. */
-export const fresh = (name: string): Up => ({
+export const fresh = (name: string): RunningStatus => ({
   is: "up",
   state: hasVolume(name) ? "new" : "routes",
   voters: [],
@@ -31,20 +31,20 @@ export const fresh = (name: string): Up => ({
 });
 
 /** What is on the volume of a member, or on its server's own disk, whether it runs or not. */
-export const marksOf = (sight: Sight): Prepared => {
-  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...sight } as Prepared;
+export const marksOf = (status: Status): Prepared => {
+  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as Prepared;
   const { version, writtenBy, held, unheld } = others;
   const marks = { installed, mounted, configured, hasHadData, left, version, writtenBy, held, unheld };
   return JSON.parse(JSON.stringify(marks)) as Prepared;
 };
 
 /** Starts a member's server without data. */
-export function startEmpty(seen: Seen, name: string): void {
-  const self = seen[name]!;
+export function startEmpty(observed: Seen, name: string): void {
+  const self = observed[name]!;
   if (self.is === "up") return;
   if (self.is !== "down" || self.data || self.left || self.hasHadData)
     throw new Error(`${name} is not empty: it is not started as new`);
   if (!self.installed || !self.mounted || !self.configured) throw new Error(`${name} is not prepared`);
   const { version } = self;
-  seen[name] = { ...fresh(name), ...marksOf(self), ...(version && { writtenBy: version }) };
+  observed[name] = { ...fresh(name), ...marksOf(self), ...(version && { writtenBy: version }) };
 }

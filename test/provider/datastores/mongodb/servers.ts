@@ -67,12 +67,12 @@ export function servers(first: Record<string, State>, refused: Record<string, st
 
   const guest = async (name: string) => ({
     name,
-    say: () => undefined,
-    look: async (command: string, input?: string) => answer(name, command, input),
+    log: () => undefined,
+    probe: async (command: string, input?: string) => answer(name, command, input),
     run: async (command: string, input?: string) => answer(name, command, input),
     write: async (_: string, text: string) => done.push(`mark ${name} ${/"hasHadData".*[^}\n]/.exec(text)?.[0]}`) > 0,
   });
-  const { want, ...rest } = cluster(shard, {}, guest);
-  const set: MongoDb = { ...rest, want: { ...want, options: options.parse({}) } };
+  const { spec, ...rest } = cluster(shard, {}, guest);
+  const set: MongoDb = { ...rest, spec: { ...spec, options: options.parse({}) } };
   return { set, done };
 }

@@ -5,7 +5,7 @@ import { ask, asOwnUser, letsIn, tell } from "../../../../provider/datastores/mo
 function guestThatPrints(text: string) {
   const commands: string[] = [];
   const answer = async (command: string) => (commands.push(command), text);
-  return { guest: { name: "db-1-1", look: answer, run: answer } as never, commands };
+  return { guest: { name: "db-1-1", probe: answer, run: answer } as never, commands };
 }
 
 describe("mongodb: the shell", () => {

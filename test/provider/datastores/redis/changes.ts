@@ -1,8 +1,8 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { shardOf } from "../../../../provider/datastores/redis/sight";
-import { count, read, slotCount } from "../../../../provider/datastores/redis/slots";
-import { blank, isCovered, named, running, ups, type Seen } from "./model";
+import { shardOf } from "../../../../provider/datastores/redis/status";
+import { count, read, slotCount } from "../../../../provider/datastores/redis/slots/slots";
+import { blank, isCovered, named, running, runningMembers, type Seen } from "./model";
 
 export const sizes = fc.record({ shards: fc.integer({ min: 3, max: 6 }), replicas: fc.integer({ min: 0, max: 2 }) });
 /**
@@ -19,7 +19,7 @@ export const changes = fc
   .map(({ from, to, dealt, more }) => {
     const members = named(to.shards, to.replicas);
     const there = from ? running(from.shards, from.replicas, (shard) => dealt[shard]!) : {};
-    for (const [, view] of ups(there))
+    for (const [, view] of runningMembers(there))
       Object.assign(view, { current: !more.restart, configured: !more.unconfigured, secured: !more.unsecured });
     return {
       members,
@@ -29,9 +29,9 @@ export const changes = fc
   });
 
 /** Fails unless each member is in the cluster, each shard has one owner of its share, and the others follow it. */
-export function isWell(members: string[], seen: Seen): void {
-  ok(isCovered(seen), "a slot has no owner");
-  const views = ups(seen).filter(([name]) => members.includes(name));
+export function isWell(members: string[], observed: Seen): void {
+  ok(isCovered(observed), "a slot has no owner");
+  const views = runningMembers(observed).filter(([name]) => members.includes(name));
   deepEqual(views.map(([name]) => name).sort(), [...members].sort());
   for (const shard of new Set(members.map(shardOf))) {
     const ofShard = views.filter(([name]) => shardOf(name) === shard);

@@ -1,5 +1,5 @@
 import { deepEqual, rejects } from "node:assert/strict";
-import { command } from "../../../../provider/datastores/redis/client";
+import { command } from "../../../../provider/datastores/redis/cluster/client";
 import { guests, idOf } from "./servers";
 
 describe("a command that a person gives a redis server", () => {

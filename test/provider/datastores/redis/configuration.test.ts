@@ -9,8 +9,8 @@ import {
   users,
   withClient,
   withoutClient,
-} from "../../../../provider/datastores/redis/configuration";
-import { needs, sizeOf, tooLittle } from "../../../../provider/datastores/redis/machine";
+} from "../../../../provider/datastores/redis/settings/configuration";
+import { needs, sizeOf, tooLittle } from "../../../../provider/datastores/redis/requirements";
 import { options, type Options } from "../../../../provider/datastores/redis/options";
 import { parse } from "../../../../provider/document/inputs";
 

@@ -2,7 +2,7 @@ import { deepEqual, equal, match } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import execa from "execa";
-import { afterCrashText, lastWords } from "../../../../provider/datastores/redis/crash";
+import { afterCrashText, lastWords } from "../../../../provider/datastores/redis/persistence/crash";
 import { canHaveLab, Lab, programOf, until, type Build } from "./lab";
 import { keyIn } from "./moving";
 import { variants } from "../../../support/depth";

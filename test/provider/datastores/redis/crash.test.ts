@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, 
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { dataPath, nodesFile, optionsFile } from "../../../../provider/datastores/redis/configuration";
-import { afterCrashText, lastWords } from "../../../../provider/datastores/redis/crash";
+import { dataPath, nodesFile, optionsFile } from "../../../../provider/datastores/redis/settings/configuration";
+import { afterCrashText, lastWords } from "../../../../provider/datastores/redis/persistence/crash";
 import type { Options } from "../../../../provider/datastores/redis/options";
 
 const [own, other] = ["a".repeat(40), "b".repeat(40)];

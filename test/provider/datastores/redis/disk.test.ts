@@ -1,5 +1,5 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { countCuts, isFirstRewrite, linkOf, unsaved } from "../../../../provider/datastores/redis/disk";
+import { countCuts, isFirstRewrite, linkOf, unsaved } from "../../../../provider/datastores/redis/persistence/disk";
 
 /** What a replica says in INFO, as Redis 7.0.15, 8.0.2 and Valkey 8.1.1 do. */
 const well = {
@@ -18,14 +18,14 @@ describe("what a redis server has on its disk", () => {
     // It goes on with the file that it had.
     equal(unsaved({ ...well, aof_last_bgrewrite_status: "err" }, "every-second", undefined), undefined);
     equal(unsaved({ ...well, aof_rewrite_in_progress: "1" }, "every-second", undefined), undefined);
-    for (const [seen, why] of [
+    for (const [observed, why] of [
       [{ aof_rewrite_in_progress: "1" }, /still being written/],
       // The first rewrite has failed, and is about to begin anew.
       [{ aof_rewrite_scheduled: "1", aof_last_bgrewrite_status: "err" }, /still to be written/],
       [{ aof_last_write_status: "err" }, /the last write/],
       [{ aof_enabled: "0" }, /not open yet/],
     ] as const)
-      match(unsaved({ ...well, ...seen }, "always", "yes")!, why);
+      match(unsaved({ ...well, ...observed }, "always", "yes")!, why);
   });
 
   it("is with snapshots the last of them, and the data of a full sync, which come as one", () => {

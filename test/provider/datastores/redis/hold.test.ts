@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Do } from "../../../../provider/datastores/redis/plan";
-import { steps } from "../../../../provider/datastores/redis/steps";
+import type { Action } from "../../../../provider/datastores/redis/plan";
+import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests } from "./servers";
@@ -13,9 +13,9 @@ describe("redis members that are held", () => {
     ["db-1-2", "db-2-2", "db-3-2"],
   ];
   type Guests = ReturnType<typeof guests>;
-  const done = async (what: Do, { redis, memberOf }: Guests, on: string[], how?: string): Promise<void> => {
-    const step = { do: what, on, ...(how !== undefined && { what: how }) };
-    await Promise.all(on.map((name) => steps[what](redis, memberOf(name), step)));
+  const done = async (what: Action, { redis, memberOf }: Guests, on: string[], how?: string): Promise<void> => {
+    const step = { do: what, on, ...(how !== undefined && { argument: how }) };
+    await Promise.all(on.map((name) => handlers[what](redis, memberOf(name), step)));
   };
   const stopped = async (all: Guests) => {
     await done("hold", all, replicas);

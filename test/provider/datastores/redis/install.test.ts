@@ -3,8 +3,8 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pinFile, pins } from "../../../../provider/datastores/redis/configuration";
-import { steps } from "../../../../provider/datastores/redis/steps";
+import { pinFile, pins } from "../../../../provider/datastores/redis/settings/configuration";
+import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
@@ -98,7 +98,7 @@ describe("the packages of a Redis member", function () {
       const written: string[] = [];
       const guest: Guest = {
         ...(await all.redis.guest("db-1-1")),
-        look: (command) =>
+        probe: (command) =>
           Promise.resolve(
             command.includes("madison")
               ? " 5:7.0.15-1~deb12u5 \n 5:7.0.11-1 \n"
@@ -109,14 +109,14 @@ describe("the packages of a Redis member", function () {
         run: () => Promise.resolve(""),
         write: (path) => Promise.resolve(written.push(path) > 0),
       };
-      const { want } = all.redis;
+      const { spec } = all.redis;
       const cluster = {
         ...all.redis,
-        want: { ...want, options: { ...want.options, version: "7.2" } },
+        spec: { ...spec, options: { ...spec.options, version: "7.2" } },
         guest: () => Promise.resolve(guest),
       };
       await rejects(
-        steps.install(cluster, all.memberOf("db-1-1"), { do: "install", on: ["db-1-1"] }),
+        handlers.install(cluster, all.memberOf("db-1-1"), { do: "install", on: ["db-1-1"] }),
         /db-1-1 is offered 5:7\.0\.15-1~deb12u5, 5:7\.0\.11-1, wanted 7\.2/,
       );
       deepEqual(

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { viewOf } from "../../../../provider/datastores/redis/client";
+import { viewOf } from "../../../../provider/datastores/redis/cluster/client";
 import { canHaveLab, Lab, until } from "./lab";
 
 /** Real servers with the configuration that the package renders: what it asks and tells them is understood. */

@@ -25,36 +25,36 @@ import {
   optionsText,
   port,
   vendorOf,
-} from "../../../../provider/datastores/redis/configuration";
-import { firstRewrite } from "../../../../provider/datastores/redis/disk";
-import { isSelf, nodesOf, signature, type Node } from "../../../../provider/datastores/redis/nodes";
+} from "../../../../provider/datastores/redis/settings/configuration";
+import { firstRewrite } from "../../../../provider/datastores/redis/persistence/disk";
+import { isSelf, nodesOf, signature, type Node } from "../../../../provider/datastores/redis/cluster/nodes";
 import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
-import { shardOf } from "../../../../provider/datastores/redis/sight";
-import { evenly } from "../../../../provider/datastores/redis/slots";
+import { shardOf } from "../../../../provider/datastores/redis/status";
+import { evenly } from "../../../../provider/datastores/redis/slots/slots";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 import type { Authority } from "../../../../provider/document/inputs";
-import type { Member } from "../../../../provider/planning/topology";
-import { unpacked, type Suite } from "../../../../tools/unpacked";
-import { Client } from "../../../lives/redis/client";
-import { Writer } from "../../../lives/writer";
+import type { Member } from "../../../../provider/planning/spec";
+import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
+import { Client } from "../../../harness/redis/client";
+import { Writer } from "../../../harness/writer";
 
 /** The servers that Debian has, and where. */
 const builds = {
   "redis 7.0": { suite: "bookworm", vendor: "redis" },
   "redis 8.0": { suite: "trixie", vendor: "redis" },
   "valkey 8.1": { suite: "trixie", vendor: "valkey" },
-} as const satisfies Record<string, { suite: Suite; vendor: Options["vendor"] }>;
+} as const satisfies Record<string, { suite: DebianSuite; vendor: Options["vendor"] }>;
 export type Build = keyof typeof builds;
 
 /** The file of a build's server. */
 export async function programOf(build: Build): Promise<string> {
   const { suite, vendor } = builds[build];
   const { server } = vendorOf({ vendor });
-  return join(await unpacked(suite, server, () => undefined), "usr/bin", server);
+  return join(await unpackDebianPackage(suite, server, () => undefined), "usr/bin", server);
 }
 
-export interface Wanted {
+export interface Desired {
   build?: Build;
   /** Names such as `db-1-1`, of shard 1 its first member. The first of each shard becomes its primary. */
   members: string[];
@@ -75,14 +75,14 @@ const patienceSeconds = 60;
 /** Waits until it is so, and fails with what was last seen. */
 export async function until(
   what: string,
-  look: () => Promise<true | string>,
+  probe: () => Promise<true | string>,
   seconds = patienceSeconds,
 ): Promise<void> {
   const deadline = Date.now() + seconds * 1000;
   for (;;) {
-    const seen = await look().catch((error: Error) => error.message);
-    if (seen === true) return;
-    if (Date.now() > deadline) throw new Error(`waited ${seconds} s for ${what}: ${seen}`);
+    const observed = await probe().catch((error: Error) => error.message);
+    if (observed === true) return;
+    if (Date.now() > deadline) throw new Error(`waited ${seconds} s for ${what}: ${observed}`);
     await sleep(50);
   }
 }
@@ -99,7 +99,7 @@ export class Lab {
   private constructor(
     readonly folder: string,
     readonly authority: Authority,
-    private readonly wanted: Wanted,
+    private readonly wanted: Desired,
     /** The addresses that no other lab has: `127.x.y.`, to which each member adds its number. */
     network: string,
   ) {
@@ -112,7 +112,7 @@ export class Lab {
   }
 
   /** Starts the servers and makes them one cluster, in which all agree. */
-  static async cluster(wanted: Wanted): Promise<Lab> {
+  static async cluster(wanted: Desired): Promise<Lab> {
     const lab = await Lab.servers(wanted);
     try {
       await lab.join();
@@ -124,7 +124,7 @@ export class Lab {
   }
 
   /** Starts the servers, none of which knows another. */
-  static async servers(wanted: Wanted): Promise<Lab> {
+  static async servers(wanted: Desired): Promise<Lab> {
     const folder = mkdtempSync(join(tmpdir(), "redis-lab-"));
     const lab = new Lab(folder, await newAuthority("db"), wanted, await freeNetwork());
     labs.add(lab);
@@ -149,7 +149,7 @@ export class Lab {
   async start(name: string, build = this.wanted.build ?? "redis 7.0"): Promise<void> {
     const { suite, vendor } = builds[build];
     const { server } = vendorOf({ vendor });
-    const programs = await unpacked(suite, server, () => undefined);
+    const programs = await unpackDebianPackage(suite, server, () => undefined);
     const folder = join(this.folder, name);
     mkdirSync(join(folder, "data", "cluster"), { recursive: true });
     await this.certify(name);
@@ -180,8 +180,8 @@ export class Lab {
   private configurationOf(name: string, vendor: Options["vendor"]): string {
     const { configuration = {}, persistence } = this.wanted;
     const options = schema.parse({ vendor, configuration, ...(persistence && { persistence }) });
-    const want = { owner: { project: "shop", stack: "test", cluster: "db" }, members: this.members, options };
-    return this.here(name, optionsText(want, this.member(name), [password], this.authority))
+    const spec = { owner: { project: "shop", stack: "test", cluster: "db" }, members: this.members, options };
+    return this.here(name, optionsText(spec, this.member(name), [password], this.authority))
       .replace(/^bind .*$/m, `bind ${this.addressOf(name)}\nbind-source-addr ${this.addressOf(name)}`)
       .replace(/^cluster-config-file .*$/m, `cluster-config-file ${nodesFile}`);
   }
@@ -340,8 +340,8 @@ export class Lab {
     };
     return {
       name,
-      say: () => undefined,
-      look: run,
+      log: () => undefined,
+      probe: run,
       run,
       write: () => Promise.reject(new Error("the lab has no machine to write to")),
     };

@@ -4,9 +4,9 @@ import { tmpdir, totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import execa from "execa";
 import { Redis } from "ioredis";
-import { optionsFile } from "../../../../provider/datastores/redis/configuration";
-import { startFile, writeStartFile } from "../../../../provider/datastores/redis/limits";
-import { unpacked } from "../../../../tools/unpacked";
+import { optionsFile } from "../../../../provider/datastores/redis/settings/configuration";
+import { startFile, writeStartFile } from "../../../../provider/datastores/redis/settings/limits";
+import { unpackDebianPackage } from "../../../../tools/unpacked";
 import { canHaveLab } from "./lab";
 
 describe("the limits of a real Redis server", function () {
@@ -34,7 +34,7 @@ describe("the limits of a real Redis server", function () {
         ["trixie", "redis"],
         ["trixie", "valkey"],
       ] as const) {
-        const programs = await unpacked(suite, `${vendor}-server`, () => undefined);
+        const programs = await unpackDebianPackage(suite, `${vendor}-server`, () => undefined);
         const server = execa("setpriv", ["--pdeathsig", "KILL", join(programs, "run"), `${vendor}-server`, start], {
           reject: false,
         });

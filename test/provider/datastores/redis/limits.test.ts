@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { limitsOf } from "../../../../provider/datastores/redis/limits";
+import { limitsOf } from "../../../../provider/datastores/redis/settings/limits";
 
 const gib = 2 ** 30;
 const of = (memory: number, configuration = {}) => limitsOf(String(memory), { configuration });

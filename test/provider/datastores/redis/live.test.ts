@@ -7,9 +7,9 @@ import {
   needsRestart,
   optionsFile,
   runningFile,
-} from "../../../../provider/datastores/redis/configuration";
-import { tellSettings } from "../../../../provider/datastores/redis/live";
-import { judge } from "../../../../provider/datastores/redis/prepare";
+} from "../../../../provider/datastores/redis/settings/configuration";
+import { tellSettings } from "../../../../provider/datastores/redis/settings/live";
+import { judge } from "../../../../provider/datastores/redis/actions/prepare";
 import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
 import type { Guest } from "../../../../provider/guest/guest";
 import { failures } from "../../../../provider/document/inputs";
@@ -35,16 +35,16 @@ async function tellAll(
   const server = lab.guest(member);
   const guest: Guest = {
     ...server,
-    look: async (command, stdin) =>
-      command.startsWith("cat ") ? (files[command.split(" ")[1]!] ?? "") : server.look(command, stdin),
+    probe: async (command, stdin) =>
+      command.startsWith("cat ") ? (files[command.split(" ")[1]!] ?? "") : server.probe(command, stdin),
     write: async (path, text) => (files[path] = text) !== "",
   };
-  const want = {
+  const spec = {
     owner: { project: "shop", stack: "test", cluster: "db" },
     members: lab.members,
     options: wanted(configuration),
   };
-  await tellSettings({ authority: lab.authority, want }, guest, []);
+  await tellSettings({ authority: lab.authority, spec }, guest, []);
 }
 
 /** All that a server says of its settings. */
@@ -146,11 +146,11 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
 
     it("are refused before a server has them, where it would not start with them", async () => {
       const program = await programOf(build);
-      const look: Guest["look"] = async (command, input) => {
+      const probe: Guest["probe"] = async (command, input) => {
         const here = command.replace(/^runuser .* \/usr\/bin\//, `${join(program, "../../../run")} `);
         return (await execa("bash", ["-c", here], { input, timeout: 10_000 })).stdout;
       };
-      const judged = (text: string) => judge({ ...lab.guest(member), look }, basename(program), "", text);
+      const judged = (text: string) => judge({ ...lab.guest(member), probe }, basename(program), "", text);
       await judged("maxclients 500\n");
       await rejects(
         judged("maxclients 500\nno-such-setting 1\n"),

@@ -1,6 +1,6 @@
 import { isOlder } from "../../../../provider/planning/versions";
 import type { Step } from "../../../../provider/planning/step";
-import { shardOf, type Prepared, type Sight, type Up } from "../../../../provider/datastores/redis/sight";
+import { shardOf, type Prepared, type Status, type RunningStatus } from "../../../../provider/datastores/redis/status";
 import {
   count,
   evenly,
@@ -13,14 +13,14 @@ import {
   without,
   written,
   type Slots,
-} from "../../../../provider/datastores/redis/slots";
+} from "../../../../provider/datastores/redis/slots/slots";
 
-export type Seen = Record<string, Sight>;
+export type Seen = Record<string, Status>;
 
 /** Each sight anew. Lists are shared: a step gives a member another list, and never changes the one that it has. */
-function copied(seen: Seen): Seen {
+function copied(observed: Seen): Seen {
   const next: Seen = {};
-  for (const name in seen) next[name] = { ...seen[name]! };
+  for (const name in observed) next[name] = { ...observed[name]! };
   return next;
 }
 
@@ -31,7 +31,7 @@ export const named = (shards: number, replicas: number): string[] =>
   ).flat();
 
 const prepared = { installed: true, mounted: true, configured: true, secured: true, hasHadData: true, left: false };
-export const blank: Sight = {
+export const blank: Status = {
   is: "down",
   data: false,
   installed: false,
@@ -41,7 +41,7 @@ export const blank: Sight = {
   left: false,
 };
 
-const alone = (name: string, id = `id-of-${name}`): Sight => ({
+const alone = (name: string, id = `id-of-${name}`): Status => ({
   is: "up",
   id,
   role: "primary",
@@ -62,10 +62,10 @@ export function running(shards: number, replicas: number, primary: (shard: numbe
   const dealt = evenly(shards);
   const knows = names.map((name) => `id-of-${name}`);
   return Object.fromEntries(
-    names.map((name): [string, Sight] => {
+    names.map((name): [string, Status] => {
       const shard = shardOf(name);
       const head = `db-${shard}-${(primary(shard) % (replicas + 1)) + 1}`;
-      const self: Up = { ...(alone(name) as Up), ok: true, knows, hasHadData: true };
+      const self: RunningStatus = { ...(alone(name) as RunningStatus), ok: true, knows, hasHadData: true };
       return [
         name,
         name === head
@@ -76,28 +76,32 @@ export function running(shards: number, replicas: number, primary: (shard: numbe
   );
 }
 
-export const ups = (seen: Seen): [string, Up][] =>
-  Object.entries(seen).filter((each): each is [string, Up] => each[1].is === "up");
-const inIt = (seen: Seen) => ups(seen).filter(([, { knows }]) => knows.length > 1);
-const byId = (seen: Seen, id: string | undefined): Up | undefined => ups(seen).find(([, view]) => view.id === id)?.[1];
+export const runningMembers = (observed: Seen): [string, RunningStatus][] =>
+  Object.entries(observed).filter((each): each is [string, RunningStatus] => each[1].is === "up");
+const inIt = (observed: Seen) => runningMembers(observed).filter(([, { knows }]) => knows.length > 1);
+const byId = (observed: Seen, id: string | undefined): RunningStatus | undefined =>
+  runningMembers(observed).find(([, view]) => view.id === id)?.[1];
 
 /** All that are in know each other. */
-function meet(seen: Seen, names: string[]): void {
+function meet(observed: Seen, names: string[]): void {
   const all = [
     ...new Set(
-      [...inIt(seen), ...ups(seen).filter(([name]) => names.includes(name))].flatMap(([, { knows }]) => knows),
+      [...inIt(observed), ...runningMembers(observed).filter(([name]) => names.includes(name))].flatMap(
+        ([, { knows }]) => knows,
+      ),
     ),
   ];
-  for (const [, view] of [...inIt(seen), ...ups(seen).filter(([name]) => names.includes(name))]) view.knows = [...all];
-  const covered = missing(joined(...ups(seen).map(([, { slots }]) => read(slots)))).length === 0;
-  for (const [, view] of inIt(seen)) view.ok = covered;
+  for (const [, view] of [...inIt(observed), ...runningMembers(observed).filter(([name]) => names.includes(name))])
+    view.knows = [...all];
+  const covered = missing(joined(...runningMembers(observed).map(([, { slots }]) => read(slots)))).length === 0;
+  for (const [, view] of inIt(observed)) view.ok = covered;
 }
 
 /** Follows who owns the slots of its shard; where nobody does, who came first. */
-function follow(seen: Seen, name: string): void {
-  const self = seen[name] as Up;
-  const of = (holds: (view: Up) => boolean) =>
-    inIt(seen).find(
+function follow(observed: Seen, name: string): void {
+  const self = observed[name] as RunningStatus;
+  const of = (holds: (view: RunningStatus) => boolean) =>
+    inIt(observed).find(
       ([other, view]) => other !== name && shardOf(other) === shardOf(name) && view.role === "primary" && holds(view),
     )?.[1];
   const primary =
@@ -105,8 +109,8 @@ function follow(seen: Seen, name: string): void {
   if (primary && self.slots === "") Object.assign(self, { role: "replica", of: primary.id, linked: true });
 }
 
-function give(seen: Seen, from: string, to: string, slots: Slots): void {
-  const [giver, taker] = [seen[from] as Up, seen[to] as Up];
+function give(observed: Seen, from: string, to: string, slots: Slots): void {
+  const [giver, taker] = [observed[from] as RunningStatus, observed[to] as RunningStatus];
   for (const [name, { role }] of [
     [from, giver],
     [to, taker],
@@ -116,7 +120,7 @@ function give(seen: Seen, from: string, to: string, slots: Slots): void {
     throw new Error(`${to} cannot read what ${from} sends, which has a later version`);
   giver.slots = written(without(read(giver.slots), slots));
   taker.slots = written(joined(read(taker.slots), slots));
-  const moved = (open: Up["open"]) => open.filter(({ slot }) => !hasSlot(slots, slot));
+  const moved = (open: RunningStatus["open"]) => open.filter(({ slot }) => !hasSlot(slots, slot));
   giver.open = moved(giver.open);
   taker.open = moved(taker.open);
 }
@@ -131,19 +135,19 @@ function install(self: Prepared, words: string | undefined): void {
 const opened = (self: Prepared): void => void (self.version !== undefined && (self.writtenBy = self.version));
 
 /** What is not on its volume is gone. */
-function onNewDisk(sight: Sight): Sight {
-  const { authorities: _, secured: __, version, unheld: ___, ...volume } = sight as Down;
+function onNewDisk(status: Status): Status {
+  const { authorities: _, secured: __, version, unheld: ___, ...volume } = status as Down;
   const { writtenBy = version } = volume;
   return { ...volume, ...(writtenBy && { writtenBy }), installed: false, mounted: false, configured: false };
 }
 
 /** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
-export function after(seen: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
-  const next = copied(seen);
+export function after(observed: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
+  const next = copied(observed);
   const change = (some: object) => on.forEach((name) => Object.assign(next[name]!, some));
   switch (step.do) {
     case "install":
-      on.forEach((name) => install(next[name] as Prepared, step.words));
+      on.forEach((name) => install(next[name] as Prepared, step.note));
       break;
     case "mount":
       change({ mounted: true });
@@ -167,7 +171,7 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
           ...((next[name] as Down).was ?? alone(name, idOn(next[name] as Down))),
           ...marks(next[name]!),
           current: true,
-        } as Sight;
+        } as Status;
         opened(next[name] as Prepared);
       });
       break;
@@ -175,7 +179,7 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
       const heads = [...new Set(wanted.map(shardOf))].map((shard) => wanted.find((name) => shardOf(name) === shard)!);
       meet(next, heads);
       evenly(heads.length).forEach((slots, index) => {
-        (next[heads[index]!] as Up).slots = written(slots);
+        (next[heads[index]!] as RunningStatus).slots = written(slots);
       });
       meet(next, heads);
       break;
@@ -187,24 +191,24 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
       });
       break;
     case "move":
-      give(next, on[0]!, step.to!, read(step.what!));
+      give(next, on[0]!, step.to!, read(step.argument!));
       break;
     case "promote":
       on.forEach((name) => {
-        const self = next[name] as Up;
+        const self = next[name] as RunningStatus;
         const old = byId(next, self.of);
         // Failing over to who is primary already is done.
         if (!old) return;
         Object.assign(self, { role: "primary", of: undefined, linked: false, slots: old.slots });
-        for (const [, view] of ups(next))
+        for (const [, view] of runningMembers(next))
           if (view !== self && (view.id === old.id || view.of === old.id))
             Object.assign(view, { role: "replica", of: self.id, linked: true, slots: "" });
       });
       break;
     case "leave":
       on.forEach((name) => {
-        const id = (next[name] as Up).id;
-        for (const [, view] of ups(next)) view.knows = view.knows.filter((each) => each !== id);
+        const id = (next[name] as RunningStatus).id;
+        for (const [, view] of runningMembers(next)) view.knows = view.knows.filter((each) => each !== id);
         next[name] = { is: "down", data: true, id, ...prepared, ...marks(next[name]!), hasHadData: true, left: true };
       });
       break;
@@ -214,23 +218,23 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
         {},
       );
     case "resize":
-      return step.what === "idle" ? next : after(seen, { ...step, do: "restart" }, wanted, on);
+      return step.argument === "idle" ? next : after(observed, { ...step, do: "restart" }, wanted, on);
     // One that was to answer nobody and does is configured.
     case "restart":
       change({ configured: true });
-      on.filter((name) => step.what !== "silent" || seen[name]!.is === "silent").forEach((name) => {
+      on.filter((name) => step.argument !== "silent" || observed[name]!.is === "silent").forEach((name) => {
         const again = { ...((next[name] as Silent).was ?? next[name]!) };
         next[name] = Object.assign(again, {
           configured: true,
           current: true,
-          linked: (again as Up).role === "replica",
+          linked: (again as RunningStatus).role === "replica",
         });
       });
       break;
     case "hold":
       return on.reduce((now, name) => {
-        const sight = now[name]!;
-        const role = sight.is === "up" ? sight.role : ((sight as Down).was?.role ?? "primary");
+        const status = now[name]!;
+        const role = status.is === "up" ? status.role : ((status as Down).was?.role ?? "primary");
         return { ...outage(now, [name]), [name]: { ...(outage(now, [name])[name] as Down), is: "down", held: role } };
       }, next);
     case "verify": {
@@ -240,7 +244,7 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
       on.forEach((name) => delete (next[name] as { held?: string }).held);
       // Who left is known to nobody any more, though a cut came between one who forgot it and the next.
       const left = leavers(next);
-      ups(next).forEach(([, view]) =>
+      runningMembers(next).forEach(([, view]) =>
         Object.assign(view, {
           open: [],
           linked: view.role === "replica",
@@ -255,21 +259,21 @@ export function after(seen: Seen, step: Step, wanted: string[], on: string[] = s
   return next;
 }
 
-const leavers = (seen: Seen): string[] =>
-  Object.values(seen).flatMap((sight) =>
-    sight.is === "down" && sight.left && sight.id !== undefined ? [sight.id] : [],
+const leavers = (observed: Seen): string[] =>
+  Object.values(observed).flatMap((status) =>
+    status.is === "down" && status.left && status.id !== undefined ? [status.id] : [],
   );
 
 /** Down with its data, as one that lost power: it comes back as it was. */
-type Down = Extract<Sight, { is: "down" }> & { was?: Up };
+type Down = Extract<Status, { is: "down" }> & { was?: RunningStatus };
 
 /** With which identity a server starts, where one lies on its volume and it did not leave: else it takes a new one. */
 const idOn = ({ id, left }: Down): string | undefined => (left ? undefined : id);
 
 /** What the guests show once these have lost power, or run with the users of a run that was cut. */
-export function outage(seen: Seen, on: string[], estranged = false): Seen {
-  const next = copied(seen);
-  for (const [name, was] of ups(next).filter(([each]) => on.includes(each))) {
+export function outage(observed: Seen, on: string[], estranged = false): Seen {
+  const next = copied(observed);
+  for (const [name, was] of runningMembers(next).filter(([each]) => on.includes(each))) {
     const down: Down = {
       is: "down",
       data: true,
@@ -286,12 +290,12 @@ export function outage(seen: Seen, on: string[], estranged = false): Seen {
   return next;
 }
 
-type Silent = Extract<Sight, { is: "silent" }> & { was?: Up };
+type Silent = Extract<Status, { is: "silent" }> & { was?: RunningStatus };
 
 /** What the guests show of a cluster whose settings are to be others, once these answer nobody any more. */
-export function silence(seen: Seen, on: string[]): Seen {
-  const next = copied(seen);
-  for (const [name, was] of ups(next)) {
+export function silence(observed: Seen, on: string[]): Seen {
+  const next = copied(observed);
+  for (const [name, was] of runningMembers(next)) {
     was.configured = false;
     const silent: Silent = {
       is: "silent",
@@ -306,10 +310,10 @@ export function silence(seen: Seen, on: string[]): Seen {
   return next;
 }
 
-const marks = (sight: Sight) => {
+const marks = (status: Status) => {
   const { installed, mounted, configured, secured, hasHadData, version, writtenBy, unheld } = {
     ...prepared,
-    ...sight,
+    ...status,
   } as Prepared;
   return {
     installed,
@@ -324,13 +328,14 @@ const marks = (sight: Sight) => {
 };
 
 /** What the guests may show when `step` is cut, beside doing nothing and being done. */
-export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
+export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
   const shown = (act: (next: Seen) => void): Seen => {
-    const next = copied(seen);
+    const next = copied(observed);
     act(next);
     return next;
   };
-  const some = step.on.length > 1 && step.do !== "bootstrap" ? [after(seen, step, wanted, step.on.slice(0, 1))] : [];
+  const some =
+    step.on.length > 1 && step.do !== "bootstrap" ? [after(observed, step, wanted, step.on.slice(0, 1))] : [];
   switch (step.do) {
     case "bootstrap": {
       const heads = [...new Set(wanted.map(shardOf))].map((shard) => wanted.find((name) => shardOf(name) === shard)!);
@@ -339,7 +344,7 @@ export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
         shown((next) => meet(next, heads)),
         shown((next) => {
           meet(next, heads);
-          (next[heads[0]!] as Up).slots = written(evenly(heads.length)[0]!);
+          (next[heads[0]!] as RunningStatus).slots = written(evenly(heads.length)[0]!);
         }),
       ];
     }
@@ -349,7 +354,7 @@ export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
         ...some,
         ...[false, true].map((forgot) =>
           shown((next) => {
-            const self = next[step.on[0]!] as Up;
+            const self = next[step.on[0]!] as RunningStatus;
             const { knows } = self;
             meet(next, step.on.slice(0, 1));
             if (forgot) Object.assign(self, { knows, ok: false });
@@ -357,12 +362,12 @@ export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
         ),
       ];
     case "move": {
-      const slots = read(step.what!);
+      const slots = read(step.argument!);
       const [half, rest] = parted(slots, Math.floor(count(slots) / 2));
       const cut = (outToo: boolean, inToo: boolean) =>
         shown((next) => {
           if (count(half) > 0) give(next, step.on[0]!, step.to!, half);
-          const [giver, taker] = [next[step.on[0]!] as Up, next[step.to!] as Up];
+          const [giver, taker] = [next[step.on[0]!] as RunningStatus, next[step.to!] as RunningStatus];
           const slot = rest[0]![0];
           if (inToo)
             taker.open = [...taker.open.filter((each) => each.slot !== slot), { slot, peer: step.on[0]!, way: "in" }];
@@ -376,14 +381,14 @@ export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
       return [
         ...some,
         shown((next) =>
-          Object.assign(next[step.on[0]!]!, { held: (next[step.on[0]!] as Partial<Up>).role ?? "primary" }),
+          Object.assign(next[step.on[0]!]!, { held: (next[step.on[0]!] as Partial<RunningStatus>).role ?? "primary" }),
         ),
       ];
     case "leave":
       return [
         ...some,
         shown((next) => {
-          const { id } = next[step.on[0]!] as Up;
+          const { id } = next[step.on[0]!] as RunningStatus;
           const [first] = inIt(next).filter(([name]) => name !== step.on[0]);
           first![1].knows = first![1].knows.filter((each) => each !== id);
         }),
@@ -394,7 +399,7 @@ export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
 }
 
 /** All slots are owned, each once. */
-export const isCovered = (seen: Seen): boolean => {
-  const all = ups(seen).map(([, { slots }]) => read(slots));
+export const isCovered = (observed: Seen): boolean => {
+  const all = runningMembers(observed).map(([, { slots }]) => read(slots));
   return all.reduce((sum, slots) => sum + count(slots), 0) === slotCount && missing(joined(...all)).length === 0;
 };

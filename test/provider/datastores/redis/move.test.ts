@@ -1,10 +1,10 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import execa from "execa";
-import { loginsOf } from "../../../../provider/datastores/redis/client";
-import { failure, moveProgram, progressIn } from "../../../../provider/datastores/redis/move";
-import { read, written, type Slots } from "../../../../provider/datastores/redis/slots";
-import type { Writer } from "../../../lives/writer";
-import { canHaveLab, Lab, until, type Wanted } from "./lab";
+import { loginsOf } from "../../../../provider/datastores/redis/cluster/client";
+import { failure, moveProgram, progressIn } from "../../../../provider/datastores/redis/slots/move";
+import { read, written, type Slots } from "../../../../provider/datastores/redis/slots/slots";
+import type { Writer } from "../../../harness/writer";
+import { canHaveLab, Lab, until, type Desired } from "./lab";
 import { keyIn, moving } from "./moving";
 import { slow, variants } from "../../../support/depth";
 
@@ -20,7 +20,7 @@ describe("a move of redis slots", function () {
   before(function () {
     if (!canHaveLab()) this.skip();
   });
-  const withLab = (wanted: Partial<Wanted>) => {
+  const withLab = (wanted: Partial<Desired>) => {
     before(async () => {
       lab = await Lab.cluster({
         members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1", "db-4-1", "db-4-2"],

@@ -1,7 +1,7 @@
 import { deepEqual, match, rejects } from "node:assert/strict";
 import type { Guest } from "../../../../provider/guest/guest";
-import { move } from "../../../../provider/datastores/redis/move";
-import { steps } from "../../../../provider/datastores/redis/steps";
+import { move } from "../../../../provider/datastores/redis/slots/move";
+import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import { guests } from "./servers";
 
 describe("the step that moves redis slots", () => {
@@ -16,13 +16,13 @@ describe("the step that moves redis slots", () => {
       const real = await redis.guest(name);
       return {
         ...real,
-        say: (line) => void told.push(line),
-        look: async (command, stdin) => {
+        log: (line) => void told.push(line),
+        probe: async (command, stdin) => {
           if (command.startsWith("systemctl is-active")) return "inactive\n";
           if (command.startsWith("journalctl")) return journal;
           return command.startsWith("systemctl show -p Result datastores-move")
             ? `Result=${result}\n`
-            : real.look(command, stdin);
+            : real.probe(command, stdin);
         },
         run: async (command, stdin) => {
           if (!command.includes("systemd-run")) return real.run(command, stdin);
@@ -36,9 +36,9 @@ describe("the step that moves redis slots", () => {
         },
       };
     };
-    return { redis: { ...redis, guest }, ran, began, input, told, member: redis.want.members[0]! };
+    return { redis: { ...redis, guest }, ran, began, input, told, member: redis.spec.members[0]! };
   };
-  const step = { do: "move" as const, on: ["db-1-1"], to: "db-2-1", what: "0-9" };
+  const step = { do: "move" as const, on: ["db-1-1"], to: "db-2-1", argument: "0-9" };
 
   it("runs on a member of a third shard", async () => {
     const { redis, began, input, member } = machines("10 of 10 slots, 0 keys, 0 a second\n", "success");
@@ -67,7 +67,7 @@ describe("the step that moves redis slots", () => {
     const { redis, ran, member } = machines("10 of 10 slots, 0 keys, 0 a second\n", "success", {
       persistence: "snapshots",
     });
-    await steps.move(redis, member, step);
+    await handlers.move(redis, member, step);
     deepEqual(ran, ["db-2-1 BGSAVE SCHEDULE", "db-1-1 BGSAVE SCHEDULE"]);
   });
 

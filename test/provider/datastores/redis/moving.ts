@@ -1,7 +1,7 @@
 import execa from "execa";
-import { viewsOf } from "../../../../provider/datastores/redis/answering";
-import { asked, moveProgram } from "../../../../provider/datastores/redis/move";
-import { slotCount, type Slots } from "../../../../provider/datastores/redis/slots";
+import { viewsOf } from "../../../../provider/datastores/redis/cluster/answering";
+import { asked, moveProgram } from "../../../../provider/datastores/redis/slots/move";
+import { slotCount, type Slots } from "../../../../provider/datastores/redis/slots/slots";
 import { cluster } from "../../../support/cluster";
 import type { Lab } from "./lab";
 
@@ -37,8 +37,8 @@ export async function moving(
   const redis = {
     ...of,
     authority: lab.authority,
-    want: {
-      ...of.want,
+    spec: {
+      ...of.spec,
       members: lab.members,
       options: { vendor: "redis" as const, persistence: "every-second" as const, configuration: {} },
     },

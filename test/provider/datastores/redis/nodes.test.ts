@@ -1,5 +1,12 @@
 import { deepEqual, equal, notEqual } from "node:assert/strict";
-import { hasFailed, isInDoubt, isKnown, isSelf, nodesOf, signature } from "../../../../provider/datastores/redis/nodes";
+import {
+  hasFailed,
+  isInDoubt,
+  isKnown,
+  isSelf,
+  nodesOf,
+  signature,
+} from "../../../../provider/datastores/redis/cluster/nodes";
 
 /** What Redis 7.0.15 said, in the middle of a move that was cut. */
 const cut = `4ee73f61d06544c35921cb474068d7cb8e5681dc 127.0.0.1:7003@17003 master - 0 1795797126120 3 connected 10923-16383

@@ -2,7 +2,7 @@ import { deepEqual, equal } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { observe } from "../../../../provider/datastores/redis/observe";
 import { plan } from "../../../../provider/datastores/redis/plan";
-import type { Up } from "../../../../provider/datastores/redis/sight";
+import type { RunningStatus } from "../../../../provider/datastores/redis/status";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests, idOf } from "./servers";
@@ -16,7 +16,7 @@ describe("a look at a redis member", () => {
       for (const name of ["db-1-1", "db-1-2"]) all.servers[name]!.down = Date.now();
       for (const name of ["db-2-1", "db-3-2"])
         deepEqual(
-          ((await observe(all.redis, all.memberOf(name))) as Up).failed,
+          ((await observe(all.redis, all.memberOf(name))) as RunningStatus).failed,
           [idOf("db-1-1"), idOf("db-1-2")],
           name,
         );
@@ -27,7 +27,9 @@ describe("a look at a redis member", () => {
       const all = guests(six);
       all.servers["db-1-1"]!.down = Date.now();
       const looks = () =>
-        Promise.all(["db-1-2", "db-2-1"].map((name) => observe(all.redis, all.memberOf(name)))) as Promise<Up[]>;
+        Promise.all(["db-1-2", "db-2-1"].map((name) => observe(all.redis, all.memberOf(name)))) as Promise<
+          RunningStatus[]
+        >;
       const looked = looks();
       equal(await Promise.race([looked, sleep(40_000, "waits")]), "waits");
       all.takeOver(all.servers["db-1-2"]!);
@@ -38,7 +40,7 @@ describe("a look at a redis member", () => {
       const alone = guests(six);
       alone.servers["db-1-1"]!.down = Date.now();
       const began = Date.now();
-      deepEqual(((await observe(alone.redis, alone.memberOf("db-1-2"))) as Up).slots, "");
+      deepEqual(((await observe(alone.redis, alone.memberOf("db-1-2"))) as RunningStatus).slots, "");
       equal(Math.round((Date.now() - began) / 10_000), 6);
     }));
 
@@ -46,13 +48,13 @@ describe("a look at a redis member", () => {
     fast(async () => {
       const all = guests(six);
       all.servers["db-2-1"]!.strays = { 7: 12 };
-      const seen = Object.fromEntries(
+      const observed = Object.fromEntries(
         await Promise.all(six.map(async (name) => [name, await observe(all.redis, all.memberOf(name))])),
       );
-      deepEqual((seen["db-2-1"] as Up).open, [{ slot: 7, way: "in", peer: "db-1-1" }]);
+      deepEqual((observed["db-2-1"] as RunningStatus).open, [{ slot: 7, way: "in", peer: "db-1-1" }]);
       deepEqual(
-        plan({ members: six }, seen).filter(({ do: act }) => act === "move"),
-        [{ do: "move", on: ["db-1-1"], to: "db-2-1", what: "7", words: "1 slot" }],
+        plan({ members: six }, observed).filter(({ do: act }) => act === "move"),
+        [{ do: "move", on: ["db-1-1"], to: "db-2-1", argument: "7", note: "1 slot" }],
       );
     }));
 
@@ -60,6 +62,6 @@ describe("a look at a redis member", () => {
     fast(async () => {
       const all = guests(six);
       all.servers["db-1-1"]!.down = Date.now();
-      deepEqual(((await observe({ ...all.redis, glance: true }, all.memberOf("db-2-1"))) as Up).failed, []);
+      deepEqual(((await observe({ ...all.redis, passive: true }, all.memberOf("db-2-1"))) as RunningStatus).failed, []);
     }));
 });

@@ -1,10 +1,15 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { clientLine, clientLines, sha256, withoutClient } from "../../../../provider/datastores/redis/configuration";
+import {
+  clientLine,
+  clientLines,
+  sha256,
+  withoutClient,
+} from "../../../../provider/datastores/redis/settings/configuration";
 import { observe } from "../../../../provider/datastores/redis/observe";
 import { plan } from "../../../../provider/datastores/redis/plan";
-import type { Sight } from "../../../../provider/datastores/redis/sight";
-import { steps } from "../../../../provider/datastores/redis/steps";
+import type { Status } from "../../../../provider/datastores/redis/status";
+import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import { describe as lines } from "../../../../provider/planning/step";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
@@ -16,14 +21,15 @@ const six = named(3, 1);
 /** One look, one plan and its steps, with these passwords; ends where the run is cut. */
 async function run({ redis, memberOf }: ReturnType<typeof guests>, passwords: Passwords): Promise<string[]> {
   const cluster = { ...redis, passwords };
-  const seen = Object.fromEntries(
+  const observed = Object.fromEntries(
     await Promise.all(
-      six.map(async (name): Promise<[string, Sight]> => [name, await observe(cluster, memberOf(name))]),
+      six.map(async (name): Promise<[string, Status]> => [name, await observe(cluster, memberOf(name))]),
     ),
   );
-  const planned = plan({ members: six }, seen);
+  const planned = plan({ members: six }, observed);
   try {
-    for (const step of planned) await Promise.all(step.on.map((name) => steps[step.do](cluster, memberOf(name), step)));
+    for (const step of planned)
+      await Promise.all(step.on.map((name) => handlers[step.do](cluster, memberOf(name), step)));
   } catch (error) {
     if ((error as Error).message !== "the run is cut") throw error;
   }

@@ -1,26 +1,21 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { redis } from "../../../../provider/datastores/redis";
-import { model as previewModel } from "../../../../provider/datastores/redis/memory";
+import { model as previewModel } from "../../../../provider/datastores/redis/model";
 import { stillNeeded } from "../../../../provider/datastores/redis/rules";
-import type { Sight, Up } from "../../../../provider/datastores/redis/sight";
-import type { Wanted } from "../../../../provider/planning/topology";
+import type { Status, RunningStatus } from "../../../../provider/datastores/redis/status";
+import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
-import { after, blank, named, running, silence, ups, type Seen } from "./model";
+import { after, blank, named, running, silence, runningMembers, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
 
-const {
-  newServer: newServer,
-  toStored: kept,
-  assume: recall,
-  afterServerReplaced: underNew,
-} = predictionsOf(previewModel);
+const { newServer, toStored: kept, assume: recall, afterServerReplaced: underNew } = predictionsOf(previewModel);
 
 /** `3x1`: so many shards, each with so many replicas. */
 const size = (text: string): [shards: number, replicas: number] => {
   const [shards = 0, replicas = 0] = text.split("x").map(Number);
   return [shards, replicas];
 };
-const down = (data: boolean, more: object = {}): Sight => ({
+const down = (data: boolean, more: object = {}): Status => ({
   is: "down",
   data,
   installed: true,
@@ -32,14 +27,14 @@ const down = (data: boolean, more: object = {}): Sight => ({
 });
 
 /** What happens to members of a cluster that runs, one word each: `db-1-1=emptied`, or to all: `all=by:2+1`. */
-function happened(seen: Seen, word: string): Seen {
+function happened(observed: Seen, word: string): Seen {
   const [, name = "", what = ""] = /^(all|db-\d+-\d+)=(.+)$/.exec(word) ?? [];
-  if (name === "all") return Object.keys(seen).reduce((now, each) => happened(now, `${each}=${what}`), seen);
-  const next = structuredClone(seen);
-  const sight = next[name];
+  if (name === "all") return Object.keys(observed).reduce((now, each) => happened(now, `${each}=${what}`), observed);
+  const next = structuredClone(observed);
+  const status = next[name];
   const failed = () =>
-    ups(next).forEach(([, view]) => {
-      if (sight?.is === "up") view.failed = [...view.failed, sight.id];
+    runningMembers(next).forEach(([, view]) => {
+      if (status?.is === "up") view.failed = [...view.failed, status.id];
     });
   switch (what.split(":")[0]) {
     case "promoted":
@@ -65,7 +60,7 @@ function happened(seen: Seen, word: string): Seen {
       next[name] = down(true, { hasHadData: false });
       break;
     case "starting":
-      next[name] = { ...(down(true) as object), is: "starting" } as Sight;
+      next[name] = { ...(down(true) as object), is: "starting" } as Status;
       break;
     case "unreachable":
       next[name] = { is: "unreachable", why: "timed out" };
@@ -78,7 +73,7 @@ function happened(seen: Seen, word: string): Seen {
         name,
       ]);
     case "mute":
-      next[name] = { ...(down(true) as object), is: "silent", why: "max number of clients reached" } as Sight;
+      next[name] = { ...(down(true) as object), is: "silent", why: "max number of clients reached" } as Status;
       break;
     case "gone":
       failed();
@@ -88,33 +83,33 @@ function happened(seen: Seen, word: string): Seen {
       next[name] = { is: "foreign", why: "it holds ext4" };
       break;
     case "alone":
-      next[name] = { ...(sight as object), is: "down", data: false, id: undefined } as Sight;
+      next[name] = { ...(status as object), is: "down", data: false, id: undefined } as Status;
       return after(next, { do: "start", on: [name] }, []);
     case "old":
-      (sight as Up).current = false;
+      (status as RunningStatus).current = false;
       break;
     case "unconfigured":
-      Object.assign(sight!, { configured: false });
+      Object.assign(status!, { configured: false });
       break;
     case "by":
-      Object.assign(sight!, { authorities: what.slice(3).split("+") });
+      Object.assign(status!, { authorities: what.slice(3).split("+") });
       break;
     case "left":
-      Object.assign(sight!, { left: true });
+      Object.assign(status!, { left: true });
       break;
     case "unloaded":
-      Object.assign(sight!, { unloaded: true });
+      Object.assign(status!, { unloaded: true });
       break;
     case "unsecured":
-      Object.assign(sight!, { secured: false });
+      Object.assign(status!, { secured: false });
       break;
     case "held":
       return after(next, { do: "hold", on: [name] }, []);
     case "is":
-      Object.assign(sight!, { version: what.slice(3), writtenBy: what.slice(3) });
+      Object.assign(status!, { version: what.slice(3), writtenBy: what.slice(3) });
       break;
     case "was":
-      Object.assign(sight!, {
+      Object.assign(status!, {
         version: undefined,
         installed: false,
         mounted: false,
@@ -123,34 +118,34 @@ function happened(seen: Seen, word: string): Seen {
       });
       break;
     case "unheld":
-      Object.assign(sight!, { unheld: true });
+      Object.assign(status!, { unheld: true });
       break;
     case "new":
-      Object.assign(sight!, { hasHadData: false });
+      Object.assign(status!, { hasHadData: false });
       break;
     case "strange":
-      (sight as Up).knows.push("somebody");
+      (status as RunningStatus).knows.push("somebody");
       break;
     case "opens": {
       const [, slot, to = ""] = what.split(":");
-      const [giver, taker] = [sight as Up, next[to] as Up];
+      const [giver, taker] = [status as RunningStatus, next[to] as RunningStatus];
       giver.open.push({ slot: Number(slot), peer: to, way: "out" });
       taker.open.push({ slot: Number(slot), peer: name, way: "in" });
       break;
     }
     case "holds": {
       const [, keys, most] = what.split(":").map(Number);
-      (sight as Up).memory = { keys: keys! * 2 ** 20, used: (keys! + 2) * 2 ** 20, most: most! * 2 ** 20 };
+      (status as RunningStatus).memory = { keys: keys! * 2 ** 20, used: (keys! + 2) * 2 ** 20, most: most! * 2 ** 20 };
       break;
     }
     case "unsaved":
-      (sight as Up).unsaved = true;
+      (status as RunningStatus).unsaved = true;
       break;
     case "unlinked":
-      (sight as Up).linked = false;
+      (status as RunningStatus).linked = false;
       break;
     case "noslots":
-      (sight as Up).slots = "";
+      (status as RunningStatus).slots = "";
       break;
     default:
       throw new Error(`nothing like ${word} happens`);
@@ -158,30 +153,30 @@ function happened(seen: Seen, word: string): Seen {
   return next;
 }
 
-const answer = (want: Wanted, seen: Seen): string[] => answerOf(redis, want, seen);
+const answer = (spec: Desired, observed: Seen): string[] => answerOf(redis, spec, observed);
 
 describe("redis plan, by example", () => {
-  goldens(`${__dirname}/plans`, redis, ({ want = [], seen = [], then = [] }) => {
-    const members = named(...size(want[0]!));
-    const there = seen[0] === "nothing" ? {} : running(...size(seen[0]!));
+  goldens(`${__dirname}/plans`, redis, ({ want: spec = [], seen: observed = [], then = [] }) => {
+    const members = named(...size(spec[0]!));
+    const there = observed[0] === "nothing" ? {} : running(...size(observed[0]!));
     const before = { ...Object.fromEntries(members.map((name) => [name, structuredClone(blank)])), ...there } as Seen;
     return { members, seen: then.reduce(happened, before) };
   });
 });
 
 describe("redis servers that Pulumi is to take away", () => {
-  const seen = (...words: string[]) => words.reduce(happened, running(3, 1));
+  const observed = (...words: string[]) => words.reduce(happened, running(3, 1));
 
   it("stay while another of their shard has its data in memory alone", () => {
     match(
-      stillNeeded(["db-2-1"], seen("db-2-2=unsaved"))!.message,
+      stillNeeded(["db-2-1"], observed("db-2-2=unsaved"))!.message,
       /Seen: .*db-2-2 is replica, has its data in memory, not yet on its disk.* wait until db-2-2 has them there, and `pulumi refresh`/,
     );
     match(
-      stillNeeded(["db-2-2"], seen("db-2-1=unsaved"))!.message,
+      stillNeeded(["db-2-2"], observed("db-2-1=unsaved"))!.message,
       /^refused: a server is taken away only while the others of its shard have their data on their disks\. Seen: db-2-1 is primary .* wait until db-2-1 has/,
     );
-    equal(stillNeeded(["db-2-2"], seen("db-1-1=unsaved")), undefined);
+    equal(stillNeeded(["db-2-2"], observed("db-1-1=unsaved")), undefined);
   });
 });
 
@@ -193,13 +188,14 @@ describe("redis: what a preview remembers", () => {
 
   it("of one that was seen is what was seen, though a member is seen no more, and one that was starting is well", () => {
     const members = named(3, 1);
-    const seen = running(3, 1, () => 1);
-    deepEqual(recall(members, seen), seen);
+    const observed = running(3, 1, () => 1);
+    deepEqual(recall(members, observed), observed);
     equal(
       (
-        recall(members, { ...seen, "db-2-2": { ...(seen["db-2-2"] as Up), is: "starting" } as unknown as Sight })[
-          "db-2-2"
-        ] as Up
+        recall(members, {
+          ...observed,
+          "db-2-2": { ...(observed["db-2-2"] as RunningStatus), is: "starting" } as unknown as Status,
+        })["db-2-2"] as RunningStatus
       ).is,
       "up",
     );
@@ -230,14 +226,14 @@ describe("redis: what a preview remembers", () => {
   });
 
   it("is nothing that changes by itself", () => {
-    const seen = running(3, 1);
-    (seen["db-1-1"] as Up).offset = 7;
-    deepEqual(kept(seen), running(3, 1));
+    const observed = running(3, 1);
+    (observed["db-1-1"] as RunningStatus).offset = 7;
+    deepEqual(kept(observed), running(3, 1));
   });
 
   it("of a server that is made again is its volume: who it was lies there", () => {
-    const seen = running(3, 1);
-    deepEqual(underNew(seen["db-1-1"]!), {
+    const observed = running(3, 1);
+    deepEqual(underNew(observed["db-1-1"]!), {
       is: "down",
       data: true,
       installed: false,

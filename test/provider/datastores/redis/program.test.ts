@@ -6,7 +6,7 @@ import { createServer, type Server } from "node:tls";
 import type { AddressInfo } from "node:net";
 import execa from "execa";
 import { newAuthority, newLeaf } from "../../../../provider/security/certificates";
-import { isEstranged, programText, viewOf } from "../../../../provider/datastores/redis/client";
+import { isEstranged, programText, viewOf } from "../../../../provider/datastores/redis/cluster/client";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 
@@ -79,7 +79,7 @@ describe("redis program", () => {
     answers = ["-WRONGPASS invalid username-password pair or user is disabled."];
     const guest = {
       name: "db-1-1",
-      look: async () => {
+      probe: async () => {
         throw new CommandFailed("db-1-1", "python3 -c …", 1, (await asked([["PING"]])).all!);
       },
     } as unknown as Guest;

@@ -1,30 +1,30 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { model as previewModel } from "../../../../provider/datastores/redis/memory";
-import { plan, type Do } from "../../../../provider/datastores/redis/plan";
-import { shardOf, type Sight } from "../../../../provider/datastores/redis/sight";
+import { model as previewModel } from "../../../../provider/datastores/redis/model";
+import { plan, type Action } from "../../../../provider/datastores/redis/plan";
+import { shardOf, type Status } from "../../../../provider/datastores/redis/status";
 import { Refused } from "../../../../provider/errors";
 import { approval } from "../../../../provider/datastores/redis/approval";
 import { unapprovedSteps } from "../../../../provider/planning/approval";
 import { describe as lines, type Step } from "../../../../provider/planning/step";
 import { under } from "../../../support/cluster";
 import { changes, isWell, sizes } from "./changes";
-import { after, blank, during, isCovered, named, outage, running, silence, ups, type Seen } from "./model";
+import { after, blank, during, isCovered, named, outage, running, silence, runningMembers, type Seen } from "./model";
 import { scaled } from "../../../support/depth";
 import { predictionsOf } from "../../../support/predictions";
 
 const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
-const wanted = (members: string[], seen: Seen) => plan({ members }, seen);
-const done = (members: string[], seen: Seen): Seen =>
-  wanted(members, seen)
+const wanted = (members: string[], observed: Seen) => plan({ members }, observed);
+const done = (members: string[], observed: Seen): Seen =>
+  wanted(members, observed)
     .filter(({ on }) => on.length > 0)
-    .reduce((now, step) => after(now, step, members), seen);
+    .reduce((now, step) => after(now, step, members), observed);
 
 /** Undefined where it refuses. */
-function planned(members: string[], seen: Seen) {
+function planned(members: string[], observed: Seen) {
   try {
-    return wanted(members, seen);
+    return wanted(members, observed);
   } catch (error) {
     if (error instanceof Refused) return undefined;
     throw error;
@@ -32,18 +32,18 @@ function planned(members: string[], seen: Seen) {
 }
 
 describe("redis plan", () => {
-  const holds = (check: (members: string[], seen: Seen) => void, numRuns = scaled(300), among = changes) =>
+  const holds = (check: (members: string[], observed: Seen) => void, numRuns = scaled(300), among = changes) =>
     fc.assert(
-      fc.property(among, ({ members, seen }) => check(members, seen)),
+      fc.property(among, ({ members, seen: observed }) => check(members, observed)),
       { numRuns },
     );
 
   for (const shrinks of [false, true])
     it(`cut anywhere, planned again from what is then seen, ends as well, where it ${shrinks ? "shrinks" : "is made, grows or stays as large"}`, () =>
       holds(
-        (members, seen) => {
-          let now = seen;
-          for (const step of wanted(members, seen)) {
+        (members, observed) => {
+          let now = observed;
+          for (const step of wanted(members, observed)) {
             for (const middle of during(now, step, members)) isWell(members, done(members, middle));
             now = after(now, step, members);
           }
@@ -59,10 +59,10 @@ describe("redis plan", () => {
         fc.nat(),
         fc.array(fc.boolean(), { minLength: 30, maxLength: 30 }),
         fc.boolean(),
-        ({ members, seen }, at, hit, estranged) => {
-          const steps = wanted(members, seen);
+        ({ members, seen: observed }, at, hit, estranged) => {
+          const steps = wanted(members, observed);
           fc.pre(steps.length > 0);
-          const before = steps.slice(0, at % steps.length).reduce((now, step) => after(now, step, members), seen);
+          const before = steps.slice(0, at % steps.length).reduce((now, step) => after(now, step, members), observed);
           const names = Object.keys(before).filter(
             (name, index) => hit[index] && (!estranged || !(before[name] as { hasHadData: boolean }).hasHadData),
           );
@@ -84,12 +84,14 @@ describe("redis plan", () => {
         fc.nat(1),
         ({ shards, replicas }, mute, at, which) => {
           const members = named(shards, replicas);
-          const seen = silence(
+          const observed = silence(
             running(shards, replicas),
             members.filter((_, index) => mute & (1 << index)),
           );
-          const steps = wanted(members, seen).filter(({ on }) => on.length > 0);
-          const cut = steps.slice(0, at % (steps.length + 1)).reduce((now, step) => after(now, step, members), seen);
+          const steps = wanted(members, observed).filter(({ on }) => on.length > 0);
+          const cut = steps
+            .slice(0, at % (steps.length + 1))
+            .reduce((now, step) => after(now, step, members), observed);
           const next = steps[at % (steps.length + 1)];
           const inside =
             next && which === 1 && next.on.length > 1 ? after(cut, next, members, next.on.slice(0, 1)) : cut;
@@ -97,7 +99,7 @@ describe("redis plan", () => {
           for (let round = 1; round <= 3; round++) now = done(members, now);
           isWell(members, now);
           deepEqual(lines(wanted(members, now)), []);
-          for (const [, view] of ups(now)) ok(view.configured);
+          for (const [, view] of runningMembers(now)) ok(view.configured);
         },
       ),
       { numRuns: scaled(500) },
@@ -105,23 +107,25 @@ describe("redis plan", () => {
 
   it("gives servers another flavor or image, each once, of one member at a time where it runs, and of who is no primary that another follows", () =>
     fc.assert(
-      fc.property(changes, fc.nat(), fc.nat(), fc.nat(), ({ members, seen }, resize, rebuild, at) => {
+      fc.property(changes, fc.nat(), fc.nat(), fc.nat(), ({ members, seen: observed }, resize, rebuild, at) => {
         const given = (which: number, what: string) =>
           Object.fromEntries(members.filter((_, index) => which & (1 << (index % 30))).map((name) => [name, what]));
-        const due = { resize: given(resize, "large"), rebuild: given(rebuild, "debian-13") };
-        const left = structuredClone(due);
+        const pending = { resize: given(resize, "large"), rebuild: given(rebuild, "debian-13") };
+        const left = structuredClone(pending);
         const done = { resize: [] as string[], rebuild: [] as string[] };
-        let now = seen;
-        const go = (steps: Step<Do>[]) =>
+        let now = observed;
+        const go = (steps: Step<Action>[]) =>
           steps
             .filter(({ on }) => on.length > 0)
             .forEach((step) => {
               if (step.do === "resize" || step.do === "rebuild") {
                 const runs = step.on.filter((name) => now[name]!.is === "up");
-                ok(step.what === "idle" ? runs.length === 0 : step.on.length === 1);
+                ok(step.argument === "idle" ? runs.length === 0 : step.on.length === 1);
                 for (const name of runs)
                   ok(
-                    ups(now).every(([other, view]) => other === name || view.of !== (now[name] as { id: string }).id),
+                    runningMembers(now).every(
+                      ([other, view]) => other === name || view.of !== (now[name] as { id: string }).id,
+                    ),
                     `${name} has replicas`,
                   );
                 for (const name of step.on) delete left[step.do][name];
@@ -129,13 +133,13 @@ describe("redis plan", () => {
               }
               now = after(now, step, members);
             });
-        const first = plan({ members, due: left }, now);
+        const first = plan({ members, pending: left }, now);
         go(first.slice(0, at % (first.length + 1)));
-        for (let round = 0; round < 2; round++) go(plan({ members, due: left }, now));
+        for (let round = 0; round < 2; round++) go(plan({ members, pending: left }, now));
         isWell(members, now);
         deepEqual(
-          [left, done.resize.sort(), done.rebuild.sort(), lines(plan({ members, due: left }, now))],
-          [{ resize: {}, rebuild: {} }, Object.keys(due.resize).sort(), Object.keys(due.rebuild).sort(), []],
+          [left, done.resize.sort(), done.rebuild.sort(), lines(plan({ members, pending: left }, now))],
+          [{ resize: {}, rebuild: {} }, Object.keys(pending.resize).sort(), Object.keys(pending.rebuild).sort(), []],
         );
       }),
       { numRuns: scaled(300) },
@@ -149,10 +153,12 @@ describe("redis plan", () => {
         fc.nat(),
         fc.nat(),
         fc.nat(255),
-        ({ was, members, seen }, { shards, replicas }, first, second, newer) => {
+        ({ was, members, seen: observed }, { shards, replicas }, first, second, newer) => {
           const there = was ?? named(shards, replicas);
-          let now: Seen = Object.fromEntries(ups(structuredClone(was ? seen : running(shards, replicas))));
-          for (const [name, view] of ups(now)) {
+          let now: Seen = Object.fromEntries(
+            runningMembers(structuredClone(was ? observed : running(shards, replicas))),
+          );
+          for (const [name, view] of runningMembers(now)) {
             const version = newer & (1 << shardOf(name)) ? "8.0" : "7.0";
             Object.assign(view, { version, writtenBy: version, current: true });
           }
@@ -164,13 +170,14 @@ describe("redis plan", () => {
                 .map((name) => [name, "debian-13"]),
             );
             now = all;
-            const steps = plan({ members: to, due: { resize: {}, rebuild }, version: "8.0" }, under("8.0", all)).filter(
-              ({ on }) => on.length > 0,
-            );
+            const steps = plan(
+              { members: to, pending: { resize: {}, rebuild }, version: "8.0" },
+              under("8.0", all),
+            ).filter(({ on }) => on.length > 0);
             for (const step of steps.slice(0, most)) {
               now = after(now, step, to);
               // A new member gets what is wanted.
-              for (const [, view] of ups(now)) Object.assign(view, { version: view.version ?? "8.0" });
+              for (const [, view] of runningMembers(now)) Object.assign(view, { version: view.version ?? "8.0" });
             }
             return steps.length;
           };
@@ -181,10 +188,10 @@ describe("redis plan", () => {
           isWell(
             members,
             Object.fromEntries(
-              Object.entries(now).filter(([name, sight]) => members.includes(name) || sight.is === "up"),
+              Object.entries(now).filter(([name, status]) => members.includes(name) || status.is === "up"),
             ),
           );
-          for (const [name, view] of ups(now)) deepEqual([name, view.version], [name, "8.0"]);
+          for (const [name, view] of runningMembers(now)) deepEqual([name, view.version], [name, "8.0"]);
         },
       ),
       { numRuns: scaled(200) },
@@ -198,16 +205,16 @@ describe("redis plan", () => {
         changes,
         fc.nat(),
         fc.array(fc.boolean(), { minLength: 30, maxLength: 30 }),
-        ({ members, seen }, at, hit) => {
-          const steps = wanted(members, seen);
+        ({ members, seen: observed }, at, hit) => {
+          const steps = wanted(members, observed);
           fc.pre(steps.length > 0);
-          const before = steps.slice(0, at % steps.length).reduce((now, step) => after(now, step, members), seen);
+          const before = steps.slice(0, at % steps.length).reduce((now, step) => after(now, step, members), observed);
           const names = Object.keys(before);
           const away = names.filter((_, index) => hit[index]);
           // Of who is not reached what was seen of it before is kept; there may be none.
-          const last = (name: string): Sight =>
-            before[name]!.is === "up" && seen[name]!.is === "up"
-              ? seen[name]!
+          const last = (name: string): Status =>
+            before[name]!.is === "up" && observed[name]!.is === "up"
+              ? observed[name]!
               : { is: "unreachable", why: "timed out" };
           const remembered = recall(
             names,
@@ -237,10 +244,10 @@ describe("redis plan", () => {
         changes,
         fc.nat(),
         fc.array(fc.integer({ min: 0, max: 3 }), { minLength: 37, maxLength: 37 }),
-        ({ members, seen }, at, hit) => {
-          const steps = wanted(members, seen);
+        ({ members, seen: observed }, at, hit) => {
+          const steps = wanted(members, observed);
           fc.pre(steps.length > 0);
-          const before = steps.slice(0, at % steps.length).reduce((now, step) => after(now, step, members), seen);
+          const before = steps.slice(0, at % steps.length).reduce((now, step) => after(now, step, members), observed);
           const names = Object.keys(before);
           const down = (least: number) =>
             outage(
@@ -250,11 +257,11 @@ describe("redis plan", () => {
           const forecast = planned(members, recall(names, kept(down(2))));
           // Who is back has started with the file that it has.
           const there = down(3);
-          for (const [name, view] of ups(there)) view.current ||= hit[names.indexOf(name)] === 2;
+          for (const [name, view] of runningMembers(there)) view.current ||= hit[names.indexOf(name)] === 2;
           names.forEach((name, index) => {
-            const sight = there[name]!;
-            if (sight.is === "down" && sight.data && hit[index + 1] === 0)
-              there[name] = { ...(sight as object), is: "starting" } as Sight;
+            const status = there[name]!;
+            if (status.is === "down" && status.data && hit[index + 1] === 0)
+              there[name] = { ...(status as object), is: "starting" } as Status;
           });
           const now = planned(members, there);
           if (!forecast || !now) return;
@@ -272,26 +279,26 @@ describe("redis plan", () => {
   });
 
   it("on its way never leaves a slot without its owner, and never has fewer than three owners", () =>
-    holds((members, seen) => {
-      let now = seen;
-      for (const step of wanted(members, seen)) {
+    holds((members, observed) => {
+      let now = observed;
+      for (const step of wanted(members, observed)) {
         const before = isCovered(now);
         now = after(now, step, members);
         if (before) ok(isCovered(now), `${lines([step])[0]}`);
-        if (before) ok(ups(now).filter(([, { slots }]) => slots !== "").length >= 3);
+        if (before) ok(runningMembers(now).filter(([, { slots }]) => slots !== "").length >= 3);
       }
     }));
 
   it("lets nobody leave who owns slots, or is followed by who stays", () =>
-    holds((members, seen) => {
-      let now = seen;
-      for (const step of wanted(members, seen)) {
+    holds((members, observed) => {
+      let now = observed;
+      for (const step of wanted(members, observed)) {
         if (step.do === "leave")
           for (const name of step.on) {
-            const self = ups(now).find(([each]) => each === name)![1];
+            const self = runningMembers(now).find(([each]) => each === name)![1];
             deepEqual(self.slots, "", name);
             ok(
-              !ups(now).some(([other, view]) => members.includes(other) && view.of === self.id),
+              !runningMembers(now).some(([other, view]) => members.includes(other) && view.of === self.id),
               `${name} is followed`,
             );
           }
@@ -300,23 +307,23 @@ describe("redis plan", () => {
     }));
 
   it("acts on one member at a time where a second failure would cost a shard", () =>
-    holds((members, seen) => {
-      const alone: Do[] = ["promote", "move", "leave", "restart"];
-      for (const step of wanted(members, seen)) {
+    holds((members, observed) => {
+      const alone: Action[] = ["promote", "move", "leave", "restart"];
+      for (const step of wanted(members, observed)) {
         if (alone.includes(step.do)) deepEqual(step.on.length, 1, lines([step])[0]);
         if (step.do === "join") deepEqual(new Set(step.on.map(shardOf)).size, step.on.length, "two of a shard");
       }
     }));
 
   it("restarts a primary only once another of its shard has taken over, and no member that needs none", () =>
-    holds((members, seen) => {
-      let now = seen;
-      for (const step of wanted(members, seen)) {
+    holds((members, observed) => {
+      let now = observed;
+      for (const step of wanted(members, observed)) {
         if (step.do === "restart")
           for (const name of step.on) {
-            const self = ups(now).find(([each]) => each === name)![1];
+            const self = runningMembers(now).find(([each]) => each === name)![1];
             ok(!self.current);
-            const shard = ups(now).filter(([other]) => shardOf(other) === shardOf(name));
+            const shard = runningMembers(now).filter(([other]) => shardOf(other) === shardOf(name));
             ok(self.slots === "" || shard.length === 1, `${name} is primary`);
           }
         now = after(now, step, members);
@@ -325,8 +332,8 @@ describe("redis plan", () => {
 });
 
 describe("redis plan, of a cluster that is to be stopped", () => {
-  const stop = (members: string[], seen: Seen) => plan({ members, state: "stopped" }, seen);
-  const isHeld = (each: Sight) => each.is === "down" && each.held !== undefined;
+  const stop = (members: string[], observed: Seen) => plan({ members, state: "stopped" }, observed);
+  const isHeld = (each: Status) => each.is === "down" && each.held !== undefined;
   const whole = fc
     .record({
       shards: fc.integer({ min: 3, max: 6 }),
@@ -337,22 +344,25 @@ describe("redis plan, of a cluster that is to be stopped", () => {
       members: named(shards, replicas),
       seen: running(shards, replicas, (shard) => dealt[shard]!),
     }));
-  const middles = (steps: Step<Do>[], members: string[], seen: Seen): Seen[] =>
+  const middles = (steps: Step<Action>[], members: string[], observed: Seen): Seen[] =>
     steps.flatMap((step, index) => {
-      const before = steps.slice(0, index).reduce((now, each) => after(now, each, members), seen);
+      const before = steps.slice(0, index).reduce((now, each) => after(now, each, members), observed);
       return [before, ...during(before, step, members), after(before, step, members)];
     });
-  const all = (steps: Step<Do>[], members: string[], seen: Seen) =>
-    steps.filter(({ on }) => on.length > 0).reduce((now, step) => after(now, step, members), seen);
+  const all = (steps: Step<Action>[], members: string[], observed: Seen) =>
+    steps.filter(({ on }) => on.length > 0).reduce((now, step) => after(now, step, members), observed);
   const pick = (from: Seen[], at: number, otherwise: Seen) => from[at % Math.max(1, from.length)] ?? otherwise;
 
   it("stops no primary that somebody follows, starts no replica before all that were primaries serve, and ends as it was", () =>
     fc.assert(
-      fc.property(whole, ({ members, seen }) => {
-        let now = seen;
-        for (const step of stop(members, seen)) {
+      fc.property(whole, ({ members, seen: observed }) => {
+        let now = observed;
+        for (const step of stop(members, observed)) {
           for (const name of step.on)
-            ok(!ups(now).some(([, { of }]) => of === (now[name] as { id: string }).id), `${name} is followed`);
+            ok(
+              !runningMembers(now).some(([, { of }]) => of === (now[name] as { id: string }).id),
+              `${name} is followed`,
+            );
           now = after(now, step, members);
         }
         ok(members.every((name) => isHeld(now[name]!)));
@@ -362,15 +372,15 @@ describe("redis plan, of a cluster that is to be stopped", () => {
             ok(isCovered(now));
           now = after(now, step, members);
         }
-        deepEqual(now, seen);
+        deepEqual(now, observed);
       }),
       { numRuns: 70 },
     ));
 
   it("cut anywhere, and cut again, is gone on from, or taken back; so is the start after it", () =>
     fc.assert(
-      fc.property(whole, fc.nat(), fc.nat(), ({ members, seen }, first, second) => {
-        const cut = pick(middles(stop(members, seen), members, seen), first, seen);
+      fc.property(whole, fc.nat(), fc.nat(), ({ members, seen: observed }, first, second) => {
+        const cut = pick(middles(stop(members, observed), members, observed), first, observed);
         const again = pick(middles(stop(members, cut), members, cut), second, cut);
         for (const halfway of [cut, again]) isWell(members, done(members, done(members, halfway)));
         const stopped = all(stop(members, again), members, again);
@@ -399,23 +409,24 @@ describe("redis plan, while the major version is to be another", () => {
     })
     .map(({ shards, replicas, heads, done, away }) => {
       const members = named(shards, replicas);
-      let seen = running(shards, replicas, (shard) => heads[shard]!);
+      let observed = running(shards, replicas, (shard) => heads[shard]!);
       const has = (which: number, index: number) => (which & (1 << index)) !== 0;
-      for (const [name, view] of ups(seen))
+      for (const [name, view] of runningMembers(observed))
         Object.assign(
           view,
           has(done, members.indexOf(name)) ? { version: wanted, writtenBy: wanted } : { version: was, writtenBy: was },
         );
       // On its new disk, without packages yet.
       const rebuilt = members.filter(
-        (name, index) => has(away, index) && !has(done, index) && (seen[name] as { role: string }).role === "replica",
+        (name, index) =>
+          has(away, index) && !has(done, index) && (observed[name] as { role: string }).role === "replica",
       );
-      seen = outage(seen, rebuilt);
+      observed = outage(observed, rebuilt);
       for (const name of rebuilt)
-        Object.assign(seen[name]!, { version: undefined, installed: false, mounted: false, configured: false });
+        Object.assign(observed[name]!, { version: undefined, installed: false, mounted: false, configured: false });
       return {
         members,
-        seen,
+        seen: observed,
         rebuild: Object.fromEntries(
           members
             .filter((name, index) => !has(done, index) && !rebuilt.includes(name))
@@ -424,20 +435,23 @@ describe("redis plan, while the major version is to be another", () => {
       };
     });
   /** Who follows a primary of a later version than its own. */
-  const fed = (seen: Seen): string[] =>
-    ups(seen)
+  const fed = (observed: Seen): string[] =>
+    runningMembers(observed)
       .filter(([, self]) =>
-        ups(seen).some(([, other]) => other.id === self.of && other.version === wanted && self.version === was),
+        runningMembers(observed).some(
+          ([, other]) => other.id === self.of && other.version === wanted && self.version === was,
+        ),
       )
       .map(([name]) => name);
 
   it("cut after any step and planned again, all get it once, and nobody is given anything by a primary of a later version but in the moment before its own server is made anew", () =>
     fc.assert(
-      fc.property(cases, fc.nat(), fc.nat(), ({ members, seen, rebuild }, ...cuts) => {
+      fc.property(cases, fc.nat(), fc.nat(), ({ members, seen: observed, rebuild }, ...cuts) => {
         const left = { ...rebuild };
-        let now = seen;
-        const plans = () => plan({ members, due: { resize: {}, rebuild: left }, version: wanted }, under(wanted, now));
-        const go = (all: Step<Do>[], until = all.length) =>
+        let now = observed;
+        const plans = () =>
+          plan({ members, pending: { resize: {}, rebuild: left }, version: wanted }, under(wanted, now));
+        const go = (all: Step<Action>[], until = all.length) =>
           all.slice(0, until).forEach((step, index) => {
             if (step.on.length === 0) return;
             const before = fed(now);
@@ -448,11 +462,13 @@ describe("redis plan, while the major version is to be another", () => {
                   `${name} has ${was} on its disk`,
                 );
             if (step.do === "rebuild") {
-              if (step.what !== "idle") {
+              if (step.argument !== "idle") {
                 const [name = ""] = step.on;
                 ok(
                   step.on.length === 1 &&
-                    ups(now).every(([other, view]) => other === name || view.of !== (now[name] as { id: string }).id),
+                    runningMembers(now).every(
+                      ([other, view]) => other === name || view.of !== (now[name] as { id: string }).id,
+                    ),
                   `${name} has replicas`,
                 );
               }
@@ -480,7 +496,8 @@ describe("redis plan, while the major version is to be another", () => {
         for (let round = 0; round < 3; round++) go(plans());
         isWell(members, now);
         deepEqual([left, lines(plans())], [{}, []]);
-        for (const [name, view] of ups(now)) deepEqual([view.version, view.writtenBy], [wanted, wanted], name);
+        for (const [name, view] of runningMembers(now))
+          deepEqual([view.version, view.writtenBy], [wanted, wanted], name);
       }),
       { numRuns: scaled(150) },
     ));

@@ -1,5 +1,5 @@
 import { deepEqual, match } from "node:assert/strict";
-import type { Redis } from "../../../../provider/datastores/redis/client";
+import type { Redis } from "../../../../provider/datastores/redis/cluster/client";
 import { report } from "../../../../provider/datastores/redis/report";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
@@ -36,10 +36,10 @@ async function told({
 }: Answers) {
   const guest: Guest = {
     name: "db-1-2",
-    say: () => undefined,
+    log: () => undefined,
     run: () => Promise.reject(new Error("a report changes nothing")),
     write: () => Promise.reject(new Error("a report changes nothing")),
-    look: async (command) => {
+    probe: async (command) => {
       if (command.includes("-p ActiveState -p Job")) return `ActiveState=${unit}\nJob=\n`;
       if (command.includes("echo held")) return held ? "held\n" : "";
       if (command.includes("dpkg-query")) return "5:7.0.15-1~deb12u5\n";
@@ -70,7 +70,7 @@ async function told({
   };
   const of = { ...cluster([], {}, async () => guest), authority: { certificate: "", key: "of the authority" } };
   return report(
-    { ...of, want: { ...of.want, state: wanted, options: { vendor: "redis", configuration: {} } } } as Redis,
+    { ...of, spec: { ...of.spec, state: wanted, options: { vendor: "redis", configuration: {} } } } as Redis,
     member("db-1-2"),
   );
 }

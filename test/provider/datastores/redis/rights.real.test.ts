@@ -1,5 +1,5 @@
 import { deepEqual, ok } from "node:assert/strict";
-import { clientOf } from "../../../../provider/datastores/redis/configuration";
+import { clientOf } from "../../../../provider/datastores/redis/settings/configuration";
 import { type Options } from "../../../../provider/datastores/redis/options";
 import { canHaveLab, Lab, type Build } from "./lab";
 

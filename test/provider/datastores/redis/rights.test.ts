@@ -1,8 +1,8 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { outdated } from "../../../../provider/datastores/redis/change";
-import { clientLine, isClientLine, sha256 } from "../../../../provider/datastores/redis/configuration";
+import { withPendingChange } from "../../../../provider/datastores/redis/change";
+import { clientLine, isClientLine, sha256 } from "../../../../provider/datastores/redis/settings/configuration";
 import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
-import type { Sight } from "../../../../provider/datastores/redis/sight";
+import type { Status } from "../../../../provider/datastores/redis/status";
 import { failures } from "../../../../provider/document/inputs";
 
 type Commands = Options["clientCommands"];
@@ -32,27 +32,31 @@ describe("what clients of a Redis cluster may do", () => {
   });
 
   it("changes as the preview says, beside passwords, and nothing restarts", () => {
-    const sight = {
+    const status = {
       is: "up",
       installed: true,
       configured: true,
       secured: true,
       current: true,
       version: "7.0",
-    } as unknown as Sight;
+    } as unknown as Status;
     const change = (was: Commands, wanted: Commands, passwords?: string) =>
-      outdated(sight, { members: false, options: { was: optionsWith(was), wanted: optionsWith(wanted) }, passwords });
+      withPendingChange(status, {
+        members: false,
+        options: { was: optionsWith(was), wanted: optionsWith(wanted) },
+        passwords,
+      });
     deepEqual(change(undefined, { allow: ["flushdb"], refuse: ["KEYS"] }), {
-      ...sight,
+      ...status,
       secured: false,
       passwords: "commands of clients: +flushdb -keys",
     });
     deepEqual(change({ refuse: ["keys"] }, undefined, "new password"), {
-      ...sight,
+      ...status,
       secured: false,
       passwords: "new password, commands of clients: the usual ones",
     });
-    deepEqual(change({ refuse: ["keys"] }, { refuse: ["keys"] }), sight);
+    deepEqual(change({ refuse: ["keys"] }, { refuse: ["keys"] }), status);
   });
 
   it("is refused where it would harm the cluster, or is no command", () => {

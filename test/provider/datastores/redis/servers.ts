@@ -1,8 +1,14 @@
-import type { Answer, Command, Redis } from "../../../../provider/datastores/redis/client";
-import { header, optionsText, sha256, users, withoutClient } from "../../../../provider/datastores/redis/configuration";
-import { firstRewrite } from "../../../../provider/datastores/redis/disk";
-import type { OnItsWay } from "../../../../provider/datastores/redis/nodes";
-import { shardOf } from "../../../../provider/datastores/redis/sight";
+import type { Answer, Command, Redis } from "../../../../provider/datastores/redis/cluster/client";
+import {
+  header,
+  optionsText,
+  sha256,
+  users,
+  withoutClient,
+} from "../../../../provider/datastores/redis/settings/configuration";
+import { firstRewrite } from "../../../../provider/datastores/redis/persistence/disk";
+import type { OnItsWay } from "../../../../provider/datastores/redis/cluster/nodes";
+import { shardOf } from "../../../../provider/datastores/redis/status";
 import {
   count,
   evenly,
@@ -11,7 +17,7 @@ import {
   without,
   written,
   type Slots,
-} from "../../../../provider/datastores/redis/slots";
+} from "../../../../provider/datastores/redis/slots/slots";
 import { CommandFailed } from "../../../../provider/errors";
 import { letStart } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
@@ -139,8 +145,8 @@ export function guests(
     alone = [] as string[],
     leaving = [] as string[],
     strangers = [] as string[],
-    vendor = "redis" as Redis["want"]["options"]["vendor"],
-    persistence = "every-second" as Redis["want"]["options"]["persistence"],
+    vendor = "redis" as Redis["spec"]["options"]["vendor"],
+    persistence = "every-second" as Redis["spec"]["options"]["persistence"],
     authority = { certificate: "", key: "of the authority" } as Redis["authority"],
   } = {},
 ) {
@@ -602,8 +608,8 @@ export function guests(
 
   const guest = (self: Server): Guest => ({
     name: self.name,
-    say: () => undefined,
-    look: async (command, stdin = "") => {
+    log: () => undefined,
+    probe: async (command, stdin = "") => {
       if (command.startsWith("python3 -c")) return told(self, command, stdin, false);
       if (command.includes("echo held")) return self.mark.held ? "held\n" : "";
       if (command.includes("blkid"))
@@ -626,7 +632,7 @@ export function guests(
       if (command.startsWith("dpkg-query")) return `5:${self.version}.15-1~deb12u5\n`;
       if (command.includes("dpkg-query")) {
         const [client, others] = [/^user default .*\n/m.exec(self.file)![0], withoutClient(self.file)];
-        return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === withoutClient(file) ? sha256(withoutClient(optionsText(redis.want, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${header(redis.want.options)}`;
+        return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === withoutClient(file) ? sha256(withoutClient(optionsText(redis.spec, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${header(redis.spec.options)}`;
       }
       if (command === "cat /etc/datastores/redis/server.conf") return self.file;
       const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+) 2>\/dev\/null \|\| true$/.exec(command) ?? [];
@@ -704,7 +710,7 @@ export function guests(
     passwords,
     authority,
     leaving: leaving.map(memberOf),
-    want: { ...of.want, members: members.map(memberOf), options: { vendor, persistence, configuration: {} } },
+    spec: { ...of.spec, members: members.map(memberOf), options: { vendor, persistence, configuration: {} } },
   };
   /** Who owns which slots, as one of them says. */
   const owners = (name: string): Record<string, string> =>

@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { optionsFile, optionsText } from "../../../../provider/datastores/redis/configuration";
-import { steps } from "../../../../provider/datastores/redis/steps";
+import { optionsFile, optionsText } from "../../../../provider/datastores/redis/settings/configuration";
+import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
@@ -13,15 +13,15 @@ const policy = "maxmemory-policy";
 /** Guests whose servers are to get another setting, of which `db-2-2` is looked at. */
 async function wanting(value: string) {
   const all = guests(six, { authority: await newAuthority("db") });
-  const { want, passwords, authority } = all.redis;
-  const cluster = { ...all.redis, want: { ...want, options: { ...want.options, configuration: { [policy]: value } } } };
+  const { spec, passwords, authority } = all.redis;
+  const cluster = { ...all.redis, spec: { ...spec, options: { ...spec.options, configuration: { [policy]: value } } } };
   const self = all.memberOf("db-2-2");
   return {
     ...all,
     cluster,
     self,
     server: all.servers["db-2-2"]!,
-    text: optionsText(cluster.want, self, passwords, authority),
+    text: optionsText(cluster.spec, self, passwords, authority),
   };
 }
 
@@ -34,7 +34,7 @@ describe("a setting that a redis server takes while it runs", () => {
   it("is told it, and its options file says so", () =>
     fast(async () => {
       const { cluster, self, server, text, ran } = await wanting("allkeys-lru");
-      await steps.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
+      await handlers.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
       deepEqual([server.settings[policy], server.file, restarts(ran)], ["allkeys-lru", text, []]);
     }));
 
@@ -45,11 +45,11 @@ describe("a setting that a redis server takes while it runs", () => {
       const guest = await cluster.guest("db-2-2");
       const judging: Guest = {
         ...guest,
-        look: (command, stdin) =>
-          command.startsWith("runuser ") ? Promise.resolve(refusal) : guest.look(command, stdin),
+        probe: (command, stdin) =>
+          command.startsWith("runuser ") ? Promise.resolve(refusal) : guest.probe(command, stdin),
       };
       await rejects(
-        steps.configure({ ...cluster, guest: () => Promise.resolve(judging) }, self, {
+        handlers.configure({ ...cluster, guest: () => Promise.resolve(judging) }, self, {
           do: "configure",
           on: ["db-2-2"],
         }),
@@ -72,7 +72,7 @@ describe("a setting that a redis server takes while it runs", () => {
           return guest.write(path, content, file);
         },
       };
-      await steps.configure({ ...cluster, guest: async () => crashing }, self, { do: "configure", on: ["db-2-2"] });
+      await handlers.configure({ ...cluster, guest: async () => crashing }, self, { do: "configure", on: ["db-2-2"] });
       deepEqual([server.settings[policy], server.file, server.invocations], ["allkeys-lru", text, 1]);
       equal(ran.filter((line) => line.includes(`CONFIG SET ${policy}`)).length, 2);
     }));
@@ -82,10 +82,10 @@ describe("a setting that a redis server takes while it runs", () => {
       for (const answers of [0, 1, 2]) {
         const { cluster, self, server, text, ran } = await wanting("allkeys-lru");
         server.answers = 0;
-        await steps.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
+        await handlers.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
         equal(server.file, text);
         server.answers = answers;
-        await steps.restart(cluster, self, { do: "restart", on: ["db-2-2"], what: "silent" });
+        await handlers.restart(cluster, self, { do: "restart", on: ["db-2-2"], argument: "silent" });
         deepEqual(
           [server.settings[policy], restarts(ran)],
           ["allkeys-lru", ["db-2-2 systemctl stop", "db-2-2 systemctl start"]],
@@ -97,7 +97,7 @@ describe("a setting that a redis server takes while it runs", () => {
   it("spares the restart of one that was silent, answers, and takes it", () =>
     fast(async () => {
       const { cluster, self, server, ran } = await wanting("allkeys-lru");
-      await steps.restart(cluster, self, { do: "restart", on: ["db-2-2"], what: "silent" });
+      await handlers.restart(cluster, self, { do: "restart", on: ["db-2-2"], argument: "silent" });
       ok(server.settings[policy] === "allkeys-lru");
       deepEqual(restarts(ran), []);
     }));

@@ -13,7 +13,7 @@ import {
   written,
   type Move,
   type Slots,
-} from "../../../../provider/datastores/redis/slots";
+} from "../../../../provider/datastores/redis/slots/slots";
 
 /** Any set of slots, as few or many ranges. */
 const any = fc

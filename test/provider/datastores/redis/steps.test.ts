@@ -1,7 +1,7 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Do } from "../../../../provider/datastores/redis/plan";
-import { steps } from "../../../../provider/datastores/redis/steps";
+import type { Action } from "../../../../provider/datastores/redis/plan";
+import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests, idOf } from "./servers";
@@ -13,9 +13,9 @@ describe("redis steps", () => {
   const six = named(3, 1);
   type Guests = ReturnType<typeof guests>;
   /** One step on these at the same time, as the loop does it. */
-  const done = async (what: Do, { redis, memberOf }: Guests, ...on: string[]): Promise<void> => {
+  const done = async (what: Action, { redis, memberOf }: Guests, ...on: string[]): Promise<void> => {
     const step = { do: what, on };
-    await Promise.all(on.map((name) => steps[what](redis, memberOf(name), step)));
+    await Promise.all(on.map((name) => handlers[what](redis, memberOf(name), step)));
   };
   /** What was run of this, in order. */
   const those = ({ ran }: Guests, what: string): string[] => ran.filter((line) => line.includes(what));
@@ -161,14 +161,14 @@ describe("redis steps", () => {
         const { guest } = all.redis;
         all.redis.guest = async (name) => {
           const real = await guest(name);
-          const look = async (command: string, stdin?: string) => {
+          const probe = async (command: string, stdin?: string) => {
             if (command.startsWith("du -sm ")) {
               old!.view.get(old!.id)!.of = primary!.id;
               primary!.answers = 0;
             }
-            return real.look(command, stdin);
+            return real.probe(command, stdin);
           };
-          return { ...real, look };
+          return { ...real, probe };
         };
         await rejects(done("join", all, "db-2-1"), {
           name: "Refused",
@@ -466,10 +466,10 @@ describe("redis steps", () => {
           const sectors = () => (name === "db-2-1" ? Math.floor(Date.now() / 1000) * 2048 : 0);
           return {
             ...real,
-            look: async (command, stdin) =>
+            probe: async (command, stdin) =>
               command.startsWith('cat "/sys/dev/block/')
                 ? `0 0 0 0 0 0 ${sectors()} 0 0 0 0\n`
-                : real.look(command, stdin),
+                : real.probe(command, stdin),
           };
         };
         await rejects(done("restart", all, "db-2-2"), {
@@ -560,8 +560,8 @@ describe("redis steps", () => {
         const all = guests(six);
         all.servers["db-3-2"]!.answers = 0;
         all.servers["db-3-1"]!.down = Date.now();
-        const step = { do: "restart" as const, on: ["db-3-2"], what: "silent" };
-        await rejects(steps.restart(all.redis, all.memberOf("db-3-2"), step), {
+        const step = { do: "restart" as const, on: ["db-3-2"], argument: "silent" };
+        await rejects(handlers.restart(all.redis, all.memberOf("db-3-2"), step), {
           name: "Refused",
           message: /Seen: db-3-1 does not, and db-3-2 may have to take over from it/,
         });
@@ -572,8 +572,8 @@ describe("redis steps", () => {
       fast(async () => {
         const all = guests(six);
         for (const name of ["db-3-1", "db-3-2"]) all.servers[name]!.answers = 0;
-        const step = { do: "restart" as const, on: ["db-3-2"], what: "silent" };
-        const running = steps.restart(all.redis, all.memberOf("db-3-2"), step);
+        const step = { do: "restart" as const, on: ["db-3-2"], argument: "silent" };
+        const running = handlers.restart(all.redis, all.memberOf("db-3-2"), step);
         await endsOnlyAfter(running, () => {
           all.servers["db-3-1"]!.answers = Infinity;
         });
@@ -673,10 +673,10 @@ describe("redis steps", () => {
         const all = guests(six);
         const { "db-2-1": primary, "db-2-2": follower } = all.servers;
         primary!.answers = 0;
-        const running = steps.restart(all.redis, all.memberOf("db-2-1"), {
+        const running = handlers.restart(all.redis, all.memberOf("db-2-1"), {
           do: "restart",
           on: ["db-2-1"],
-          what: "silent",
+          argument: "silent",
         });
         while (all.ran.length < 2) await sleep(10);
         follower!.syncs = Infinity;

@@ -7,10 +7,10 @@ const folder = join(__dirname, "../../../../provider/datastores/redis");
 describe("who may stop and who may take over in a redis cluster", () => {
   for (const command of ['["SHUTDOWN"', "systemctl stop", '"CLUSTER", "FAILOVER"'])
     it(`is decided in one place, which alone says ${command}`, () => {
-      const files = readdirSync(folder).filter((file) => file.endsWith(".ts"));
+      const files = readdirSync(folder, { recursive: true, encoding: "utf8" }).filter((file) => file.endsWith(".ts"));
       deepEqual(
         files.filter((file) => readFileSync(join(folder, file), "utf8").includes(command)),
-        ["succession.ts"],
+        ["failover/succession.ts"],
       );
     });
 });

@@ -1,27 +1,27 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import type { Redis } from "../../../../provider/datastores/redis/client";
-import { nobodys } from "../../../../provider/datastores/redis/nodes";
-import type { Do } from "../../../../provider/datastores/redis/plan";
+import type { Redis } from "../../../../provider/datastores/redis/cluster/client";
+import { nobodys } from "../../../../provider/datastores/redis/cluster/nodes";
+import type { Action } from "../../../../provider/datastores/redis/plan";
 import { report } from "../../../../provider/datastores/redis/report";
-import { written } from "../../../../provider/datastores/redis/slots";
-import { steps } from "../../../../provider/datastores/redis/steps";
+import { written } from "../../../../provider/datastores/redis/slots/slots";
+import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster } from "../../../support/cluster";
 import { canHaveLab, Lab, until, type Build } from "./lab";
 import { slow, variants } from "../../../support/depth";
 
 /** How the package runs a lab's servers: where it asks for more than these, it is told that all is well. */
-function cared(lab: Lab, persistence: Redis["want"]["options"]["persistence"] = "every-second"): Redis {
+function cared(lab: Lab, persistence: Redis["spec"]["options"]["persistence"] = "every-second"): Redis {
   const guestOf = (name: string): Guest => {
     const guest = lab.guest(name);
-    const look = async (command: string, stdin?: string): Promise<string> => {
+    const probe = async (command: string, stdin?: string): Promise<string> => {
       if (command.startsWith("systemctl show")) return "ActiveState=active\nResult=success\nJob=\n";
       if (command.includes("dpkg-query")) return "5:7.0.15-1~deb12u5\n";
       if (command.startsWith("cat ") || command.endsWith("|| echo held")) return "";
       if (command.startsWith("du -sm ")) return "100\n900\n";
       if (command.includes("blkid"))
         return `TYPE=xfs\nUUID=c0ffee\nmounted=yes\nfiles=2\nmarker={"project":"shop","stack":"test","cluster":"db","member":"${name}","hasHadData":true,"left":false}\n---\n`;
-      return guest.look(command, stdin);
+      return guest.probe(command, stdin);
     };
     const run = async (command: string, stdin?: string): Promise<string> => {
       if (command.startsWith("python3 ")) return guest.run(command, stdin);
@@ -30,13 +30,13 @@ function cared(lab: Lab, persistence: Redis["want"]["options"]["persistence"] = 
       if (command.includes("--no-block ")) await lab.start(name);
       return "";
     };
-    return { ...guest, look, run, write: async () => true };
+    return { ...guest, probe, run, write: async () => true };
   };
   const of = cluster([], {}, async (name) => guestOf(name));
   return {
     ...of,
     authority: lab.authority,
-    want: { ...of.want, members: lab.members, options: { vendor: "redis", persistence, configuration: {} } },
+    spec: { ...of.spec, members: lab.members, options: { vendor: "redis", persistence, configuration: {} } },
   };
 }
 
@@ -445,8 +445,8 @@ describe("a redis primary that crashes while a replica of a later version gets r
         const real = await guest(name);
         return {
           ...real,
-          look: async (command, stdin) =>
-            name === "db-1-3" && command.includes("dpkg-query") ? "5:8.0.2-3\n" : real.look(command, stdin),
+          probe: async (command, stdin) =>
+            name === "db-1-3" && command.includes("dpkg-query") ? "5:8.0.2-3\n" : real.probe(command, stdin),
         };
       };
       const promoted = perform(redis, "promote", "db-1-3").then(
@@ -470,10 +470,10 @@ describe("a redis primary that crashes while a replica of a later version gets r
   });
 });
 
-const perform = async (redis: Redis, act: Do, name: string): Promise<void> =>
-  steps[act](
+const perform = async (redis: Redis, act: Action, name: string): Promise<void> =>
+  handlers[act](
     redis,
-    redis.want.members.find((member) => member.name === name)!,
+    redis.spec.members.find((member) => member.name === name)!,
     { do: act, on: [name] },
   );
 

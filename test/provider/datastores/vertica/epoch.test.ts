@@ -21,10 +21,10 @@ describe("the refusal to start Vertica from its last good epoch", () => {
   });
 
   it("prints evidence that counts for that epoch and those members alone", () => {
-    const seen = { epoch: 31, logs: { "w-1": "", "w-2": "" } };
-    match(undecided(seen).message, new RegExp(`from: "w-1", evidence: "${evidenceOf(seen)}"`));
-    equal(evidenceOf({ epoch: 31, logs: { "w-2": "", "w-1": "" } }), evidenceOf(seen));
-    notEqual(evidenceOf({ ...seen, epoch: 30 }), evidenceOf(seen));
-    notEqual(evidenceOf({ ...seen, logs: { "w-1": "" } }), evidenceOf(seen));
+    const observed = { epoch: 31, logs: { "w-1": "", "w-2": "" } };
+    match(undecided(observed).message, new RegExp(`from: "w-1", evidence: "${evidenceOf(observed)}"`));
+    equal(evidenceOf({ epoch: 31, logs: { "w-2": "", "w-1": "" } }), evidenceOf(observed));
+    notEqual(evidenceOf({ ...observed, epoch: 30 }), evidenceOf(observed));
+    notEqual(evidenceOf({ ...observed, logs: { "w-1": "" } }), evidenceOf(observed));
   });
 });

@@ -11,8 +11,8 @@ const rows = names.map((name) => `nodes\t${member(name).address}\t${name}\tUP\tf
 function gateWith(code: number | null): Promise<void> {
   const guest = async (name: string) => ({
     name,
-    say: () => undefined,
-    look: (command: string) =>
+    log: () => undefined,
+    probe: (command: string) =>
       name === "db-3" ? Promise.reject(new CommandFailed(name, command, code, "no")) : Promise.resolve(rows),
   });
   return fast(() => gate(cluster(names, {}, guest as never) as never));

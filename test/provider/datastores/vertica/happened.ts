@@ -1,19 +1,19 @@
-import { model as previewModel } from "../../../../provider/datastores/vertica/memory";
+import { model as previewModel } from "../../../../provider/datastores/vertica/model";
 import { blank, copied, stop, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
 
 const { afterServerReplaced: underNew } = predictionsOf(previewModel);
 
-type Event = (seen: Seen, name: string, words: string[]) => unknown;
+type Event = (observed: Seen, name: string, words: string[]) => unknown;
 const has =
   (facts: object): Event =>
-  (seen, name) =>
-    Object.assign(seen[name]!, facts);
+  (observed, name) =>
+    Object.assign(observed[name]!, facts);
 const becomes =
-  (sight: (was: Seen[string]) => Seen[string]): Event =>
-  (seen, name) => {
-    stop(seen, name);
-    seen[name] = sight(seen[name]!);
+  (status: (was: Seen[string]) => Seen[string]): Event =>
+  (observed, name) => {
+    stop(observed, name);
+    observed[name] = status(observed[name]!);
   };
 
 const events: Record<string, Event> = {
@@ -30,27 +30,29 @@ const events: Record<string, Event> = {
   untuned: has({ tuned: false, settings: "MaxClientSessions" }),
   unsecured: has({ secured: false }),
   unfilled: has({ hasHadData: false }),
-  release: (seen, name, [release]) => Object.assign(seen[name]!, { release }),
-  ephemeral: (seen, name, ephemeral) => Object.assign(seen[name]!, { ephemeral }),
+  release: (observed, name, [release]) => Object.assign(observed[name]!, { release }),
+  ephemeral: (observed, name, ephemeral) => Object.assign(observed[name]!, { ephemeral }),
 };
 
 /** What is seen after something like `db-2=down`, or `all=release:24.4.0-0`. */
 export function happened(before: Seen, word: string): Seen {
-  const seen = copied(before);
+  const observed = copied(before);
   const [who = "", what = ""] = word.split("=");
   const [event = "", ...words] = what.split(":");
   const names =
-    who === "all" ? Object.keys(seen).filter((name) => (seen[name] as { installed?: boolean }).installed) : [who];
-  for (const name of names) events[event]!(seen, name, words);
-  return seen;
+    who === "all"
+      ? Object.keys(observed).filter((name) => (observed[name] as { installed?: boolean }).installed)
+      : [who];
+  for (const name of names) events[event]!(observed, name, words);
+  return observed;
 }
 
 /** What is seen once this K-safety is asked for. */
 export function asking(before: Seen, wanted: number): Seen {
-  const seen = copied(before);
-  for (const sight of Object.values(seen)) {
-    if (sight.is === "up") sight.kSafety &&= { ...sight.kSafety, wanted };
-    if (sight.catalog?.kSafety) sight.catalog = { ...sight.catalog, kSafety: { ...sight.catalog.kSafety, wanted } };
+  const observed = copied(before);
+  for (const status of Object.values(observed)) {
+    if (status.is === "up") status.kSafety &&= { ...status.kSafety, wanted };
+    if (status.catalog?.kSafety) status.catalog = { ...status.catalog, kSafety: { ...status.catalog.kSafety, wanted } };
   }
-  return seen;
+  return observed;
 }

@@ -1,21 +1,21 @@
-import { model as previewModel } from "../../../../provider/datastores/vertica/memory";
-import type { Do } from "../../../../provider/datastores/vertica/plan";
+import { model as previewModel } from "../../../../provider/datastores/vertica/model";
+import type { Action } from "../../../../provider/datastores/vertica/plan";
 import {
   answering,
   holdsData,
-  ups,
+  runningMembers,
   type Prepared,
-  type Sight,
-  type Up,
-} from "../../../../provider/datastores/vertica/sight";
+  type Status,
+  type RunningStatus,
+} from "../../../../provider/datastores/vertica/status";
 import type { Step } from "../../../../provider/planning/step";
 import { predictionsOf } from "../../../support/predictions";
 
 const { newServer: blank, assume: recall, afterServerReplaced: underNew } = predictionsOf(previewModel);
 
 /** What the catalog says. It lies on the volumes: no look shows it while all nodes are down. */
-type Catalog = Pick<Up, "nodes" | "ephemeral" | "kSafety" | "secured">;
-export type Seen = Record<string, Sight & { catalog?: Catalog }>;
+type Catalog = Pick<RunningStatus, "nodes" | "ephemeral" | "kSafety" | "secured">;
+export type Seen = Record<string, Status & { catalog?: Catalog }>;
 
 export const named = (count: number): string[] => Array.from({ length: count }, (_, index) => `db-${index + 1}`);
 export const safetyOf = (count: number): number => Math.min(2, Math.floor((count - 1) / 2));
@@ -23,151 +23,152 @@ export const safetyOf = (count: number): number => Math.min(2, Math.floor((count
 /** A cluster that lacks nothing. */
 export function running(names: string[]): Seen {
   const kSafety = { is: safetyOf(names.length), wanted: safetyOf(names.length) };
-  return Object.fromEntries(Object.entries(recall(names, {})).map(([name, sight]) => [name, { ...sight, kSafety }]));
+  return Object.fromEntries(Object.entries(recall(names, {})).map(([name, status]) => [name, { ...status, kSafety }]));
 }
 
 /** Each sight anew. What is in it is shared: whoever changes that gives a member another. */
-export const copied = (seen: Seen): Seen =>
-  Object.fromEntries(Object.entries(seen).map(([name, sight]) => [name, { ...sight }]));
+export const copied = (observed: Seen): Seen =>
+  Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, { ...status }]));
 
-const views = (seen: Seen): Up[] => ups(Object.entries(seen)).map(([, view]) => view);
-const hostsIn = (seen: Seen) => answering(Object.entries(seen));
+const views = (observed: Seen): RunningStatus[] => runningMembers(Object.entries(observed)).map(([, view]) => view);
+const hostsIn = (observed: Seen) => answering(Object.entries(observed));
 
-function catalogIn(seen: Seen, what: string): Up {
-  const [view] = views(seen);
+function catalogIn(observed: Seen, what: string): RunningStatus {
+  const [view] = views(observed);
   if (!view) throw new Error(`${what} waits in vain for the database`);
   return view;
 }
 
 /** Changes what all nodes that are up say. */
-function alter(seen: Seen, change: Partial<Up>): void {
-  for (const view of views(seen)) Object.assign(view, change);
+function alter(observed: Seen, change: Partial<RunningStatus>): void {
+  for (const view of views(observed)) Object.assign(view, change);
 }
 
-function expectAllUp(seen: Seen, what: string): Up {
-  const view = catalogIn(seen, what);
+function expectAllUp(observed: Seen, what: string): RunningStatus {
+  const view = catalogIn(observed, what);
   if (Object.values(view.nodes).some((state) => state !== "UP")) throw new Error(`${what} waits in vain for all nodes`);
   return view;
 }
 
-function hostOf(sight: Seen[string]): Prepared {
+function hostOf(status: Seen[string]): Prepared {
   const own = ["is", "data", "nodes", "ephemeral", "kSafety", "tuned", "secured", "current", "catalog", "settings"];
-  return Object.fromEntries(Object.entries(sight).filter(([key]) => !own.includes(key))) as unknown as Prepared;
+  return Object.fromEntries(Object.entries(status).filter(([key]) => !own.includes(key))) as unknown as Prepared;
 }
 
-export function stop(seen: Seen, name: string): void {
-  const self = seen[name]!;
+export function stop(observed: Seen, name: string): void {
+  const self = observed[name]!;
   if (self.is !== "up") return;
   const { nodes, ephemeral, kSafety, secured } = self;
-  seen[name] = { is: "down", data: true, ...hostOf(self), catalog: { nodes, ephemeral, kSafety, secured } };
-  if (views(seen).length > 0) alter(seen, { nodes: { ...nodes, [name]: "DOWN" } });
+  observed[name] = { is: "down", data: true, ...hostOf(self), catalog: { nodes, ephemeral, kSafety, secured } };
+  if (views(observed).length > 0) alter(observed, { nodes: { ...nodes, [name]: "DOWN" } });
 }
 
 /** Starts a node, into the database of this catalog. */
-function enter(seen: Seen, name: string, { nodes, ephemeral, kSafety, secured }: Catalog): void {
-  const { held: _, ...host } = hostOf(seen[name]!);
+function enter(observed: Seen, name: string, { nodes, ephemeral, kSafety, secured }: Catalog): void {
+  const { held: _, ...host } = hostOf(observed[name]!);
   if (!host.installed || !host.mounted || !host.enrolled) throw new Error(`${name} is not set up: it does not start`);
-  const releases = new Set([host, ...views(seen)].map(({ release }) => release).filter(Boolean));
+  const releases = new Set([host, ...views(observed)].map(({ release }) => release).filter(Boolean));
   if (releases.size > 1) throw new Error(`${name} has another release than the others`);
-  seen[name] = { is: "up", nodes, ephemeral, kSafety, secured, tuned: true, current: true, ...host };
-  alter(seen, { nodes: { ...nodes, [name]: "UP" } });
+  observed[name] = { is: "up", nodes, ephemeral, kSafety, secured, tuned: true, current: true, ...host };
+  alter(observed, { nodes: { ...nodes, [name]: "UP" } });
 }
 
-function startAll(seen: Seen, on: string[], wanted: string[]): void {
-  if (views(seen).length > 0) throw new Error("the database runs: it is not started");
-  const known = on.map((name) => seen[name]!.catalog).find(Boolean) ?? (running(wanted)[wanted[0]!] as Up);
+function startAll(observed: Seen, on: string[], wanted: string[]): void {
+  if (views(observed).length > 0) throw new Error("the database runs: it is not started");
+  const known =
+    on.map((name) => observed[name]!.catalog).find(Boolean) ?? (running(wanted)[wanted[0]!] as RunningStatus);
   const nodes = Object.fromEntries(Object.keys(known.nodes).map((name) => [name, "DOWN"]));
-  for (const name of on) enter(seen, name, views(seen)[0] ?? { ...known, nodes });
+  for (const name of on) enter(observed, name, views(observed)[0] ?? { ...known, nodes });
 }
 
-function stopInTurn(seen: Seen, name: string): void {
-  if (expectAllUp(seen, `a stop of ${name}`).kSafety?.is === 0) throw new Error(`${name} is critical`);
-  stop(seen, name);
+function stopInTurn(observed: Seen, name: string): void {
+  if (expectAllUp(observed, `a stop of ${name}`).kSafety?.is === 0) throw new Error(`${name} is critical`);
+  stop(observed, name);
 }
 
 /** Gives all hosts of the cluster one admintools.conf. */
 function distribute(
-  seen: Seen,
+  observed: Seen,
   change: (now: Required<Pick<Prepared, "hosts" | "listed">>) => Partial<Prepared>,
 ): void {
-  const all = hostsIn(seen).flatMap(([, sight]) => (sight.left ? [] : [sight]));
+  const all = hostsIn(observed).flatMap(([, status]) => (status.left ? [] : [status]));
   const { hosts = [], listed = [] } = all.find((each) => each.listed?.length) ?? all.find((each) => each.hosts) ?? {};
-  const kept = hosts.length === 0 ? Object.keys(seen).filter((name) => holdsData(seen[name]!)) : [];
+  const kept = hosts.length === 0 ? Object.keys(observed).filter((name) => holdsData(observed[name]!)) : [];
   const now = { hosts: [...hosts, ...kept], listed: [...listed, ...kept] };
   const next = { ...now, ...change(now) };
-  for (const name of new Set([...now.hosts, ...next.hosts])) Object.assign(seen[name]!, next);
+  for (const name of new Set([...now.hosts, ...next.hosts])) Object.assign(observed[name]!, next);
 }
 
 const without = (names: string[], name: string): string[] => names.filter((each) => each !== name);
 
-function leave(seen: Seen, name: string): void {
-  const { nodes, ephemeral, kSafety } = expectAllUp(seen, `the leave of ${name}`);
+function leave(observed: Seen, name: string): void {
+  const { nodes, ephemeral, kSafety } = expectAllUp(observed, `the leave of ${name}`);
   if (name in nodes && !ephemeral.includes(name)) throw new Error(`${name} still has rows`);
   const { [name]: _, ...others } = nodes;
   if (Object.keys(others).length < 2 * (kSafety?.is ?? 0) + 1) throw new Error("too few nodes would be left");
-  stop(seen, name);
-  alter(seen, { nodes: others, ephemeral: without(ephemeral, name) });
-  distribute(seen, ({ hosts, listed }) => ({ hosts: without(hosts, name), listed: without(listed, name) }));
-  Object.assign(seen[name]!, { hasHadData: true, left: true });
+  stop(observed, name);
+  alter(observed, { nodes: others, ephemeral: without(ephemeral, name) });
+  distribute(observed, ({ hosts, listed }) => ({ hosts: without(hosts, name), listed: without(listed, name) }));
+  Object.assign(observed[name]!, { hasHadData: true, left: true });
 }
 
-function bootstrap(seen: Seen, on: string[]): void {
-  if (hostsIn(seen).some(([, { hasHadData, left }]) => hasHadData && !left)) throw new Error("there is a database");
-  for (const [name, sight] of hostsIn(seen)) seen[name] = { is: "down", data: false, ...hostOf(sight) };
-  distribute(seen, () => ({ listed: on }));
-  startAll(seen, on, on);
-  alter(seen, { secured: false, hasHadData: true });
+function bootstrap(observed: Seen, on: string[]): void {
+  if (hostsIn(observed).some(([, { hasHadData, left }]) => hasHadData && !left)) throw new Error("there is a database");
+  for (const [name, status] of hostsIn(observed)) observed[name] = { is: "down", data: false, ...hostOf(status) };
+  distribute(observed, () => ({ listed: on }));
+  startAll(observed, on, on);
+  alter(observed, { secured: false, hasHadData: true });
 }
 
-function join(seen: Seen, name: string): void {
-  const view = catalogIn(seen, `the join of ${name}`);
+function join(observed: Seen, name: string): void {
+  const view = catalogIn(observed, `the join of ${name}`);
   if (!(name in view.nodes)) {
-    expectAllUp(seen, `the join of ${name}`);
-    if (holdsData(seen[name]!)) throw new Error(`${name} has the folders of another node`);
+    expectAllUp(observed, `the join of ${name}`);
+    if (holdsData(observed[name]!)) throw new Error(`${name} has the folders of another node`);
   }
-  distribute(seen, ({ listed }) => ({ listed: [...new Set([...listed, name])] }));
-  enter(seen, name, view);
+  distribute(observed, ({ listed }) => ({ listed: [...new Set([...listed, name])] }));
+  enter(observed, name, view);
   // Its volume has no notes yet.
-  Object.assign(seen[name]!, { secured: false });
+  Object.assign(observed[name]!, { secured: false });
 }
 
-function protect(seen: Seen): void {
-  const { kSafety, nodes } = expectAllUp(seen, "another K-safety");
+function protect(observed: Seen): void {
+  const { kSafety, nodes } = expectAllUp(observed, "another K-safety");
   if (Object.keys(nodes).length < 2 * kSafety!.wanted + 1) throw new Error("too few nodes for that K-safety");
-  alter(seen, { kSafety: { is: kSafety!.wanted, wanted: kSafety!.wanted } });
+  alter(observed, { kSafety: { is: kSafety!.wanted, wanted: kSafety!.wanted } });
 }
 
-function drain(seen: Seen, on: string[]): void {
-  const { nodes, ephemeral, kSafety } = expectAllUp(seen, "a drain");
+function drain(observed: Seen, on: string[]): void {
+  const { nodes, ephemeral, kSafety } = expectAllUp(observed, "a drain");
   const all = [...new Set([...ephemeral, ...on])];
   if (Object.keys(nodes).length - all.length < 2 * (kSafety?.is ?? 0) + 1)
     throw new Error("too few nodes would hold rows");
-  alter(seen, { ephemeral: all });
+  alter(observed, { ephemeral: all });
 }
 
-type Act = (seen: Seen, on: string[], step: Step, wanted: string[]) => void;
+type Act = (observed: Seen, on: string[], step: Step, wanted: string[]) => void;
 const each =
-  (act: (seen: Seen, name: string, step: Step) => unknown): Act =>
-  (seen, on, step) =>
-    on.forEach((name) => act(seen, name, step));
-const set = (facts: Partial<Prepared>): Act => each((seen, name) => Object.assign(seen[name]!, facts));
+  (act: (observed: Seen, name: string, step: Step) => unknown): Act =>
+  (observed, on, step) =>
+    on.forEach((name) => act(observed, name, step));
+const set = (facts: Partial<Prepared>): Act => each((observed, name) => Object.assign(observed[name]!, facts));
 
-const restart = each((seen, name, { what }) => {
+const restart = each((observed, name, { argument: what }) => {
   if (what === "idle") return;
-  stopInTurn(seen, name);
-  enter(seen, name, catalogIn(seen, "a start"));
+  stopInTurn(observed, name);
+  enter(observed, name, catalogIn(observed, "a start"));
 });
 
-const start: Act = (seen, on, step, wanted) => {
-  if (step.what === "all" || step.do === "recover") return startAll(seen, on, wanted);
-  for (const name of on) enter(seen, name, catalogIn(seen, `a start of ${name}`));
+const start: Act = (observed, on, step, wanted) => {
+  if (step.argument === "all" || step.do === "recover") return startAll(observed, on, wanted);
+  for (const name of on) enter(observed, name, catalogIn(observed, `a start of ${name}`));
 };
 
-const acts: Record<Do, Act> = {
-  wait: each((seen, name) => delete (seen[name] as Prepared).busy),
+const acts: Record<Action, Act> = {
+  wait: each((observed, name) => delete (observed[name] as Prepared).busy),
   fetch: () => undefined,
-  install: each((seen, name, { words: release }) => {
-    const self = seen[name] as Sight & Prepared;
+  install: each((observed, name, { note: release }) => {
+    const self = observed[name] as Status & Prepared;
     if (release !== undefined && release !== self.release) {
       if (self.is === "up") throw new Error(`${name} runs: it gets no other release`);
       delete self.enrolled;
@@ -176,44 +177,44 @@ const acts: Record<Do, Act> = {
   }),
   mount: set({ mounted: true }),
   configure: set({ configured: true }),
-  clean: each((seen, name) => {
-    if (name in (views(seen)[0]?.nodes ?? {})) throw new Error(`${name} is a node: nothing is set aside`);
-    const { hosts: _hosts, listed: _listed, ...host } = hostOf(seen[name]!);
-    seen[name] = { is: "down", data: false, ...host, hasHadData: false, left: false };
+  clean: each((observed, name) => {
+    if (name in (views(observed)[0]?.nodes ?? {})) throw new Error(`${name} is a node: nothing is set aside`);
+    const { hosts: _hosts, listed: _listed, ...host } = hostOf(observed[name]!);
+    observed[name] = { is: "down", data: false, ...host, hasHadData: false, left: false };
   }),
-  enrol: (seen, on) => {
-    distribute(seen, ({ hosts }) => ({ hosts: [...new Set([...hosts, ...on])] }));
-    for (const name of (seen[on[0]!] as Prepared).hosts!) Object.assign(seen[name]!, { enrolled: true });
+  enrol: (observed, on) => {
+    distribute(observed, ({ hosts }) => ({ hosts: [...new Set([...hosts, ...on])] }));
+    for (const name of (observed[on[0]!] as Prepared).hosts!) Object.assign(observed[name]!, { enrolled: true });
   },
   bootstrap,
   start,
   recover: start,
-  tune: (seen) => alter(seen, { tuned: true }),
+  tune: (observed) => alter(observed, { tuned: true }),
   join: each(join),
-  rebalance: (seen, on) => {
-    alter(seen, { ephemeral: expectAllUp(seen, "a rebalance").ephemeral.filter((name) => !on.includes(name)) });
-    for (const name of on) Object.assign(seen[name]!, { hasHadData: true });
+  rebalance: (observed, on) => {
+    alter(observed, { ephemeral: expectAllUp(observed, "a rebalance").ephemeral.filter((name) => !on.includes(name)) });
+    for (const name of on) Object.assign(observed[name]!, { hasHadData: true });
   },
   protect,
-  secure: (seen) => alter(seen, { secured: true }),
+  secure: (observed) => alter(observed, { secured: true }),
   restart,
   resize: restart,
-  rebuild: each((seen, name, { what }) => {
-    if (what !== "idle") stopInTurn(seen, name);
-    seen[name] = { ...underNew(seen[name]!), catalog: seen[name]!.catalog };
+  rebuild: each((observed, name, { argument: what }) => {
+    if (what !== "idle") stopInTurn(observed, name);
+    observed[name] = { ...underNew(observed[name]!), catalog: observed[name]!.catalog };
   }),
   drain,
   leave: each(leave),
-  hold: (seen, on) => {
-    if (views(seen).length > 0) expectAllUp(seen, "a stop");
-    for (const name of Object.keys(seen)) stop(seen, name);
-    for (const name of on) Object.assign(seen[name]!, { held: true });
+  hold: (observed, on) => {
+    if (views(observed).length > 0) expectAllUp(observed, "a stop");
+    for (const name of Object.keys(observed)) stop(observed, name);
+    for (const name of on) Object.assign(observed[name]!, { held: true });
   },
-  verify: (seen, on) => {
-    const { nodes } = expectAllUp(seen, "a verification");
+  verify: (observed, on) => {
+    const { nodes } = expectAllUp(observed, "a verification");
     for (const name of on) {
       if (!(name in nodes)) throw new Error(`${name} has no node`);
-      delete (seen[name] as Prepared).held;
+      delete (observed[name] as Prepared).held;
     }
   },
 };
@@ -222,22 +223,22 @@ const acts: Record<Do, Act> = {
 const whole = ["enrol", "bootstrap", "recover", "rebalance", "drain"];
 
 /** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
-export function after(seen: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
-  const next = copied(seen);
-  const isWhole = whole.includes(step.do) || step.what === "all";
-  acts[step.do as Do](next, isWhole ? step.on : on, step, wanted);
+export function after(observed: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
+  const next = copied(observed);
+  const isWhole = whole.includes(step.do) || step.argument === "all";
+  acts[step.do as Action](next, isWhole ? step.on : on, step, wanted);
   return next;
 }
 
 /** What the guests may show when a step is cut in the middle. */
-export function during(seen: Seen, step: Step, wanted: string[]): Seen[] {
+export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
   const [first = ""] = step.on;
-  const middle = (act: (next: Seen) => unknown, from = seen) => {
+  const middle = (act: (next: Seen) => unknown, from = observed) => {
     const next = copied(from);
     act(next);
     return next;
   };
-  const done = after(seen, step, wanted);
+  const done = after(observed, step, wanted);
   const middles: Partial<Record<string, () => Seen[]>> = {
     bootstrap: () => [middle((next) => alter(next, { hasHadData: false }), done)],
     join: () => [middle((next) => stop(next, first), done)],

@@ -1,6 +1,6 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { vertica } from "../../../../provider/datastores/vertica";
-import { nextAfter } from "../../../../provider/datastores/vertica/hops";
+import { nextAfter } from "../../../../provider/datastores/vertica/upgradePaths";
 import { options } from "../../../../provider/datastores/vertica/options";
 import { lackOfRoom } from "../../../../provider/datastores/vertica/rules";
 import { answerOf, goldens } from "../../../support/plans";
@@ -9,9 +9,9 @@ import { blank, named, running, safetyOf, type Seen } from "./model";
 import { predictionsOf } from "../../../support/predictions";
 
 describe("vertica plan", () => {
-  goldens(`${__dirname}/plans`, vertica, ({ want = [], without = [], seen = [], then = [] }) => {
-    const members = named(Number(want[0]) + without.length).filter((name) => !without.includes(name));
-    const there = seen[0] === "nothing" ? {} : running(named(Number(seen[0])));
+  goldens(`${__dirname}/plans`, vertica, ({ want: spec = [], without = [], seen: observed = [], then = [] }) => {
+    const members = named(Number(spec[0]) + without.length).filter((name) => !without.includes(name));
+    const there = observed[0] === "nothing" ? {} : running(named(Number(observed[0])));
     const before: Seen = { ...Object.fromEntries(members.map((name) => [name, { ...blank }])), ...there };
     return { members, seen: then.reduce(happened, asking(before, safetyOf(members.length))) };
   });
@@ -23,14 +23,14 @@ describe("vertica: what a preview assumes", () => {
   const members = named(3);
   function previewed(change: object, passwords?: string): string[] {
     const [was, wanted] = [options.parse(least), options.parse({ ...least, ...change })];
-    const seen = Object.entries(predictionsOf(vertica.model).assume(members, {})).map(
-      ([name, sight]) =>
+    const observed = Object.entries(predictionsOf(vertica.model).assume(members, {})).map(
+      ([name, status]) =>
         [
           name,
-          vertica.options.withPendingChange(sight, { members: false, options: { was, wanted }, passwords }),
+          vertica.options.withPendingChange(status, { members: false, options: { was, wanted }, passwords }),
         ] as const,
     );
-    return answerOf(vertica, { members, version: wanted.version }, Object.fromEntries(seen));
+    return answerOf(vertica, { members, version: wanted.version }, Object.fromEntries(observed));
   }
 
   it("is that nothing is to do where nothing changes", () => deepEqual(previewed({}), []));

@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import execa from "execa";
-import { agentFiles } from "../../../../../provider/datastores/galera/agent";
+import { agentFiles } from "../../../../../provider/datastores/galera/recovery/agent";
 import type { Guest } from "../../../../../provider/guest/guest";
 
 /** The recovery agent's Python modules, exactly as a member gets them, in a temporary folder. */

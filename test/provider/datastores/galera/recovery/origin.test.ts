@@ -1,11 +1,11 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { dataOf } from "../../../../../provider/datastores/galera/data";
+import { dataOf } from "../../../../../provider/datastores/galera/recovery/data";
 import { plan } from "../../../../../provider/datastores/galera/plan";
-import { startOf } from "../../../../../provider/datastores/galera/origin";
-import { isKnown, tellsPosition, type Data, type Sight } from "../../../../../provider/datastores/galera/sight";
+import { startOf } from "../../../../../provider/datastores/galera/recovery/origin";
+import { isKnown, tellsPosition, type Data, type Status } from "../../../../../provider/datastores/galera/status";
 import { Refused } from "../../../../../provider/errors";
-import { prepared } from "../../../../../provider/member/memory";
+import { prepared } from "../../../../../provider/member/model";
 import { nil, uuid } from "../look";
 import { named } from "../model";
 import { modulesOfSuite } from "./modules";
@@ -30,7 +30,7 @@ const disks = fc.record({
 type Disk = typeof disks extends fc.Arbitrary<infer T> ? T : never;
 
 /** As `observe` sees it. */
-function sightOf({ files, found, marks }: Disk): Sight {
+function sightOf({ files, found, marks }: Disk): Status {
   const data = dataOf(files, marks.hasHadData);
   const isFound =
     tellsPosition(data) && data.seqno < 0 && isKnown(found.uuid) && (found.uuid === data.uuid || !isKnown(data.uuid));
@@ -79,16 +79,16 @@ describe("the member that Galera's recovery agent chooses", function () {
     );
     const counts = { chosen: 0, refused: 0, unfit: 0 };
     for (const [index, { opens, isFit }] of outcomes.entries()) {
-      const seen = byName(clusters[index]!, sightOf);
-      const context = JSON.stringify(seen);
+      const observed = byName(clusters[index]!, sightOf);
+      const context = JSON.stringify(observed);
       if (!isFit) {
         deepEqual(opens, [], context);
         counts.unfit += 1;
         continue;
       }
-      const start = orRefused(() => startOf(Object.entries(seen)));
+      const start = orRefused(() => startOf(Object.entries(observed)));
       deepEqual(opens, start ? [start.on] : [], context);
-      const [first] = orRefused(() => plan({ members: Object.keys(seen) }, seen)) ?? [];
+      const [first] = orRefused(() => plan({ members: Object.keys(observed) }, observed)) ?? [];
       equal(first && `${first.do} ${first.on.join()}`, start && `recover ${start.on}`, context);
       counts[start ? "chosen" : "refused"] += 1;
     }

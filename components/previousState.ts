@@ -1,0 +1,181 @@
+import { setTimeout as sleep } from "node:timers/promises";
+import * as pulumi from "@pulumi/pulumi";
+import type { Before } from "../provider";
+import { aliasesOf } from "./aliases";
+
+/** The fields of a resource in Pulumi's state that this module reads. */
+interface StoredResource {
+  type: string;
+  /** The id of a server or volume, or the document of a cluster. */
+  outputs: {
+    id?: string;
+    owner?: { cluster: string };
+    resource?: string;
+    /** The cluster's members, including the ones that have yet to leave. */
+    known?: { server: string; volume: string }[];
+    deletionProtection?: boolean;
+  };
+}
+type StackState = Record<string, StoredResource>;
+
+const clusterType = "pulumi-nodejs:dynamic/datastores:Cluster";
+const journalType = "pulumi-nodejs:dynamic/datastores:Journal";
+const attachmentType = "openstack:compute/volumeAttach:VolumeAttach";
+const serverType = "openstack:compute/instance:Instance";
+const volumeType = "openstack:blockstorage/volume:Volume";
+
+/**
+ * Returns the component's cluster as recorded in the stack's previous state, even if it had a different name. This lets
+ * an unsafe change be refused before any resource is modified.
+ */
+export async function readPreviousCluster(
+  component: pulumi.ComponentResource,
+  resource: string,
+  name: string,
+): Promise<Before> {
+  const run = pulumi.runtime.getStackResource() ?? component;
+  const names = declaredNamesByRun.get(run) ?? new Set();
+  declaredNamesByRun.set(run, names.add(resource).add(name));
+  const pendingState = previousStateByRun.get(run) ?? readState(component);
+  previousStateByRun.set(run, pendingState);
+  const state = await pendingState;
+  if (!state) return { resource, servers: {}, volumes: [] };
+  const urns = await Promise.all([component.urn, ...aliasesOf(component)].map(resolveInput));
+  const [urn, cluster] = findCluster(state, urns) ?? [];
+  const dropped = cluster ? undefined : await findRemovedProtectedCluster(state, typeChainOf(urns[0]!), names);
+  return {
+    resource,
+    ...(cluster && { cluster }),
+    ...(urn !== undefined &&
+      !urns.some((each) => isWithin(urn, each)) && {
+        elsewhere: urn.replace(`$${clusterType}::${nameInUrn(urn)}`, `::${componentNameOf(cluster!)}`),
+      }),
+    ...(dropped !== undefined && { dropped }),
+    ...findMachines(state, cluster),
+    ...findJournal(state, urns, name),
+  };
+}
+
+/** Returns the journal of the cluster `name`. Without one, returns the members whose volumes are attached. */
+function findJournal(state: StackState, components: string[], name: string): Pick<Before, "journal" | "attached"> {
+  const childrenOfType = (type: string) =>
+    Object.keys(state).filter((urn) => components.some((each) => typeChainOf(urn) === `${typeChainOf(each)}$${type}`));
+  const journal = childrenOfType(journalType).find((urn) => nameInUrn(urn) === name);
+  if (journal !== undefined) return { journal: state[journal]!.outputs };
+  const attached = childrenOfType(attachmentType).map(nameInUrn);
+  return attached.length > 0 ? { attached } : {};
+}
+
+/** Returns the cluster's servers and volumes that exist in the state. */
+function findMachines(state: StackState, cluster: StoredResource["outputs"] = {}): Pick<Before, "servers" | "volumes"> {
+  const ids = new Set(cluster.known?.flatMap(({ server, volume }) => [server, volume]));
+  const clusterResources = Object.entries(state).filter(
+    ([, { outputs }]) => outputs.id !== undefined && ids.has(outputs.id),
+  );
+  const ofType = (resourceType: string) => clusterResources.filter(([, { type }]) => type === resourceType);
+  return {
+    servers: Object.fromEntries(ofType(serverType).map(([urn, { outputs }]) => [outputs.id!, nameInUrn(urn)])),
+    volumes: ofType(volumeType).map(([, { outputs }]) => outputs.id!),
+  };
+}
+
+/**
+ * Finds the URN and outputs of a component's cluster. `urns` holds the component's current URN, then its aliases. A
+ * cluster inside the component is preferred. Otherwise a cluster of the same name elsewhere in the stack is returned,
+ * because it already uses the names of the servers and the key pair.
+ */
+function findCluster(state: StackState, urns: string[]): [string, StoredResource["outputs"]] | undefined {
+  const named = urns.flatMap((each) =>
+    clustersOfType(typeChainOf(urns[0]!), state).filter(([, outputs]) => componentNameOf(outputs) === nameInUrn(each)),
+  );
+  return named.find(([urn]) => urns.some((each) => isWithin(urn, each))) ?? named[0];
+}
+
+/** Returns the URN and outputs of each cluster in the state whose component has the given type. */
+const clustersOfType = (types: string, state: StackState): [string, StoredResource["outputs"]][] =>
+  Object.entries(state).flatMap(([urn, { outputs }]) =>
+    urn.includes(`${types.split("$").at(-1)!}$${clusterType}::`) ? [[urn, outputs]] : [],
+  );
+
+/** The cluster names and resource names that the program has declared so far, for each run. */
+const declaredNamesByRun = new WeakMap<pulumi.Resource, Set<string>>();
+
+/**
+ * Milliseconds to wait for the program to declare a cluster that exists in the state. The program may await other work
+ * between clusters.
+ */
+const declarationTimeoutMs = 10_000;
+
+/**
+ * Returns the name of a protected cluster that is in the state but no longer in the program, if any. Its deletion would
+ * be refused anyway, but only after a new cluster had been created.
+ */
+async function findRemovedProtectedCluster(
+  state: StackState,
+  types: string,
+  names: Set<string>,
+): Promise<string | undefined> {
+  const protectedClusters = clustersOfType(types, state).flatMap(([, { owner, deletionProtection }]) =>
+    owner && deletionProtection ? [owner.cluster] : [],
+  );
+  const startedAt = Date.now();
+  for (;;) {
+    const dropped = protectedClusters.find((name) => !names.has(name));
+    if (dropped === undefined || Date.now() - startedAt >= declarationTimeoutMs) return dropped;
+    await sleep(100);
+  }
+}
+
+/** Returns the name of the component that owns a cluster. */
+const componentNameOf = ({ resource, owner }: StoredResource["outputs"]): string | undefined =>
+  resource ?? owner?.cluster;
+
+/**
+ * Returns the type chain of a URN: the types of the resource and its parents. A URN does not include the parents'
+ * names. The stack's type is removed, because it appears only when a program is tested with mocks.
+ */
+const typeChainOf = (urn: string): string => urn.split("::").at(-2)!.replace("pulumi:pulumi:Stack$", "");
+const isWithin = (cluster: string, component: string): boolean =>
+  typeChainOf(cluster) === `${typeChainOf(component)}$${clusterType}`;
+const nameInUrn = (urn: string): string => urn.split("::").at(-1)!;
+
+/**
+ * The previous state, cached for each run. The clusters of a program share one read, but the next run in the same
+ * process may have a different state.
+ */
+const previousStateByRun = new WeakMap<pulumi.Resource, Promise<StackState | undefined>>();
+
+/**
+ * Reads the stack's previous state. Returns undefined if Pulumi does not provide it; the cluster resource then checks
+ * the change later in the run.
+ */
+async function readState(component: pulumi.ComponentResource): Promise<StackState | undefined> {
+  try {
+    const name = `${pulumi.getOrganization()}/${pulumi.getProject()}/${pulumi.getStack()}`;
+    if (!(await hasStoredState(name, component))) return undefined;
+    const { outputs } = (await pulumi.runtime.invoke("pulumi:pulumi:readStackResourceOutputs", {
+      stackName: name,
+    })) as { outputs?: StackState };
+    return outputs;
+  } catch (error) {
+    await pulumi.log.debug(`cannot read the stack's previous state: ${String(error)}`);
+    return undefined;
+  }
+}
+
+/**
+ * Checks whether the stack certainly has a stored state, because the engine crashes when asked for the resources of a
+ * stack that never had any. An update saves each resource once it is registered, unless `PULUMI_SKIP_CHECKPOINTS` is
+ * set. A preview saves nothing, so it relies on the fact that a stack with outputs has had resources.
+ */
+async function hasStoredState(name: string, component: pulumi.ComponentResource): Promise<boolean> {
+  if (!pulumi.runtime.isDryRun() && !process.env.PULUMI_SKIP_CHECKPOINTS)
+    return (await resolveInput(component.urn)) !== "";
+  const { outputs = {} } = (await pulumi.runtime.invoke("pulumi:pulumi:readStackOutputs", { name })) as {
+    outputs?: object;
+  };
+  return Object.keys(outputs).length > 0;
+}
+
+const resolveInput = (input: pulumi.Input<string>): Promise<string> =>
+  (pulumi.output(input) as unknown as { promise(): Promise<string> }).promise();

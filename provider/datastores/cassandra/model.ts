@@ -1,0 +1,68 @@
+import { defaultModel, fieldsOf, lastingOf, prepared, type Model } from "../../member/model";
+import { ownCopies } from "./seeds";
+import { serves, type Status, type Statuses, type RunningStatus } from "./status";
+
+/** The preview model of Cassandra's members. */
+export const model: Model<Status> = {
+  ...defaultModel,
+  healthy: (name, members, last) => ({
+    ...well(members, name),
+    ...(last && "installed" in last && lastingOf(last, ["surplus", "files"])),
+  }),
+  afterServerReplaced: (status) => ({
+    ...defaultModel.afterServerReplaced(status),
+    ...("installed" in status && fieldsOf(status, ["surplus", "files"])),
+  }),
+  isServing: serves,
+  volatileFields: () => ["space"],
+  settle,
+  afterLoss,
+};
+
+/** A member of a ring of these that lacks nothing. */
+const well = (names: string[], name: string): RunningStatus => ({
+  is: "up",
+  id: `known-${name}`,
+  rack: "known",
+  state: "normal",
+  ring: Object.fromEntries(names.map((each) => [each, "UN"])),
+  copies: 1,
+  own: ownCopies(names.length),
+  current: true,
+  ...prepared,
+  secured: true,
+});
+
+/**
+ * Makes the serving members report each other as up, even if one was briefly down when it was observed. They report a
+ * stored member that is no longer assumed as down.
+ */
+function settle(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
+  const names = statuses.map(([name]) => name);
+  const serving = statuses.flatMap(([name, status]) => (serves(status) ? [name] : []));
+  const gone = Object.keys(observed).filter((name) => !names.includes(name));
+  return Object.fromEntries(
+    statuses.map(([name, status]) => [
+      name,
+      status.is === "up" && serves(status)
+        ? { ...status, ring: { ...lettersOf(gone, "DN", status.ring), ...Object.fromEntries(serving.map(isUp)) } }
+        : status,
+    ]),
+  );
+}
+
+const isUp = (name: string): [string, string] => [name, "UN"];
+
+/** A ring in which those of these members that have a place are seen by these letters. */
+const lettersOf = (names: string[], letters: string, ring: RunningStatus["ring"]): RunningStatus["ring"] =>
+  Object.fromEntries(Object.entries(ring).map(([name, was]) => [name, names.includes(name) ? letters : was]));
+
+/** Marks the lost members as down in the others' rings. They keep their tokens. */
+function afterLoss(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status> {
+  return Object.fromEntries(
+    Object.entries(others).map(([name, status]) => [
+      name,
+      status.is === "up" ? { ...status, ring: lettersOf(Object.keys(lost), "DN", status.ring) } : status,
+    ]),
+  );
+}

@@ -1,0 +1,121 @@
+import { dirname } from "node:path";
+import { reason } from "../../../errors";
+import { leaseFolder } from "../../../guest/guard";
+import type { Guest } from "../../../guest/guest";
+import { sh } from "../../../guest/shell";
+import { render, word } from "../../../member/template";
+import type { Member, ClusterSpec } from "../../../planning/spec";
+import { agentScript, membershipFile } from "./agentScript";
+import { certificates, sha256 } from "../settings/configuration";
+import { agentPort } from "../requirements";
+import { agentSettings, pauseFile } from "./pause";
+import { closePromise } from "./promise";
+import { vendorOf } from "../vendors/vendor";
+
+const agentUnit = "datastores-recovery";
+export const agentFolder = "/usr/local/lib/datastores/recovery";
+const script = `${agentFolder}/member`;
+const modules = ["origin.py", "report.py", "protocol.py", "peers.py", "lease.py", "agent.py"];
+
+/** A file of the recovery agent on a member. */
+interface AgentFile {
+  path: string;
+  text: string;
+  mode?: string;
+}
+
+const unitText = (name: string): string => `[Unit]
+Description=Restarts the Galera cluster after all of its members were down
+After=network.target local-fs.target
+StartLimitIntervalSec=0
+
+[Service]
+Type=notify
+ExecStart=/usr/bin/python3 -B ${agentFolder}/agent.py ${word(name)}
+SyslogIdentifier=${agentUnit}
+Restart=always
+RestartSec=5
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+/** A drop-in for the database's unit. The prefix `+` runs a command as root, and `-` ignores its failure. */
+const databaseUnitText = `[Service]
+ExecCondition=+${script} may-start
+ExecStartPost=-+${script} started
+`;
+
+/** The agent's files, in the order in which they are written: a unit comes after the programs that it calls. */
+export function agentFiles(guest: Guest, { name }: Pick<Member, "name">): AgentFile[] {
+  const { unit } = vendorOf(guest);
+  const values = { port: agentPort, unit, script, certificates, leases: leaseFolder };
+  return [
+    ...modules.map((file) => ({
+      path: `${agentFolder}/${file}`,
+      text: render(dirname(__dirname), `recovery/${file}`, word, values),
+    })),
+    { path: script, text: agentScript(guest), mode: "0755" },
+    { path: `/etc/systemd/system/${unit}.service.d/recovery.conf`, text: databaseUnitText },
+    { path: `/etc/systemd/system/${agentUnit}.service`, text: unitText(name) },
+  ];
+}
+
+/** The members that must all report before a recovery, and what the marker on this member's volume must say. */
+export function membershipText({ owner, members }: ClusterSpec<unknown>, self: Pick<Member, "name">): string {
+  const { project, stack, cluster } = owner;
+  const volume = { project, stack, cluster, member: self.name };
+  return `${JSON.stringify({ members: members.map(({ name, address }) => [name, address]), volume })}\n`;
+}
+
+/** A shell condition: these files have these texts. */
+function haveTexts(files: AgentFile[]): string {
+  const sum = sha256(files.map(({ text }) => text).join(""));
+  return sh`[ "$(cat ${files.map(({ path }) => path)} 2>/dev/null | sha256sum)" = "${sum}  -" ]`;
+}
+
+const isInstalled = (guest: Guest, member: Member): string =>
+  `${haveTexts(agentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
+
+const hasMembership = (spec: ClusterSpec<unknown>, member: Member): string =>
+  haveTexts([{ path: membershipFile, text: membershipText(spec, member) }]);
+
+/** A shell command: prints `recovery=off` unless the current agent runs, knows these members and is not paused. */
+export const tellRecovery = (guest: Guest, spec: ClusterSpec<unknown>, member: Member): string =>
+  `${isInstalled(guest, member)} && ${hasMembership(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
+
+/**
+ * Switches automatic recovery off before the member list changes. It stays off if the change is reverted, because
+ * members that have joined meanwhile may hold the newest data until they have left.
+ */
+export async function noteMembershipChange(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
+  await guest.run(
+    `[ ! -e ${membershipFile} ] || ${hasMembership(spec, member)} || { rm ${membershipFile}; sync -f ${agentSettings}; }`,
+  );
+}
+
+/** Switches automatic recovery on, once the cluster has exactly the wanted members. The database is not restarted. */
+export async function enableRecovery(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
+  if ((await guest.probe(tellRecovery(guest, spec, member))).trim() !== "recovery=off") return;
+  if ((await guest.probe(`${isInstalled(guest, member)} || echo missing`)) !== "") await installAgent(guest, member);
+  await guest.run(`${closePromise}\nmkdir -p ${agentSettings}`);
+  await guest.write(membershipFile, membershipText(spec, member));
+  await guest.run(sh`rm -f ${pauseFile}; sync -f ${agentSettings}`);
+}
+
+/** The agent is stopped first and started last, so an agent that runs has the code that is in its files. */
+async function installAgent(guest: Guest, member: Member): Promise<void> {
+  await guest.run(sh`systemctl stop ${agentUnit} 2>/dev/null || true; mkdir -p ${agentFolder}`);
+  for (const { path, text, mode } of agentFiles(guest, member)) await guest.write(path, text, { mode });
+  try {
+    await guest.run(
+      sh`systemctl enable --quiet --no-reload ${agentUnit}; sync -f /etc/systemd/system; systemctl daemon-reload
+systemctl start ${agentUnit} || { journalctl -q -o cat -n 3 -t ${agentUnit} >&2; exit 1; }`,
+    );
+  } catch (error) {
+    throw new Error(
+      `cannot start the recovery agent on ${guest.name}: ${reason(error)}. It needs python3 and a free TCP port ${agentPort}. Fix the cause, then run \`pulumi up\` again`,
+      { cause: error },
+    );
+  }
+}

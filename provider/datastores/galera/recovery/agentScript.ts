@@ -1,0 +1,117 @@
+import { guard } from "../../../guest/guard";
+import type { Guest } from "../../../guest/guest";
+import { marker, mountPoint } from "../../../guest/volume";
+import { positionFile, transferFile } from "../settings/configuration";
+import { askPosition, isReplaying, lookAtData } from "./data";
+import { tellExclusion } from "../join/exclusion";
+import { agentSettings, pauseFile } from "./pause";
+import { bootstrapUnit, closePromise, lastPromiseFile, parkedFile, promiseFile, viewFile } from "./promise";
+import { clientOn } from "../sql";
+import { allowBootstrap, forgetBootstrap, restoreHistory } from "../actions/start";
+import { tablesGuard } from "../upgrade/tables";
+import { vendorOf } from "../vendors/vendor";
+
+/** The members as the last run verified them. It is missing while a change of membership is unfinished. */
+export const membershipFile = `${agentSettings}/members.json`;
+const stopBeganFile = "/run/datastores/stop-began";
+/**
+ * Seconds after which a server is killed that was told to stop before it had started. MariaDB ignores SIGTERM while it
+ * waits for a primary component, and has not opened its data by then.
+ */
+const abortSeconds = 2;
+
+/**
+ * Prints the facts that report.py judges. The promise is read before the unit's state, and that before the data: a
+ * server that is down under an open promise cannot start, so the data that follow are final.
+ */
+function look(guest: Guest): string {
+  const { unit, daemon, optionsFile, upgradesItself } = vendorOf(guest);
+  const guards = upgradesItself ? guard : `${guard} && { [ ! -e ${tablesGuard.path} ] || ${tablesGuard.path}; }`;
+  return `show() { [ ! -e "$2" ] || echo "$1=$(tr '\\n' ' ' <"$2")"; }
+show promise ${promiseFile}
+show lastPromise ${lastPromiseFile}
+show membership ${membershipFile}
+show marker ${mountPoint}/${marker}
+show paused ${pauseFile}
+show parked ${parkedFile}
+[ ! -s ${viewFile} ] || echo view=yes
+sed -n 's|^wsrep_cluster_address = "gcomm://\\(.*\\)"$|addresses=\\1|p' ${optionsFile} || true
+! systemctl is-active --quiet ${bootstrapUnit} || echo occupied=yes
+state=$(systemctl show -p ActiveState -p SubState -p Job -p MainPID -p NRestarts -p UnitFileState ${unit})
+echo "$state"
+if grep -Eqx 'ActiveState=(inactive|failed)' <<<"$state"; then
+  # A server outside the unit belongs to a person or to a run, unless it is the one that finds the position.
+  process=$(pgrep -x ${daemon} || true)
+  if ${isReplaying}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
+else
+  status=$(timeout 5 ${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
+  echo "$status"
+  ! grep -qx wsrep_cluster_status=Primary <<<"$status" || exit 0
+  [ -z "$(ss -Hltn 'sport = :4567')" ] || echo listening=yes
+  pid=$(sed -n 's/^MainPID=//p' <<<"$state")
+  [ -z "$(find "/proc/$pid/fd" -lname ${mountPoint}/${transferFile} 2>/dev/null || true)" ] || echo opened=yes
+fi
+why=$(${guards}) || echo "guard=$why"
+[ -z "$(${tellExclusion})" ] || echo "guard=the other members excluded it"
+show position ${positionFile}
+root=${mountPoint}${lookAtData}`;
+}
+
+/** Stops the server without waiting. Called again until it has stopped. */
+const stop = (unit: string): string => `touch ${parkedFile}; rm -f ${positionFile}
+read -r now _ </proc/uptime; now=\${now%.*}
+if [ "$(systemctl show -P ActiveState ${unit})" != deactivating ] || [ ! -s ${stopBeganFile} ]; then
+  echo "$now" >${stopBeganFile}
+  systemctl stop --no-block ${unit}
+elif [ "$now" -ge "$(($(cat ${stopBeganFile}) + ${abortSeconds}))" ] &&
+  [ "$(systemctl show -P ActiveEnterTimestampMonotonic ${unit})" -lt "$(systemctl show -P InactiveExitTimestampMonotonic ${unit})" ]; then
+  systemctl kill --signal=KILL ${unit}
+fi`;
+
+const promise = `echo "$2 $3" >${promiseFile}.new; sync ${promiseFile}.new
+mv ${promiseFile}.new ${promiseFile}; sync -f ${mountPoint}`;
+
+/** Closes the round before the start, so that no crash lets the agent bootstrap twice for one round. */
+const bootstrap = (unit: string): string => `${closePromise}
+${restoreHistory}
+${allowBootstrap}
+systemctl unset-environment MYSQLD_OPTS
+systemctl reset-failed ${unit} ${bootstrapUnit} 2>/dev/null || true
+systemd-run --quiet --collect --unit=${bootstrapUnit} galera_new_cluster
+# A run that takes the lease next should see a server that is starting.
+for _ in $(seq 25); do [ "$(systemctl show -P ActiveState ${unit})" = inactive ] || break; sleep 0.2; done`;
+
+const join = (unit: string): string => `${forgetBootstrap}
+systemctl unset-environment MYSQLD_OPTS
+systemctl reset-failed ${unit} 2>/dev/null || true
+systemctl start --no-block ${unit}
+rm -f ${parkedFile}`;
+
+const mayStart = `[ -e ${promiseFile} ] || exit 0
+read -r round candidate <${promiseFile} || true
+echo "not started: this member promised round $round of a recovery to $candidate. See journalctl -u datastores-recovery"
+exit 1`;
+
+/** The script through which the recovery agent observes and changes its member. The database's unit calls it too. */
+export function agentScript(guest: Guest): string {
+  const vendor = vendorOf(guest);
+  const commands = {
+    look: look(guest),
+    stop: stop(vendor.unit),
+    position: askPosition(vendor),
+    promise,
+    release: closePromise,
+    bootstrap: bootstrap(vendor.unit),
+    join: join(vendor.unit),
+    "may-start": mayStart,
+    started: `rm -f ${parkedFile}`,
+  };
+  const cases = Object.entries(commands).map(([name, text]) => `${name})\n${text}\n;;\n`);
+  return `#!/bin/bash
+set -euo pipefail
+mkdir -p /run/datastores
+case "\${1:-}" in
+${cases.join("")}*) echo "usage: $0 ${Object.keys(commands).join("|")}" >&2; exit 2;;
+esac
+`;
+}

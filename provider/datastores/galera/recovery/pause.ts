@@ -1,0 +1,14 @@
+import { sh } from "../../../guest/shell";
+import type { RunContext } from "../../../member/runContext";
+import type { Member } from "../../../planning/spec";
+
+/** The recovery agent's settings. They are on the root disk, so they do not depend on a mounted volume. */
+export const agentSettings = "/etc/datastores/galera";
+/** While any member has this file, no member's recovery agent stops or starts a server. */
+export const pauseFile = `${agentSettings}/paused`;
+
+/** Switches automatic recovery off for the whole cluster, until the `verify` step of a later run removes the marker. */
+export async function pauseRecovery(cluster: Pick<RunContext, "guest">, { name }: Member): Promise<void> {
+  const guest = await cluster.guest(name);
+  await guest.run(sh`mkdir -p ${agentSettings}; touch ${pauseFile}; sync -f ${pauseFile}`);
+}

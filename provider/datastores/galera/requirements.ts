@@ -1,0 +1,62 @@
+import type { Needs } from "../../guest/machine";
+import type { Options } from "./options";
+import { optionOf, unquoted } from "./settings/spelling";
+import { mostFiles } from "./join/transfer";
+import { vendors } from "./vendors/vendor";
+
+/**
+ * MiB of Debian's packages, the archives and indexes that they come by, and the data directory that Debian makes and
+ * nobody uses.
+ */
+const space = 700;
+
+/** The TCP port on which the members' recovery agents report to each other. */
+export const agentPort = 4570;
+
+/** Servers whose place apt would take. */
+const rivals = [
+  "mariadb-server*",
+  "mysql-server*",
+  "mysql-community-server*",
+  "percona-server-server*",
+  "percona-xtradb-cluster-server*",
+];
+
+/** What a member needs of its machine. */
+export function needs({ vendor: name, version, configuration }: Options): Needs {
+  const vendor = vendors[name];
+  const set = new Map(Object.entries(configuration).map(([key, value]) => [optionOf(key), unquoted(String(value))]));
+  const number = (option: string, otherwise: number) => bytesOf(set.get(option)) ?? otherwise;
+  const pool = set.get("innodb_buffer_pool_size") ?? "128M";
+  const connections = number("max_connections", 151);
+  return {
+    server: vendor.title,
+    release: version === "11.8" ? "13" : "12",
+    unit: `${vendor.unit}.service`,
+    processes: ["mariadbd", "mysqld"],
+    packages: vendor.families,
+    rivals: rivals.filter((each) => !each.startsWith(vendor.server)),
+    ports: { clients: [3306], members: [4444, 4567, 4568, agentPort] },
+    memory: {
+      mib: Math.ceil((bytesOf(pool) ?? 0) / 2 ** 20) + vendor.memory,
+      by: `innodb_buffer_pool_size = ${pool} and ${vendor.memory} MiB beside it`,
+    },
+    // As MariaDB reckons itself (Server System Variables: open_files_limit).
+    files: {
+      wanted: Math.max(
+        number("open_files_limit", 0),
+        5 * connections,
+        10 + connections + 2 * number("table_open_cache", 2000),
+      ),
+      by: "max_connections, table_open_cache and open_files_limit",
+      packaged: mostFiles,
+    },
+    space,
+  };
+}
+
+/** A number of bytes as MariaDB reads it, with its suffix. */
+export function bytesOf(value: string | undefined): number | undefined {
+  const [, digits, suffix = ""] = /^(\d+)([KMGTPE]?)$/i.exec(value?.trim() ?? "") ?? [];
+  return digits === undefined ? undefined : Number(digits) * 1024 ** ["", ..."KMGTPE"].indexOf(suffix.toUpperCase());
+}

@@ -1,0 +1,119 @@
+import { cnf } from "../../../member/template";
+
+/** Options that MariaDB's 10.11 and 11.8 both have as on or off. Given without a value they are on. */
+const flags = new Set(
+  `
+  allow_suspicious_udfs aria_encrypt_tables aria_page_checksum automatic_sp_privileges big_tables
+  binlog_alter_two_phase binlog_annotate_row_events binlog_direct_non_transactional_updates binlog_gtid_index
+  binlog_legacy_event_pos binlog_optimize_thread_scheduling character_set_client_handshake column_compression_zlib_wrap
+  core_file disconnect_on_expired_password encrypt_binlog encrypt_tmp_disk_tables encrypt_tmp_files
+  explicit_defaults_for_timestamp external_locking flush general_log gtid_ignore_duplicates gtid_strict_mode
+  innodb_adaptive_flushing innodb_adaptive_hash_index innodb_alter_copy_bulk innodb_buffer_pool_dump_at_shutdown
+  innodb_buffer_pool_in_core_dump innodb_buffer_pool_load_at_startup innodb_cmp_per_index_enabled
+  innodb_compression_default innodb_data_file_buffering innodb_data_file_write_through innodb_deadlock_detect
+  innodb_defragment innodb_disable_sort_file_cache innodb_encrypt_log innodb_encrypt_temporary_tables
+  innodb_file_per_table innodb_flush_sync innodb_force_primary_key innodb_ft_enable_diag_print
+  innodb_ft_enable_stopword innodb_immediate_scrub_data_uncompressed innodb_log_file_buffering innodb_log_file_mmap
+  innodb_log_file_write_through innodb_numa_interleave innodb_optimize_fulltext_only
+  innodb_prefix_index_cluster_optimization innodb_print_all_deadlocks innodb_random_read_ahead innodb_read_only
+  innodb_read_only_compressed innodb_rollback_on_timeout innodb_snapshot_isolation innodb_stats_auto_recalc
+  innodb_stats_include_delete_marked innodb_stats_on_metadata innodb_stats_persistent innodb_stats_traditional
+  innodb_status_file innodb_status_output innodb_status_output_locks innodb_strict_mode innodb_table_locks
+  innodb_undo_log_truncate innodb_use_atomic_writes innodb_use_native_aio keep_files_on_create large_pages local_infile
+  log_bin_compress log_bin_trust_function_creators log_queries_not_using_indexes log_slave_updates
+  log_slow_admin_statements log_slow_query log_slow_slave_statements low_priority_updates master_verify_checksum memlock
+  myisam_use_mmap mysql56_temporal_format old old_passwords performance_schema query_cache_strip_comments
+  query_cache_wlock_invalidate read_only relay_log_purge relay_log_recovery replicate_annotate_row_events
+  require_secure_transport rpl_semi_sync_master_enabled rpl_semi_sync_master_wait_no_slave
+  rpl_semi_sync_slave_delay_master rpl_semi_sync_slave_enabled safe_user_create secure_auth server_audit_logging
+  session_track_schema session_track_state_change skip_name_resolve skip_show_database skip_slave_start
+  slave_compressed_protocol slave_sql_verify_checksum slow_query_log sql_safe_updates stack_trace standard_compliant_cte
+  strict_password_validation symbolic_links sysdate_is_now system_versioning_insert_history tcp_nodelay
+  thread_pool_dedicated_listener thread_pool_exact_stats userstat wsrep_auto_increment_control wsrep_causal_reads
+  wsrep_load_data_splitting wsrep_log_conflicts wsrep_restart_slave wsrep_slave_uk_checks
+`
+    .trim()
+    .split(/\s+/),
+);
+
+/**
+ * Options that have a value for on and one for off, and for which MariaDB knows no `true`: it refuses it, or takes it
+ * for 0.
+ */
+const switches = new Set(
+  `
+  delay_key_write event_scheduler innodb_doublewrite innodb_encrypt_tables innodb_fast_shutdown
+  innodb_flush_log_at_trx_commit innodb_flush_neighbors log_warnings lower_case_table_names query_cache_type sync_binlog
+  wsrep_sync_wait
+`
+    .trim()
+    .split(/\s+/),
+);
+
+/**
+ * Options that begin to write files, and whose value is the files' name: none is to be called `true` or `ON`. Those of
+ * the binary log get the name that MariaDB gives them by itself where Debian's unit starts it; written out, for else it
+ * warns each time.
+ */
+const written = new Map([
+  ["log_bin", 'log_bin = "mysqld-bin"'],
+  ["log_error", "log_error"],
+]);
+
+/** MariaDB takes these words before a name, one after another: the first changes nothing, the others turn a flag. */
+const prefixes = /^(?:(loose)_|(skip|disable|enable|maximum|autoset)_)/;
+
+/** An option's name as MariaDB reads it: with underscores for dashes and in lower case. */
+export const plainName = (option: string): string => option.toLowerCase().replaceAll("-", "_");
+
+/**
+ * The name of what an option sets. `skip_name_resolve` is an option by itself, `skip_slow_query_log` is
+ * `slow_query_log` turned off.
+ */
+export function optionOf(option: string): string {
+  const name = plainName(option);
+  const [prefix = "", loose] = prefixes.exec(name) ?? [];
+  if (prefix === "" || (loose === undefined && flags.has(name))) return name;
+  return optionOf(name.slice(prefix.length));
+}
+
+/** What a person means who writes a value as in an option file: quotes around the whole of it are none of it. */
+export const unquoted = (value: string): string => /^\s*(["'])((?:(?!\1)[^])*)\1\s*$/.exec(value)?.[2] ?? value;
+
+/** A line of an options file that gives an option its value letter for letter. */
+export const literalLine = (option: string, value: string | number | boolean): string => `${option} = ${cnf(value)}`;
+
+/**
+ * A line of an options file by which MariaDB does what a person means. It has the value as it was given, wherever
+ * MariaDB understands that.
+ */
+export function settingLine(option: string, value: string | number | boolean): string {
+  const name = optionOf(option);
+  const hasPrefix = name !== plainName(option);
+  const text = unquoted(String(value));
+  const line = hasPrefix ? undefined : fileLine(name, text);
+  if (line !== undefined) return line;
+  if (text === "" && (flags.has(name) || hasPrefix)) return option;
+  return literalLine(option, unknownWords(name).test(text) ? Number(on.test(text)) : text);
+}
+
+const on = /^(true|on|yes|1)$/i;
+const off = /^(false|off|no|0)$/i;
+
+/** The line that turns an option on or off which has the name of a file for its value. */
+function fileLine(name: string, text: string): string | undefined {
+  if (on.test(text) || text === "") return written.get(name);
+  return written.has(name) && off.test(text) ? `skip_${name}` : undefined;
+}
+
+/** Words for on and off that MariaDB does not know as values of an option. */
+function unknownWords(name: string): RegExp {
+  if (switches.has(name)) return /^(true|false)$/i;
+  return flags.has(name) ? /^(yes|no)$/i : /(?!)/;
+}
+
+/** A line of an options file in one spelling: two that say the same of one option are the same. */
+export function normalized(line: string): string {
+  const [, option = "", rest = ""] = /^([\w.-]+)(.*)$/.exec(line) ?? [];
+  return `${plainName(option).replace(/^(loose_)+/, "")}${rest}`;
+}

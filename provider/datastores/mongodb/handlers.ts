@@ -1,0 +1,64 @@
+import { eventually } from "../../eventually";
+import { sh } from "../../guest/shell";
+import { setAside } from "../../member/data";
+import { mount } from "../../member/prepare";
+import { secure } from "./accounts";
+import { dataPath, heldFile } from "./configuration";
+import { drain } from "./drain";
+import { gate, gateSeconds } from "./gates";
+import { initiate, join, markAsMember } from "./join";
+import { leave, remove } from "./leave";
+import type { Action } from "./plan";
+import { configure, install, type ActionHandler } from "./prepare";
+import { recover } from "./recover";
+import { setOf } from "./replication";
+import { rebuild, resize, restart } from "./restart";
+import { hasVolume } from "./roles";
+import { add, commit, pause, resume } from "./sharding";
+import { ask } from "./shell";
+import { hold, start } from "./start";
+
+/** Waits until a router reaches all shards, or until a replica set is whole. Marks the members of that. */
+const verify: ActionHandler = async (cluster, member, { on }) => {
+  const guest = await cluster.guest(member.name);
+  if (!hasVolume(member.name)) {
+    await eventually(`${guest.name} to reach all shards`, { seconds: gateSeconds, log: guest.log }, async () => {
+      // A router remembers a former password for half a minute.
+      const replies = await ask(guest, { invalidateUserCache: 1 }, { listDatabases: 1, maxTimeMS: 30_000 });
+      return replies.find(({ ok }) => ok !== 1)?.errmsg ?? true;
+    });
+    await guest.run(sh`rm -f ${heldFile}`);
+    return;
+  }
+  const set = setOf(cluster, member.name).filter((name) => on.includes(name));
+  // One gate serves all members of a set.
+  if (member.name !== set[0]) return;
+  await gate(cluster, member.name);
+  for (const each of cluster.spec.members.filter(({ name }) => set.includes(name))) await markAsMember(cluster, each);
+};
+
+/** What is done on a member, by the word that the plan has for it. */
+export const handlers: Record<Action, ActionHandler> = {
+  install,
+  mount,
+  configure,
+  start,
+  secure,
+  clean: (cluster, member) => setAside(cluster, member, dataPath),
+  bootstrap: initiate,
+  initiate,
+  recover,
+  remove,
+  join,
+  add,
+  pause,
+  restart,
+  resize,
+  rebuild,
+  resume,
+  drain,
+  leave,
+  commit,
+  hold,
+  verify,
+};

@@ -1,0 +1,64 @@
+import { defaultModel, lastingOf, prepared, type Model } from "../../member/model";
+import { namesOf } from "../../member/status";
+import { groupOf, hasVolume, roleOf } from "./roles";
+import { setsOf, type ReplicaSet } from "./sets";
+import { serves, runningMembers, type Status, type Statuses, type RunningStatus, type View } from "./status";
+
+/** The preview model of MongoDB's members. */
+export const model: Model<Status> = {
+  ...defaultModel,
+  healthy: (name, members, last) => ({
+    ...well(members, name),
+    ...(last && "installed" in last && lastingOf(last, ["left"])),
+  }),
+  isServing: serves,
+  // Without a primary the optime stands still, and the user may need it to choose a member to recover from.
+  volatileFields: (status) =>
+    status.is === "up" && status.hasNoPrimary ? ["away", "space"] : ["away", "optime", "space"],
+  settle: agreed,
+  afterLoss: (others) => agreed(Object.entries(others)),
+};
+
+/** A member of a cluster of these that lacks nothing. */
+function well(names: string[], name: string): RunningStatus {
+  const view = { is: "up" as const, others: [], secured: true, current: true, ...prepared };
+  if (!hasVolume(name)) return { ...view, state: "routes", voters: [] };
+  const group = groupOf(name);
+  const shards = names.filter((each) => roleOf(each) === "shard").map(groupOf);
+  return {
+    ...view,
+    state: "secondary",
+    set: `known-${group}`,
+    voters: names.filter((each) => groupOf(each) === group),
+    ...(roleOf(name) === "config" && {
+      sharding: { shards: Object.fromEntries(shards.map((shard) => [shard, "serves"])), balancer: "on" },
+    }),
+  };
+}
+
+/** What is seen once the members of each replica set agree on a primary, and on who does not answer. */
+function agreed(statuses: Statuses): Record<string, Status> {
+  const sets = new Map(setsOf([], statuses).map((set) => [set.name, set]));
+  return Object.fromEntries(
+    statuses.map(([name, status]) => {
+      const set = sets.get(groupOf(name));
+      return [name, set && status.is === "up" && serves(status) ? { ...status, ...placeIn(set, name) } : status];
+    }),
+  );
+}
+
+/** What a member that serves says of its set then. Without most of the votes nobody is primary. */
+function placeIn({ primary, sights: statuses }: ReplicaSet, name: string): Partial<View> {
+  const serving = runningMembers(statuses).filter(([, status]) => serves(status));
+  // Of those that were looked at rather than assumed to be well.
+  const [leader, teller] = primary ?? serving.find(([, { set }]) => !set?.startsWith("known-")) ?? serving[0]!;
+  const voters = [...new Set([...teller.voters, ...namesOf(serving).filter((each) => !teller.others.includes(each))])];
+  const away = voters.filter((each) => !namesOf(serving).includes(each));
+  const isPrimary = name === leader && away.length < voters.length / 2;
+  const { set, others, sharding } = teller;
+  return {
+    ...{ state: isPrimary ? "primary" : "secondary", set, voters, others },
+    ...(isPrimary && away.length > 0 && { away }),
+    ...(sharding && { sharding }),
+  };
+}

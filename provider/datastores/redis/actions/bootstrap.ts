@@ -1,0 +1,91 @@
+import { Refused } from "../../../errors";
+import { eventually } from "../../../eventually";
+import type { Guest } from "../../../guest/guest";
+import { names } from "../../../planning/spec";
+import { waitForAgreement } from "../cluster/agreement";
+import { answerOf, gateSeconds, viewsOf, type Views } from "../cluster/answering";
+import { addressOf, ask, tell, type Redis } from "../cluster/client";
+import { port } from "../settings/configuration";
+import { isKnown, selfOf } from "../cluster/nodes";
+import type { ActionHandler } from "./prepare";
+import { shardOf } from "../status";
+import { common, evenly, joined, missing, read } from "../slots/slots";
+
+/** The first member of a shard, which is to own its slots. */
+interface Head {
+  name: string;
+  guest: Guest;
+}
+
+/** Makes the cluster of the first member of each shard, and deals the slots to them. */
+export const bootstrap: ActionHandler = async (cluster) => {
+  const members = names(cluster.spec);
+  const first = members.filter((name) => members.find((other) => shardOf(other) === shardOf(name)) === name);
+  const heads = await Promise.all(
+    first.map(async (name): Promise<Head> => ({ name, guest: await cluster.guest(name) })),
+  );
+  const views = await viewsOf(cluster, first);
+  await refuseKeys(cluster, heads, views);
+  await giveEpochs(cluster, heads, views);
+  await meet(cluster, heads);
+  await dealSlots(cluster, heads);
+  await waitForAgreement(cluster, first, heads[0]!.guest, "in");
+};
+
+async function refuseKeys({ authority }: Redis, heads: Head[], views: Views): Promise<void> {
+  for (const { name, guest } of heads) {
+    // Throws where it did not answer.
+    answerOf(views, name);
+    const [keys] = await ask(guest, authority, [["DBSIZE"]]);
+    if (keys !== 0)
+      throw new Refused(
+        "a cluster is made of empty members",
+        `${name} holds ${String(keys)} keys`,
+        "empty it yourself if its keys may go, or give the member another volume",
+      );
+  }
+}
+
+/** Gives each an epoch of its own before they meet, for no two may have the same. */
+async function giveEpochs({ authority }: Redis, heads: Head[], views: Views): Promise<void> {
+  for (const [index, { name, guest }] of heads.entries()) {
+    const { nodes } = answerOf(views, name);
+    if (nodes.length === 1 && selfOf(nodes).epoch === 0)
+      await tell(guest, authority, [["CLUSTER", "SET-CONFIG-EPOCH", index + 1]]);
+  }
+}
+
+/** Has the first head meet the others, and waits until each knows all. */
+async function meet(cluster: Redis, heads: Head[]): Promise<void> {
+  const [{ guest }, ...others] = heads as [Head, ...Head[]];
+  const all = heads.map(({ name }) => name);
+  await tell(
+    guest,
+    cluster.authority,
+    others.map(({ name }) => ["CLUSTER", "MEET", addressOf(cluster, name), port]),
+  );
+  await eventually(`${all.join(", ")} to know each other`, { seconds: gateSeconds, log: guest.log }, async () => {
+    const views = await viewsOf(cluster, all);
+    const ids = [...views.values()].map(({ id }) => id);
+    const knowsAll = (name: string) => {
+      const known = views.get(name)?.nodes.filter(isKnown) ?? [];
+      return ids.every((id) => known.some((node) => node.id === id));
+    };
+    const strangers = all.filter((name) => !knowsAll(name));
+    return strangers.length === 0 || `${strangers.join(", ")} do not know all`;
+  });
+}
+
+/** Gives each head its share of the slots, as far as nobody owns them: a run before this one may have been cut here. */
+async function dealSlots(cluster: Redis, heads: Head[]): Promise<void> {
+  const views = await viewsOf(
+    cluster,
+    heads.map(({ name }) => name),
+  );
+  const free = missing(joined(...[...views.values()].map(({ nodes }) => read(selfOf(nodes).slots))));
+  const shares = evenly(heads.length);
+  for (const [index, { guest }] of heads.entries()) {
+    const ends = common(shares[index]!, free).flat();
+    if (ends.length > 0) await tell(guest, cluster.authority, [["CLUSTER", "ADDSLOTSRANGE", ...ends]]);
+  }
+}

@@ -1,0 +1,44 @@
+import { mount } from "../../../member/prepare";
+import { bootstrap } from "./bootstrap";
+import { hold } from "./hold";
+import { join } from "./join";
+import { leave } from "./leave";
+import { rebuild, resize, restart } from "./maintenance";
+import { move as moveSlots } from "../slots/move";
+import type { Action } from "../plan";
+import { configure, install, secure, type ActionHandler } from "./prepare";
+import { promote } from "../failover/promote";
+import { saveAll } from "../persistence/saving";
+import { clean, start } from "./start";
+import { verify } from "./verify";
+
+/**
+ * Moves slots, and has the taker put on its disk what came. Then a giver with snapshots makes one without them: started
+ * with an old one, it would have keys again that clients have deleted since, and the next plan would bring them back.
+ */
+const move: ActionHandler = async (cluster, member, step) => {
+  await moveSlots(cluster, member, step);
+  await saveAll(cluster, [step.to!], await cluster.guest(step.to!));
+  if (cluster.spec.options.persistence === "snapshots")
+    await saveAll(cluster, [member.name], await cluster.guest(member.name));
+};
+
+/** What is done on a member, by the word that the plan has for it. */
+export const handlers: Record<Action, ActionHandler> = {
+  install,
+  mount,
+  configure,
+  secure,
+  clean,
+  start,
+  bootstrap,
+  join,
+  move,
+  promote,
+  leave,
+  restart,
+  resize,
+  rebuild,
+  hold,
+  verify,
+};

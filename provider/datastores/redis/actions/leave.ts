@@ -1,0 +1,22 @@
+import { sh } from "../../../guest/shell";
+import { mark } from "../../../guest/volume";
+import { vendorOf } from "../settings/configuration";
+import type { ActionHandler } from "./prepare";
+import { stopSafely } from "../failover/succession";
+import { forget } from "./tidy";
+
+/**
+ * Takes a member out of the cluster for good: it stops, and all others forget it within the minute in which none may
+ * tell another of it.
+ */
+export const leave: ActionHandler = async (cluster, member, step) => {
+  const guest = await cluster.guest(member.name);
+  const views = await stopSafely({ cluster, guest, step }, "leave", {
+    mark: async () => {
+      await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
+      await guest.run(sh`systemctl disable --quiet ${vendorOf(cluster.spec.options).server}`);
+    },
+  });
+  const own = views.get(member.name);
+  if (own) await forget(cluster, views, own.id);
+};

@@ -1,0 +1,126 @@
+import { defaultModel, lastingOf, prepared, type Model } from "../../member/model";
+import {
+  isIn,
+  midway,
+  ownedBy,
+  shardOf,
+  runningMembers,
+  type Status,
+  type Statuses,
+  type RunningStatus,
+} from "./status";
+import { count, evenly, joined, missing, parted, written, type Slots } from "./slots/slots";
+
+/** The preview model of Redis's members. */
+export const model: Model<Status> = {
+  ...defaultModel,
+  healthy: (name, members, last) => ({
+    ...healthy(name, members),
+    ...(last && "installed" in last && lastingOf(last, ["secured", "left"])),
+  }),
+  stopped: (name, members) => {
+    const { id, role } = healthy(name, members);
+    return { is: "down", data: true, id, ...prepared, secured: true, held: role };
+  },
+  isClustered: isIn,
+  volatileFields: () => ["offset", "memory"],
+  settle,
+  afterLoss: bereft,
+};
+
+/** Completes a failover that was in progress, and makes the clustered members know each other. */
+function settle(now: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
+  const names = now.map(([name]) => name);
+  const knows = [...new Set([...idsIn(now), ...knownBefore(names, observed)])];
+  return Object.fromEntries(
+    afterFailover(now).map(([name, status]) => [
+      name,
+      status.is === "up" && isIn(status) ? { ...status, knows } : status,
+    ]),
+  );
+}
+
+const idsIn = (statuses: Statuses): string[] =>
+  runningMembers(statuses)
+    .filter(([, view]) => isIn(view))
+    .map(([, { id }]) => id);
+
+/**
+ * Whom members were last seen to know: they still do. Returns none if a member was unreachable or starting: its id
+ * is then assumed, and its real id would count as an unknown node.
+ */
+function knownBefore(names: string[], observed: Record<string, Status | undefined>): string[] {
+  if (names.some((name) => observed[name]?.is === "unreachable" || observed[name]?.is === "starting")) return [];
+  return names.flatMap((name) => (observed[name]?.is === "up" && isIn(observed[name]) ? observed[name].knows : []));
+}
+
+/**
+ * The members once a failover has ended. Who looks in the middle of one sees one member as it was before and another as
+ * it is after, and nobody who owns their slots. By now one does: which, a preview need not know.
+ */
+function afterFailover(now: Statuses): Statuses {
+  const candidates = midway(now);
+  const heads = [...new Set(candidates.map(shardOf))].map((shard) =>
+    candidates.find((name) => shardOf(name) === shard)!,
+  );
+  const shares = dealt(missing(joined(...ownedBy(now).values())), heads);
+  const views = new Map(runningMembers(now));
+  return now.map(([name, status]): [string, Status] => {
+    const head = heads.find((other) => shardOf(other) === shardOf(name));
+    if (head === undefined || status.is !== "up") return [name, status];
+    const { of: _, ...self } = status;
+    if (name === head) return [name, { ...self, role: "primary", linked: false, slots: written(shares.get(head)!) }];
+    return [name, { ...self, role: "replica", of: views.get(head)!.id, slots: "" }];
+  });
+}
+
+/** Slots, dealt evenly to members. */
+function dealt(slots: Slots, names: string[]): Map<string, Slots> {
+  const shares = new Map<string, Slots>();
+  let rest = slots;
+  names.forEach((name, index) => {
+    const [share, others] = parted(rest, Math.ceil(count(rest) / (names.length - index)));
+    shares.set(name, share);
+    rest = others;
+  });
+  return shares;
+}
+
+/** Returns the status of a healthy member in a cluster in which each shard's first member is its primary. */
+function healthy(name: string, members: string[]): RunningStatus {
+  const shards = [...new Set(members.map(shardOf))];
+  const idOf = (member: string) => `known-${member}`;
+  const primary = members.find((other) => shardOf(other) === shardOf(name))!;
+  const role =
+    name === primary
+      ? { role: "primary" as const, slots: written(evenly(shards.length)[shards.indexOf(shardOf(name))]!) }
+      : { role: "replica" as const, of: idOf(primary), slots: "" };
+  return {
+    is: "up",
+    id: idOf(name),
+    linked: name !== primary,
+    open: [],
+    ok: true,
+    knows: members.map(idOf),
+    failed: [],
+    current: true,
+    ...role,
+    ...prepared,
+    secured: true,
+  };
+}
+
+/** They take for failed who is gone with its data, and a replica that had all of a primary's has taken over. */
+function bereft(others: Record<string, Status>, gone: Record<string, Status>): Record<string, Status> {
+  return runningMembers(Object.entries(gone)).reduce((observed, [, lost]) => {
+    const heir = runningMembers(Object.entries(observed)).find(([, { of, linked }]) => of === lost.id && linked);
+    return Object.fromEntries(
+      Object.entries(observed).map(([name, status]): [string, Status] => {
+        if (status.is !== "up" || !status.knows.includes(lost.id)) return [name, status];
+        const { of, ...self } = { ...status, failed: [...new Set([...status.failed, lost.id])] };
+        if (name === heir?.[0]) return [name, { ...self, role: "primary", linked: false, slots: lost.slots }];
+        return [name, { ...self, ...(of !== undefined && { of: of === lost.id && heir ? heir[1].id : of }) }];
+      }),
+    );
+  }, others);
+}

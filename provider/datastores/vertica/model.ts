@@ -1,0 +1,42 @@
+import { defaultModel, lastingOf, prepared, type Model } from "../../member/model";
+import type { Statuses } from "../../member/status";
+import { holdsData, type Status, type RunningStatus } from "./status";
+
+/** The preview model of Vertica's members. */
+export const model: Model<Status> = {
+  ...defaultModel,
+  healthy: (_, members, last) => ({
+    ...well(members),
+    ...(last && "installed" in last && lastingOf(last, ["release"])),
+  }),
+  stopped: (_, members) => ({ is: "down", data: true, ...enrolledWith(members), held: true }),
+  holdsData,
+  // An administration tool that is running now has ended by the next run.
+  volatileFields: () => ["busy"],
+  settle,
+};
+
+/** What is known of the host of a member that lacks nothing. */
+const enrolledWith = (names: string[]) => ({ ...prepared, enrolled: true as const, hosts: names, listed: names });
+
+/** A member of a database on these that lacks nothing. */
+const well = (names: string[]): RunningStatus => ({
+  is: "up",
+  nodes: Object.fromEntries(names.map((name) => [name, "UP"])),
+  ephemeral: [],
+  tuned: true,
+  secured: true,
+  current: true,
+  ...enrolledWith(names),
+});
+
+/** Makes the running nodes report each other as up. */
+function settle(statuses: Statuses<Status>): Record<string, Status> {
+  const running = Object.fromEntries(statuses.flatMap(([name, { is }]) => (is === "up" ? [[name, "UP"]] : [])));
+  return Object.fromEntries(
+    statuses.map(([name, status]) => [
+      name,
+      status.is === "up" ? { ...status, nodes: { ...status.nodes, ...(running as RunningStatus["nodes"]) } } : status,
+    ]),
+  );
+}

@@ -1,0 +1,112 @@
+import type { UnknownStatus, MemberStatus, Prepared, Statuses } from "./status";
+
+/** Pure facts about a datastore's members, from which the core predicts their statuses without SSH. */
+export interface Model<Status> {
+  /** The status of a new server with an empty volume. */
+  newServer: Status;
+  /** Returns the status of a healthy member. It keeps the fields of `last` that a restart would not change. */
+  healthy(name: string, members: string[], last?: Status): Status;
+  /** Returns the status of a member after its cluster was shut down cleanly. */
+  stopped(name: string, members: string[]): Status;
+  /** Returns a member's status after its server is replaced and its volume is kept. */
+  afterServerReplaced(status: Status): Status;
+  /** Whether the member answers clients. */
+  isServing(status: Status): boolean;
+  /** Whether the member belongs to a running cluster. The default is `isServing`. */
+  isClustered?(status: Status): boolean;
+  /** Whether the member becomes healthy without any step, given time. */
+  recoversByItself(status: Status): boolean;
+  /** Whether the member has data, or may have. */
+  holdsData(status: Status): boolean;
+  /** Returns the fields that change by themselves. They are not stored, because every refresh would show them. */
+  volatileFields(status: Status, all: Statuses<Status>): string[];
+  /** Makes the assumed statuses consistent with each other, for example by electing primaries. */
+  settle(assumed: Statuses<Status>, stored: Record<string, Status | undefined>): Record<string, Status>;
+  /** Returns the statuses of the remaining members after `lost` have lost their volumes. By default they are unchanged. */
+  afterLoss?(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status>;
+}
+
+/** Returns the status of a member that could not be reached. */
+export const unreachable = (why: string): UnknownStatus => ({ is: "unreachable", why });
+
+/** Returns the reason why a member was unreachable, or undefined if it was reached. */
+export const unseen = (status: MemberStatus): string | undefined =>
+  status.is === "unreachable" ? status.why : undefined;
+
+/** Returns the members' statuses that are stored in a cluster's outputs. */
+export const sightsIn = ({ seen: observed }: { seen: Record<string, unknown> }): Record<string, MemberStatus> =>
+  observed as Record<string, MemberStatus>;
+
+/** The host status of a new server with an empty volume. */
+export const unprepared = { installed: false, mounted: false, configured: false, hasHadData: false, left: false };
+
+/** The host status of a member that is fully set up. */
+export const prepared = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
+
+/**
+ * Returns the host status after a server is replaced. Only the volume's markers and the version that last opened the
+ * data survive, because everything else was on the root disk.
+ */
+export function marksOnVolume<Held>({
+  hasHadData,
+  left,
+  held,
+  version,
+  writtenBy = version,
+}: Prepared & { held?: Held }) {
+  return {
+    ...unprepared,
+    hasHadData,
+    left,
+    ...(held && { held }),
+    ...(writtenBy && { writtenBy }),
+  };
+}
+
+/** Picks the given fields from a status, in this order, and skips those that are undefined. */
+export const fieldsOf = <Status extends object, Key extends keyof Status>(
+  status: Status,
+  keys: readonly Key[],
+): Pick<Status, Key> =>
+  Object.fromEntries(keys.filter((key) => status[key] !== undefined).map((key) => [key, status[key]])) as Pick<
+    Status,
+    Key
+  >;
+
+/** The fields that survive a restart in every datastore. */
+const persistentFields = [
+  "installed",
+  "mounted",
+  "configured",
+  "hasHadData",
+  "authorities",
+  "unloaded",
+  "unheld",
+  "version",
+  "writtenBy",
+] as const;
+
+/** Picks the fields of a status that survive a restart: the common ones, and the datastore's `extra` ones. */
+export const lastingOf = <Status extends Prepared, Key extends keyof Status>(
+  status: Status,
+  extra: readonly Key[],
+): Pick<Status, Key | (typeof persistentFields)[number]> => fieldsOf(status, [...persistentFields, ...extra]);
+
+/** A status in which `data` is a boolean, as it is in every datastore but Galera. */
+type SimpleStatus<Held> =
+  UnknownStatus | (Prepared & { held?: Held } & ({ is: "down"; data: boolean } | { is: "starting" | "silent" | "up" }));
+
+const newServer = { is: "down" as const, data: false, ...unprepared };
+
+/** The parts of a model that most datastores share. */
+export const defaultModel = {
+  newServer,
+  stopped: () => ({ is: "down" as const, data: true, ...prepared, held: true as const }),
+  afterServerReplaced<Held>(status: SimpleStatus<Held>) {
+    if (!("installed" in status)) return status.is === "foreign" ? status : newServer;
+    return { is: "down" as const, data: status.is === "down" ? status.data : true, ...marksOnVolume(status) };
+  },
+  isServing: ({ is }: MemberStatus): boolean => is === "up",
+  recoversByItself: ({ is }: MemberStatus): boolean => is === "starting",
+  holdsData: (status: SimpleStatus<unknown>): boolean => status.is !== "down" || status.data || status.hasHadData,
+};

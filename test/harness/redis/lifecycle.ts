@@ -1,0 +1,235 @@
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { exec } from "../../../devcloud";
+import { seed, today, type Cuts } from "../interruptions";
+import { until } from "../fixture";
+import { qualities } from "./qualities";
+import { named, RedisFixture } from "./fixture";
+
+const creation = ["install", "mount", "configure", "start", "bootstrap", "join", "verify"];
+const [three, four, five] = [named(3, 1), named(4, 1), named(5, 1)];
+
+/** What the parts of a life share: its cluster, and how its steps are cut. */
+interface Life {
+  fixture: RedisFixture;
+  cuts: Cuts;
+  /** Cuts the first of these steps that a run comes to. */
+  cutAt(steps: string[], place: number): Promise<string>;
+  /**
+   * How many seconds of writes a cut may cost. A guest that loses power loses with it what it had not written to its
+   * disk yet, each second, or not told its replica. No other cut loses anything.
+   */
+  lost(step: string, place: number): number;
+}
+type Part = (life: Life) => void;
+
+const creationCut: Part = ({ cuts, cutAt }) => {
+  for (const [place, step] of creation.entries())
+    it(`while it is created, its ${step} is cut by ${cuts.kind(step, place)}`, () =>
+      cutAt(creation.slice(place), place));
+};
+
+const created: Part = ({ fixture }) => {
+  it("has three shards then, each a primary and a replica, on different hosts", async () => {
+    await fixture.up();
+    await fixture.whole(three);
+    await fixture.nothingToDo();
+    const { stdout } = await exec([
+      "openstack",
+      "--os-cloud",
+      "devcloud-admin",
+      "server",
+      "list",
+      "--all-projects",
+      "--long",
+      "-f",
+      "json",
+    ]);
+    const hosts = new Map(
+      (JSON.parse(stdout) as { Name: string; Host: string }[]).map(({ Name, Host }) => [Name, Host]),
+    );
+    for (const shard of [1, 2, 3])
+      equal(new Set([1, 2].map((number) => hosts.get(`sessions-${shard}-${number}`))).size, 2, `shard ${shard}`);
+  });
+
+  it("takes keys from a client that knows clusters, over TLS, from now on all the time", async () => {
+    await fixture.write();
+    await fixture.fill(60_000);
+  });
+};
+
+const growth: Part = ({ fixture, cuts, cutAt, lost }) => {
+  it(`grows to four shards, as the preview says, though a move is cut by ${cuts.kind("move", 10)}; its slots go on from where they are`, async () => {
+    await fixture.setConfig({ shards: 4 });
+    const steps = await fixture.previewed();
+    deepEqual(
+      steps.map((line) => line.replace(/-\d+-\d+/g, "").split(" ")[0]),
+      ["install", "mount", "configure", "start", "join", "join", "move", "move", "move", "verify"],
+    );
+    match(steps[6]!, /^move sessions-[123]-[12] to sessions-4-1 \(136[56] slots\)$/);
+    await fixture.during(
+      "grow 3 to 4 shards, a move cut",
+      async () => {
+        await cutAt(["move"], 10);
+        await fixture.up();
+      },
+      { mayLose: lost("move", 10) },
+    );
+    await fixture.whole(four);
+    await fixture.nothingToDo();
+  });
+
+  it("moves keys at least as fast as `redis-cli --cluster reshard` does on the same guests", async () => {
+    const [ours, theirs] = [await fixture.moved(), await fixture.resharded("4", "1", 1365)];
+    console.log(
+      `        keys moved a second, while the client writes: ${ours.toFixed(0)}, by redis-cli: ${theirs.toFixed(0)}`,
+    );
+    ok(ours >= theirs);
+  });
+
+  it("grows to five, from wherever a person has moved slots to", async () => {
+    await fixture.setConfig({ shards: 5 });
+    await fixture.during("grow 4 to 5 shards", () => fixture.up());
+    await fixture.whole(five);
+  });
+
+  it(`shrinks to three, though a leave is cut by ${cuts.kind("leave", 11)}; its servers go last`, async () => {
+    await fixture.setConfig({ shards: 3 });
+    const steps = await fixture.previewed();
+    deepEqual(
+      steps.filter((line) => line.startsWith("leave")),
+      ["leave sessions-5-2", "leave sessions-4-2", "leave sessions-5-1", "leave sessions-4-1"],
+    );
+    await fixture.during(
+      "shrink 5 to 3 shards, a leave cut",
+      async () => {
+        await cutAt(["leave"], 11);
+        equal((await fixture.servers()).length, 10);
+        await fixture.up();
+      },
+      { mayLose: lost("leave", 11) },
+    );
+    deepEqual(await fixture.servers(), three);
+    await fixture.whole(three);
+    await fixture.nothingToDo();
+  });
+};
+
+const settings: Part = ({ fixture, cuts, cutAt, lost }) => {
+  it("changes a setting that a running server takes, and no server restarts", async () => {
+    const before = await fixture.starts();
+    await fixture.setConfig({ configuration: { "maxmemory-policy": "allkeys-lru" } });
+    deepEqual(await fixture.previewed(), [
+      `configure ${three.join(" ")} (maxmemory-policy live)`,
+      `verify ${three.join(" ")}`,
+    ]);
+    await fixture.during("change a live setting", () => fixture.up());
+    deepEqual(await fixture.starts(), before);
+    for (const name of three) match(await fixture.ask(name, "INFO", "memory"), /maxmemory_policy:allkeys-lru/);
+  });
+
+  it(`changes one that needs a restart, by shard, replicas first, though a restart is cut by ${cuts.kind("restart", 12)} and a promotion by ${cuts.kind("promote", 13)}`, async () => {
+    const before = await fixture.starts();
+    await fixture.setConfig({ configuration: { "maxmemory-policy": "allkeys-lru", "io-threads": "2" } });
+    const steps = await fixture.previewed();
+    deepEqual(
+      steps.slice(1, 4).map((line) => line.split(" ")[0]),
+      ["restart", "promote", "restart"],
+    );
+    await fixture.during(
+      "change a setting that needs a restart, cut",
+      async () => {
+        await cutAt(["restart"], 12);
+        await cutAt(["promote"], 13);
+        await fixture.up();
+      },
+      { mayLose: Math.max(lost("restart", 12), lost("promote", 13)) },
+    );
+    await fixture.whole(three);
+    const now = await fixture.starts();
+    for (const name of three) ok(now[name] !== before[name], `${name} was not restarted`);
+    await fixture.nothingToDo();
+  });
+};
+
+const losses: Part = ({ fixture, cuts, cutAt }) => {
+  it(`brings back a member whose keys are gone, as a new one, though its clean is cut by ${cuts.kind("clean", 14)}`, async () => {
+    const guest = fixture.cluster.guest("sessions-1-2");
+    await fixture.during(
+      "a member without its keys, cut",
+      async () => {
+        await guest.probe(`systemctl stop ${fixture.server}; rm -r /var/lib/datastore/redis/appendonlydir`);
+        await until("the others to know", async () => (await fixture.primariesBut("sessions-1-2"))["1"] !== undefined);
+        await fixture.refresh();
+        match(
+          (await fixture.previewed()).join("; "),
+          /^clean sessions-1-2; start sessions-1-2; join sessions-1-2; verify /,
+        );
+        await cutAt(["clean"], 14);
+        await fixture.up();
+      },
+      { patience: 3, mayLose: 2 },
+    );
+    await fixture.whole(three);
+    match(await fixture.cluster.guest("sessions-1-2").probe("ls /var/lib/datastore"), /^redis\.emptied-\d{14}$/m);
+    await fixture.nothingToDo();
+  });
+
+  it("replaces a server that was deleted behind its back: its replica had taken over, and it follows now", async () => {
+    const old = (await fixture.primaries())["2"]!;
+    await fixture.during(
+      "replace a lost primary",
+      async () => {
+        await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", old]);
+        await until("its replica to take over", async () => (await fixture.primariesBut(old))["2"] !== undefined);
+        await fixture.refresh();
+        match(
+          (await fixture.previewed()).join("; "),
+          new RegExp(`^install ${old}; mount ${old}; configure ${old}; start ${old}; `),
+        );
+        await fixture.up();
+      },
+      { patience: 3, mayLose: 2 },
+    );
+    await fixture.whole(three);
+    await fixture.nothingToDo();
+  });
+};
+
+const nothingLost: Part = ({ fixture }) => {
+  it("has all that was acknowledged, but for what a failover had not replicated", () => fixture.nothingLost());
+};
+
+const destroyed: Part = ({ fixture }) => {
+  it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
+};
+
+const lived = (title: string, cuts: Cuts, parts: Part[]): Mocha.Suite =>
+  describe(title, function () {
+    const fixture = new RedisFixture(this);
+    const life: Life = {
+      fixture,
+      cuts,
+      cutAt: (steps, place) => fixture.cutAt(steps, cuts.kind(steps[0]!, place), cuts.after(place)),
+      lost: (step, place) => (cuts.kind(step, place) === "a power cut of the guest" ? 2 : 0),
+    };
+    for (const part of parts) part(life);
+  });
+
+/**
+ * One life of a Redis cluster, through the real engine, plugin, OpenStack, SSH and servers, in which each kind of step
+ * is cut.
+ */
+export const life = (title: string, cuts: Cuts): Mocha.Suite =>
+  lived(title, cuts, [creationCut, created, growth, settings, losses, nothingLost, destroyed]);
+
+const chapters = {
+  "its creation, cut": [creationCut, created, nothingLost],
+  "what it is and bears": [created, ({ fixture }) => qualities(fixture), nothingLost],
+  "other sizes, cut": [created, growth, nothingLost],
+  "other settings, cut": [created, settings, nothingLost],
+  "lost keys and servers": [created, losses, nothingLost],
+} satisfies Record<string, Part[]>;
+
+/** Defines one part of the suite with a cluster of its own, so that it can run alone. */
+export const chapter = (name: keyof typeof chapters): Mocha.Suite =>
+  lived(`a Redis cluster on real guests: ${name} (SEED=${seed})`, today, chapters[name]);

@@ -1,0 +1,13 @@
+import { deepEqual, match } from "node:assert/strict";
+import { unknownSettings } from "../../../../provider/datastores/cassandra/unknownSettings";
+
+describe("the names of Cassandra's settings", () => {
+  it("are doubted where there are none such, and a typing error is named", () => {
+    const wanted = { version: "5.0" };
+    deepEqual(unknownSettings(["concurrent_reads", "compaction_throughput_mb_per_sec"], wanted), []);
+    deepEqual(unknownSettings(["concurrent_reads"], {}), []);
+    const [misspelt, strange] = unknownSettings(["concurent_reads", "quantum_reads"], wanted);
+    match(misspelt!.why, /did you mean concurrent_reads\?/);
+    match(strange!.why, /is no setting of Cassandra 5\.0 that this package knows/);
+  });
+});

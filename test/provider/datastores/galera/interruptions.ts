@@ -1,0 +1,23 @@
+import { plan } from "../../../../provider/datastores/galera/plan";
+import { describe as lines } from "../../../../provider/planning/step";
+import type { Desired } from "../../../../provider/planning/spec";
+import { after, during, type Seen } from "./model";
+
+/**
+ * All that guests may show when what is planned is cut: between two steps, with a part of the members done, or inside
+ * one.
+ */
+export function* cuts(spec: Desired, start: Seen): Generator<[string, Seen]> {
+  let observed = start;
+  for (const step of plan(spec, start)) {
+    const [line] = lines([step]);
+    yield [`before ${line}`, observed];
+    for (let count = 1; count < step.on.length; count++) {
+      yield [`first ${count} of ${line}`, after(observed, step, step.on.slice(0, count))];
+      yield [`last ${count} of ${line}`, after(observed, step, step.on.slice(-count))];
+    }
+    for (const inside of during(observed, step)) yield [`inside ${line}: ${JSON.stringify(inside)}`, inside];
+    observed = after(observed, step);
+  }
+  yield ["after the last step", observed];
+}

@@ -1,0 +1,83 @@
+import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
+import { serves, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import type { Step } from "../../../../provider/planning/step";
+import { after, copied, reshard, stop } from "./model";
+import { reconfigure, stagesOf, stepDown } from "./replication";
+import { startEmpty, type Seen } from "./server";
+
+/** What is seen after each of these acts, and when the member loses power then. */
+function stages(observed: Seen, name: string, acts: ((now: Seen) => void)[]): Seen[] {
+  let now = observed;
+  return acts.flatMap((act) => {
+    now = copied(now);
+    act(now);
+    const killed = copied(now);
+    stop(killed, name);
+    return [now, killed];
+  });
+}
+
+const unmarked = { hasHadData: false, left: false };
+
+/** A replica set that has just been initiated, without an administrator, and without the volume's mark. */
+function halfInitiated(observed: Seen, step: Step, wanted: string[]): Seen[] {
+  const [name] = step.on as [string];
+  return stages(observed, name, [
+    (now) => startEmpty(now, name),
+    (now) => void Object.assign(now, after(observed, step, wanted, [name]), {}),
+    (now) => void Object.assign(now[name]!, unmarked),
+    (now) => void Object.assign(now[name]!, { secured: false }),
+  ]);
+}
+
+/** A member on its way out: out of its set, marked, and not yet stopped. */
+function halfOut(observed: Seen, name: string, { argument: what }: Step): Seen[] {
+  if (!hasVolume(name)) return [];
+  const group = groupOf(name);
+  return stages(observed, name, [
+    ...(what === "shard"
+      ? []
+      : [(now: Seen) => stepDown(now, name), (now: Seen) => reconfigure(now, group, { remove: name })]),
+    (now: Seen) => void Object.assign(now[name]!, { hasHadData: true, left: true }),
+  ]);
+}
+
+/** What the guests may show when `step` is cut on its first member, beside doing nothing and being done. */
+export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
+  const [name] = step.on as [string];
+  switch (step.do) {
+    case "bootstrap":
+    case "initiate":
+      return halfInitiated(observed, step, wanted);
+    case "join":
+      return stages(observed, name, stagesOf(observed, name).slice(0, -1));
+    case "start": {
+      const begun = copied(observed);
+      const self = after(observed, step, wanted, [name])[name] as RunningStatus;
+      begun[name] = { ...self, is: "starting", was: self } as Seen[string];
+      return [begun];
+    }
+    case "drain": {
+      const marked = copied(observed);
+      for (const each of step.on) Object.assign(marked[each]!, { left: true });
+      const draining = copied(marked);
+      const { argument: what = "" } = step;
+      reshard(draining, "a drain", ({ shards }) => ({ shards: { ...shards, [what]: "drains" } }));
+      return [marked, draining];
+    }
+    case "clean":
+      return [{ ...copied(observed), [name]: { ...observed[name]!, data: false } as Seen[string] }];
+    case "restart":
+    case "resize":
+    case "rebuild":
+      if (step.argument === "idle" || !serves(observed[name]!)) return [];
+      return stages(observed, name, [(now) => stepDown(now, name)]);
+    case "leave":
+      return halfOut(observed, name, step);
+    // Marked first, then stopped.
+    case "hold":
+      return [{ ...copied(observed), [name]: { ...observed[name]!, held: true } as Seen[string] }];
+    default:
+      return [];
+  }
+}

@@ -1,0 +1,72 @@
+import { deepEqual, ok } from "node:assert/strict";
+import fc from "fast-check";
+import { hasVolume } from "../../../../provider/datastores/mongodb/roles";
+import { proofs } from "../../../support/invariants";
+import { during } from "./interruptions";
+import { after, named, running } from "./model";
+import { isWell, run } from "./run";
+import { blank, fresh, type Seen, type Status } from "./server";
+
+/** One that was in a set, left it, and kept its volume. */
+const returned = (name: string): Status => ({
+  is: "down",
+  data: true,
+  installed: true,
+  mounted: true,
+  configured: false,
+  hasHadData: true,
+  left: true,
+  was: { ...fresh(name), state: "removed", left: true },
+});
+
+const size = fc.record({
+  shards: fc.integer({ min: 1, max: 3 }),
+  members: fc.constantFrom(1, 3, 5),
+  config: fc.constantFrom(1, 3),
+  routers: fc.integer({ min: 1, max: 2 }),
+});
+
+/**
+ * Clusters that are to be made, or that run, and whose size or settings are to be others. Who comes may bring what it took
+ * along when it left.
+ */
+const changes = fc
+  .record({
+    from: fc.option(size, { freq: 3, nil: undefined }),
+    to: size,
+    how: fc.constantFrom({}, { configured: false }, { configured: false, current: false }, { secured: false }),
+    returns: fc.boolean(),
+  })
+  .map(({ from, to, how, returns }) => {
+    const there = Object.entries(from ? running(named(from)) : {}).map(([name, status]) => [
+      name,
+      // A router has no accounts of its own.
+      { ...status, ...how, ...(!hasVolume(name) && { secured: true }) },
+    ]);
+    const comes = (name: string): Status => (returns && from && hasVolume(name) ? returned(name) : blank);
+    return {
+      members: named(to),
+      was: from && named(from),
+      seen: {
+        ...Object.fromEntries(named(to).map((name) => [name, comes(name)])),
+        ...Object.fromEntries(there),
+      } as Seen,
+    };
+  });
+
+proofs<Status>("mongodb", {
+  // What is announced for later is done then.
+  plan: (spec, observed) => run(spec, observed).filter(({ on }) => on.length > 0),
+  changes,
+  after,
+  during,
+  isWell: (members, observed) => {
+    deepEqual(isWell(members, observed), []);
+    for (const [name, { is }] of Object.entries(observed)) ok(members.includes(name) || is === "down", `${name} runs`);
+  },
+  mayServe: (observed) =>
+    Object.values(observed).some((status) => "hasHadData" in status && status.hasHadData && !status.left),
+  begins: ["bootstrap"],
+  alone: ["bootstrap", "remove", "pause", "resume", "commit"],
+  isSpare: (status) => status.is === "down" && status.left,
+});

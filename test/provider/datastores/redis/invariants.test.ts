@@ -1,0 +1,29 @@
+import fc from "fast-check";
+import { plan } from "../../../../provider/datastores/redis/plan";
+import type { Status } from "../../../../provider/datastores/redis/status";
+import { proofs } from "../../../support/invariants";
+import { changes, isWell } from "./changes";
+import { after, during, isCovered } from "./model";
+
+/** Who comes to a cluster that runs may have been in one before, and come without its data. */
+const withReturning = fc.tuple(changes, fc.boolean()).map(([change, returns]) => {
+  const emptied = (status: Status): Status => (status.is === "down" ? { ...status, hasHadData: true } : status);
+  if (!change.was || !returns) return change;
+  return {
+    ...change,
+    seen: Object.fromEntries(Object.entries(change.seen).map(([name, status]) => [name, emptied(status)])),
+  };
+});
+
+proofs<Status>("redis", {
+  plan,
+  changes: withReturning,
+  after,
+  during,
+  isWell,
+  mayServe: isCovered,
+  begins: ["bootstrap"],
+  // Of different shards several may join side by side.
+  alone: ["bootstrap", "promote", "move", "leave", "restart"],
+  isSpare: (status) => status.is === "down" && !status.data,
+});

@@ -1,0 +1,17 @@
+import { deepEqual } from "node:assert/strict";
+import { once } from "../../../provider/member/runContext";
+import { cluster, member } from "../../support/cluster";
+
+describe("a step that is one act on several members", () => {
+  it("is done once, for those that it is on, also where one of them leaves", async () => {
+    const db = {
+      ...cluster(["db-1", "db-2"], {}, () => Promise.reject(new Error("nobody"))),
+      leaving: [member("db-3")],
+    };
+    const calls: string[][] = [];
+    const step = once(async (_, members) => void calls.push(members.map(({ name }) => name)));
+    const on = ["db-3", "db-2"];
+    await Promise.all(on.map((name) => step(db, member(name), { on })));
+    deepEqual(calls, [["db-2", "db-3"]]);
+  });
+});
