@@ -1,14 +1,15 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Cluster } from "../../../../provider/member/cluster";
-import { secureAccounts } from "../../../../provider/datastores/galera/accounts";
-import { busyWrite, type BusyWrite } from "../../../../provider/datastores/galera/busy";
-import { accountsOf } from "../../../../provider/datastores/galera/logins";
-import { readCertificates } from "../../../../provider/datastores/galera/replication";
-import { ownRows } from "../../../../provider/datastores/galera/engines";
-import { letsRootIn, withWayIn } from "../../../../provider/datastores/galera/rescue";
+import type { RunContext } from "../../../../provider/member/runContext";
+import { secureAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
+import { busyWrite, type BusyWrite } from "../../../../provider/datastores/galera/report/busy";
+import { accountsOf } from "../../../../provider/datastores/galera/accounts/logins";
+import { readCertificates } from "../../../../provider/datastores/galera/settings/replication";
+import { ownRows } from "../../../../provider/datastores/galera/report/engines";
+import { letsRootIn, withWayIn } from "../../../../provider/datastores/galera/accounts/rescue";
 import { execute, reads } from "../../../../provider/datastores/galera/sql";
+import { eventually } from "../../../../provider/eventually";
 import { loopback, type Loopback } from "./loopback";
 
 /**
@@ -83,7 +84,14 @@ describe("real Galera members", function () {
   it("get their accounts back after a whole dump of another server has replaced them: one starts once with a way in, and the others get it from there", async () => {
     const [one, two] = guests();
     await members.sql("db-1", oldAccounts);
-    for (const name of names) await rejects(members.sql(name, "SELECT 1"), /ERROR 1045/);
+    // The other member applies the dump a moment later.
+    for (const name of names)
+      await eventually(`${name} to reject root`, { seconds: 30 }, () =>
+        members.sql(name, "SELECT 1").then(
+          () => "root can log in",
+          (error) => /ERROR 1045/.test(String(error)) || String(error),
+        ),
+      );
     equal(await letsRootIn(one, ["second"]), false);
     await withWayIn(one, async () => {
       await members.stop("db-1");
@@ -122,7 +130,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
       new Set(await Promise.all(guests().map(async (guest) => (await accountsOf(guest, ["third"])).accounts))).size;
     equal(await sums(), 2);
     const said: string[] = [];
-    await secureAccounts({ ...one, say: (line) => said.push(line) }, [two], ["third"]);
+    await secureAccounts({ ...one, log: (line) => said.push(line) }, [two], ["third"]);
     match(said.at(-1)!, /^accounts that could not be made on all members: 'pay'@'%'\. /);
     equal(await sums(), 1);
     equal(
@@ -242,7 +250,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     const row = "x".repeat(3 * 2 ** 20);
     const dump = `CREATE DATABASE dumped; USE dumped; CREATE TABLE a (id INT PRIMARY KEY, b LONGTEXT);\nINSERT INTO a VALUES (1, '${row}');\nINSERT INTO b VALUES (2, '');\nINSERT INTO a VALUES (3, '');\n`;
     await rejects(
-      members.guest("db-1").run((await reads({} as Cluster, members.guest("db-1"))).command, dump),
+      members.guest("db-1").run((await reads({} as RunContext, members.guest("db-1"))).command, dump),
       /Table 'dumped\.b' doesn't exist/,
     );
     equal((await members.sql("db-1", "SELECT id, LENGTH(b) FROM dumped.a")).trim(), `1\t${row.length}`);
@@ -273,11 +281,11 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     // Clients read only what is up to date, and the package reads all the same.
     await members.sql("db-2", "SET GLOBAL wsrep_sync_wait = 15");
     const changed = members.sql("db-1", "UPDATE shop.big SET b = 'very secret', a = a + 1");
-    let seen: BusyWrite | undefined;
+    let observed: BusyWrite | undefined;
     // Who asks again within 100 ms is told by InnoDB what it told before.
-    for (const deadline = Date.now() + 20_000; !seen && Date.now() < deadline; await sleep(200))
-      seen = await busyWrite(members.guest("db-2"), 0);
-    equal(seen?.statement, "UPDATE shop.big");
+    for (const deadline = Date.now() + 20_000; !observed && Date.now() < deadline; await sleep(200))
+      observed = await busyWrite(members.guest("db-2"), 0);
+    equal(observed?.statement, "UPDATE shop.big");
     deepEqual(await secured("third"), [true, true]);
     equal((await busyWrite(members.guest("db-2"), 0))?.statement, "UPDATE shop.big");
     await changed;
