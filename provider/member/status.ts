@@ -64,16 +64,38 @@ export const namesWhere = <Status>(
   holds: (status: Status, name: string) => boolean,
 ): string[] => namesOf(sightsWhere(statuses, holds));
 
-/** Says in words what was seen of a member that is neither up nor down: those two each datastore words itself. */
-export function hiddenWords(status: UnknownStatus | { is: "starting" } | { is: "silent"; why: string }): string {
+/**
+ * Summarises members for a message. Members with the same description are listed together: "db-1, db-2 are down; db-3
+ * is starting". `describe` returns a phrase that can follow both "is" and "are".
+ */
+export function summarizeMembers<Status>(statuses: Statuses<Status>, describe: (status: Status) => string): string {
+  const namesByDescription = new Map<string, string[]>();
+  for (const [name, status] of statuses) {
+    const description = describe(status);
+    namesByDescription.set(description, [...(namesByDescription.get(description) ?? []), name]);
+  }
+  return [...namesByDescription]
+    .map(([description, names]) => `${names.join(", ")} ${names.length === 1 ? "is" : "are"} ${description}`)
+    .join("; ");
+}
+
+/** Describes a member that is neither up nor down. Each datastore describes those two states itself. */
+export function describeUncertainState(
+  status: UnknownStatus | { is: "starting" } | { is: "silent"; why: string },
+): string {
   switch (status.is) {
     case "unreachable":
-      return `cannot be seen (${status.why})`;
+      return `unreachable (${status.why})`;
     case "foreign":
-      return `has a volume that is not known as ours (${status.why})`;
+      return `attached to an unrecognized volume (${status.why})`;
     case "starting":
-      return "is starting";
+      return "starting";
     case "silent":
-      return `runs and does not answer (${status.why})`;
+      return `running but not responding (${status.why})`;
   }
+}
+
+/** Describes the marker of a member that is down. Returns a suffix for its description, which may be empty. */
+export function describeMarker({ left, held }: Pick<Prepared, "left" | "held">): string {
+  return `${left ? ", removed from the cluster" : ""}${held ? ", held stopped" : ""}`;
 }

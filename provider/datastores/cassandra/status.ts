@@ -1,5 +1,7 @@
 import {
-  hiddenWords,
+  describeMarker,
+  describeUncertainState,
+  summarizeMembers,
   type Prepared as PreparedMember,
   type StatusOf,
   type Statuses as SightsOf,
@@ -107,25 +109,22 @@ export const copiesOf = (statuses: Statuses): number =>
   Math.max(1, ...runningMembers(statuses).map(([, { copies }]) => copies));
 
 /** Says in words what was seen, a clause for each member. */
-export const describeMembers = (statuses: Statuses): string =>
-  statuses.map(([name, status]) => `${name} ${wordsOf(status)}`).join("; ");
+export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
-function wordsOf(status: Status): string {
+function describeMember(status: Status): string {
   if (status.is === "up") return viewWords(status);
-  if (status.is !== "down") return hiddenWords(status);
-  const left = status.left ? ", and left the cluster" : "";
-  const held = status.held ? ", and is kept stopped" : "";
-  return `${dataWords(status)}${left}${held}`;
+  if (status.is !== "down") return describeUncertainState(status);
+  return `${dataWords(status)}${describeMarker(status)}`;
 }
 
 function dataWords({ data, hasHadData }: Extract<Status, { is: "down" }>): string {
-  if (data) return hasHadData ? "is down with data" : "is down, and had not joined";
-  return hasHadData ? "is down without data, but once had some" : "is down without data";
+  if (data) return hasHadData ? "down with data" : "down with an incomplete join";
+  return hasHadData ? "down without data (data lost)" : "down without data";
 }
 
 function viewWords({ state, ring }: View): string {
   const others = Object.entries(ring).filter(([, letters]) => letters !== "UN");
   const words = others.map(([name, as]) => `${name} as ${as}`).join(", ");
-  const observed = words === "" ? "" : `, and sees ${words}`;
-  return `is ${state === "gone" ? "out of the ring" : state} in a ring of ${Object.keys(ring).length}${observed}`;
+  const observed = words === "" ? "" : `, seeing ${words}`;
+  return `${state === "gone" ? "out of the ring" : state} in a ring of ${Object.keys(ring).length}${observed}`;
 }

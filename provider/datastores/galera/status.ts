@@ -1,5 +1,7 @@
 import {
-  hiddenWords,
+  describeMarker,
+  describeUncertainState,
+  summarizeMembers,
   sightsWhere,
   type UnknownStatus,
   type Prepared as PreparedMember,
@@ -127,23 +129,20 @@ export function newerThanCluster(running: Statuses, statuses: Statuses): Statuse
 }
 
 /** Says in words what was seen, a clause for each member. */
-export const describeMembers = (statuses: Statuses): string =>
-  statuses.map(([name, status]) => `${name} ${wordsOf(status)}`).join("; ");
+export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
-function wordsOf(status: Status): string {
+function describeMember(status: Status): string {
   if (status.is === "up") {
     const position = status.committed === undefined ? "" : `:${status.committed}`;
     const component = status.primary ? "Primary" : "non-Primary";
-    return `is up (${component}, ${status.state}, size ${status.size}, ${status.uuid}${position})`;
+    return `up (${component}, ${status.state}, size ${status.size}, ${status.uuid}${position})`;
   }
-  if (status.is !== "down") return hiddenWords(status);
-  const left = status.left ? ", and left the cluster" : "";
-  const held = status.held ? ", and is kept stopped" : "";
-  return `is down ${dataWords(status.data, status.hasHadData)}${left}${held}`;
+  if (status.is !== "down") return describeUncertainState(status);
+  return `down ${dataWords(status.data, status.hasHadData)}${describeMarker(status)}`;
 }
 
 function dataWords(data: Data, hasHadData: boolean): string {
-  if (data.is === "none") return hasHadData ? "without data, but once had some" : "without data";
+  if (data.is === "none") return hasHadData ? "without data (data lost)" : "without data";
   const position = isKnown(data.uuid) ? ` ${data.uuid}:${data.seqno}` : "";
   const flag = data.safeToBootstrap ? " (safe to bootstrap)" : "";
   return `with ${data.is} data${position}${flag}`;

@@ -1,5 +1,7 @@
 import {
-  hiddenWords,
+  describeMarker,
+  describeUncertainState,
+  summarizeMembers,
   type Prepared as PreparedMember,
   type StatusOf,
   type Statuses as SightsOf,
@@ -65,25 +67,22 @@ export const returns = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 
 /** Says in words what was seen, a clause for each member. */
-export const describeMembers = (statuses: Statuses): string =>
-  statuses.map(([name, status]) => `${name} ${wordsOf(status)}`).join("; ");
+export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
-function wordsOf(status: Status): string {
+function describeMember(status: Status): string {
   if (status.is === "up") return viewWords(status);
-  if (status.is !== "down") return hiddenWords(status);
-  const left = status.left ? ", and left the cluster" : "";
-  const held = status.held ? ", and is kept stopped" : "";
-  const lost = status.hasHadData && !status.data ? ", but once had some" : "";
-  return `is down ${status.data ? "with" : "without"} data${lost}${left}${held}`;
+  if (status.is !== "down") return describeUncertainState(status);
+  const lost = status.hasHadData && !status.data ? " (data lost)" : "";
+  return `down ${status.data ? "with" : "without"} data${lost}${describeMarker(status)}`;
 }
 
 const stateWords: Record<View["state"], string> = {
-  primary: "is primary",
-  secondary: "is secondary",
-  syncing: "has not all data yet",
-  removed: "was removed from its replica set",
-  new: "runs without data",
-  routes: "runs",
+  primary: "primary",
+  secondary: "secondary",
+  syncing: "still syncing",
+  removed: "removed from the replica set",
+  new: "running without data",
+  routes: "running",
 };
 
 function viewWords({ state, optime, voters, others }: View): string {

@@ -1,5 +1,6 @@
 import {
-  hiddenWords,
+  describeUncertainState,
+  summarizeMembers,
   namesOf,
   type UnknownStatus,
   type Prepared as PreparedMember,
@@ -110,26 +111,25 @@ export const ownedBy = (statuses: Statuses): Map<string, Slots> =>
   );
 
 /** Says in words what was seen, a clause for each member. */
-export const describeMembers = (statuses: Statuses): string =>
-  statuses.map(([name, status]) => `${name} ${wordsOf(status)}`).join("; ");
+export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
-function wordsOf(status: Status): string {
+function describeMember(status: Status): string {
   if (status.is === "up") return viewWords(status);
-  if (status.is !== "down") return hiddenWords(status);
-  const left = status.left ? ", and left the cluster" : "";
-  const held = status.held ? `, and is kept stopped as ${status.held}` : "";
+  if (status.is !== "down") return describeUncertainState(status);
+  const left = status.left ? ", removed from the cluster" : "";
+  const held = status.held ? `, held stopped as ${status.held}` : "";
   return `${dataWords(status)}${left}${held}`;
 }
 
 function dataWords({ estranged, data, hasHadData }: Extract<Status, { is: "down" }>): string {
-  if (estranged) return "knows another authority than this run's";
-  if (data) return "is down with data";
-  return hasHadData ? "is down without data, but once had some" : "is down without data";
+  if (estranged) return "running with the CA of an earlier, aborted creation";
+  if (data) return "down with data";
+  return hasHadData ? "down without data (data lost)" : "down without data";
 }
 
 function viewWords({ role, slots, unsaved, ok, knows, failed }: View): string {
   const owned = slots === "" ? "" : ` of slots ${slots}`;
-  const memory = unsaved ? "has its data in memory, not yet on its disk, " : "";
-  const others = failed.length > 0 ? `, of whom ${failed.length} failed` : "";
-  return `is ${role}${owned}, ${memory}cluster ${ok ? "ok" : "not ok"}, knows ${knows.length}${others}`;
+  const memory = unsaved ? "data not yet saved to disk, " : "";
+  const others = failed.length > 0 ? ` (${failed.length} failed)` : "";
+  return `${role}${owned}, ${memory}cluster ${ok ? "ok" : "not ok"}, ${knows.length} known nodes${others}`;
 }

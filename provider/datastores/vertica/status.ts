@@ -1,5 +1,7 @@
 import {
-  hiddenWords,
+  describeMarker,
+  describeUncertainState,
+  summarizeMembers,
   type Prepared as PreparedMember,
   type StatusOf,
   type Statuses as SightsOf,
@@ -54,18 +56,15 @@ export const isBegun = (statuses: Statuses): boolean =>
   answering(statuses).some(([, { hasHadData, left }]) => hasHadData && !left);
 
 /** Says in words what was seen, a clause for each member. */
-export const describeMembers = (statuses: Statuses): string =>
-  statuses.map(([name, status]) => `${name} ${wordsOf(status)}`).join("; ");
+export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
-function wordsOf(status: Status): string {
+function describeMember(status: Status): string {
   if (status.is === "up") {
     const away = Object.entries(status.nodes).filter(([, state]) => state !== "UP");
-    const observed = away.map(([name, state]) => `, and sees ${name} as ${state}`).join("");
-    return `is up in a database of ${Object.keys(status.nodes).length} nodes${observed}`;
+    const observed = away.map(([name, state]) => `, seeing ${name} as ${state}`).join("");
+    return `up in a database of ${Object.keys(status.nodes).length} nodes${observed}`;
   }
-  if (status.is !== "down") return hiddenWords(status);
-  const left = status.left ? ", and left the cluster" : "";
-  const held = status.held ? ", and is kept stopped" : "";
-  const lost = status.hasHadData && !status.data ? ", but once had some" : "";
-  return `is down ${status.data ? "with" : "without"} data${lost}${left}${held}`;
+  if (status.is !== "down") return describeUncertainState(status);
+  const lost = status.hasHadData && !status.data ? " (data lost)" : "";
+  return `down ${status.data ? "with" : "without"} data${lost}${describeMarker(status)}`;
 }
