@@ -1,5 +1,5 @@
 #!/bin/bash
-# The shortest way by hand to a secured Galera cluster on servers that are ACTIVE: side by side what can be, and no look at what is there.
+# A minimal script that builds a secured Galera cluster on ACTIVE servers. It works in parallel where possible and checks no existing state.
 # usage: cluster.sh KEY FOLDER ADDRESS…    FOLDER has each member's options, as ADDRESS.cnf
 set -euo pipefail
 key=$1; cd "$2"; shift 2

@@ -14,15 +14,15 @@ const rounds = 3;
 const names = [1, 2, 3].map((number) => `shop1-${number}`);
 
 interface Life extends Measured {
-  /** Of `seconds`, what the shell took after `pulumi up`. */
+  /** The part of `seconds` that the shell script took after `pulumi up`. */
   shell?: number;
-  /** Logins to each guest until the cluster was there. */
+  /** The number of SSH logins to each guest during the creation. */
   logins: number[];
 }
 
 /**
- * From nothing to three Synced members: by plain resources and the shortest shell script, and by ours. Each is looked
- * at when it says that it is ready.
+ * Measures the creation of three Synced members, with plain resources and a minimal shell script, and with this
+ * package. Each cluster is verified as soon as its creation ends.
  */
 export async function cluster(engine: Engine, folder: string): Promise<string> {
   const lives: Record<Kind, Life[]> = { plain: [], ours: [] };
@@ -33,7 +33,7 @@ export async function cluster(engine: Engine, folder: string): Promise<string> {
       const life = await live(kind, stack, folder);
       resources[kind] = await resourcesOf(stack);
       await stack.pulumi(["destroy", "--yes", "--skip-preview", "--remove"]);
-      console.error(`${round === 0 ? "to warm up" : `round ${round}`}, ${kind}: ${life.seconds.toFixed(1)} s`);
+      console.error(`${round === 0 ? "warm-up" : `round ${round}`}, ${kind}: ${life.seconds.toFixed(1)} s`);
       if (round > 0) lives[kind].push(life);
     }
   deepEqual(resources.ours, resources.plain);
@@ -92,7 +92,7 @@ async function live(kind: Kind, stack: Stack, folder: string): Promise<Life> {
   return life;
 }
 
-/** Throws where a member is not what both ways promise; answers how often somebody logged in before this look. */
+/** Checks that a member is Synced and correctly set up. Returns the number of earlier SSH logins. */
 async function whole({ guest }: Connection): Promise<number> {
   const asked = ["wsrep_cluster_size", "wsrep_cluster_status", "wsrep_local_state_comment"];
   const rows = await guest.probe(
@@ -117,9 +117,9 @@ function told({ plain, ours }: Record<Kind, Life[]>): string {
     [...new Set(lives.flatMap(({ logins }) => logins))].sort().join(", "),
   ];
   const middle = ours.find(({ seconds }) => seconds === b)!;
-  return `### From nothing to three Synced members
+  return `### Creating three Synced members
 
-${table(["", "seconds, median", "each", "peak MiB of `pulumi up`", "logins to a guest"], [row("(a) plain resources, then the shortest shell script", plain, a), row("(b) ours", ours, b)])}
+${table(["", "seconds, median", "each", "peak MiB of `pulumi up`", "logins to a guest"], [row("(a) plain resources, then the shortest shell script", plain, a), row("(b) this package", ours, b)])}
 
 ${judged("(b)/(a)", b / a, 1)}
 ${judged("Logins of (b) to a guest", Math.max(...ours.flatMap(({ logins }) => logins)), 1)}
@@ -129,7 +129,7 @@ Of (a), the script takes ${median(plain.map(({ shell }) => shell!)).toFixed(1)} 
 ${table(["until", "seconds", "since the last"], passages(middle))}`;
 }
 
-/** Where the time of a life went, by what the run itself said. At its end Pulumi says all of it once more. */
+/** Returns the milestones in a run's output. Ignores the diagnostics at the end, which repeat the same lines. */
 function passages({ lines: all, seconds }: Life): (string | number)[][] {
   const again = all.findIndex(({ line }) => line.startsWith("Diagnostics:"));
   const lines = again < 0 ? all : all.slice(0, again);
@@ -142,16 +142,16 @@ function passages({ lines: all, seconds }: Life): (string | number)[][] {
     const found = lines.filter(({ line }) => pattern.test(line)).at(-1);
     if (found) marks.push([what, found.at]);
   };
-  first("the first resource is being made", / creating/);
+  first("creation of the first resource begins", / creating/);
   last("all servers are ACTIVE", /compute:Instance .* created/);
   last("all volumes are attached", /compute:VolumeAttach .* created/);
-  last("all guests let us in", /shows the host key/);
-  first("all were looked at, and there is a plan", /\] plan: /);
+  last("all guests accept SSH logins", /shows the host key/);
+  first("all members are observed and the plan is ready", /\] plan: /);
   for (const { at, line } of lines) {
     const step = /\] step \d+\/\d+ (.*): done in /.exec(line);
     if (step) marks.push([`\`${step[1]}\``, at]);
   }
-  marks.push(["the end", seconds]);
+  marks.push(["the run ends", seconds]);
   return marks
     .sort((x, y) => x[1] - y[1])
     .map(([what, at], index, sorted) => [what, at, at - (sorted[index - 1]?.[1] ?? 0)]);

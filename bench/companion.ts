@@ -4,8 +4,8 @@ import { eventually } from "../provider/eventually";
 import { begin } from "./interruption";
 
 /**
- * A program of ours in a process of its own, that goes on until we end it. Its messages are objects, and what all of
- * them say is kept.
+ * A helper program that runs in a child process until it is stopped. It sends objects as messages, and their fields
+ * are collected.
  */
 export class Companion {
   readonly said: Record<string, unknown> = {};
@@ -20,7 +20,7 @@ export class Companion {
       fork(file, args, { execArgv: file.endsWith(".ts") ? ["-r", require.resolve("../tools/transpile")] : [] }),
     );
     this.child.on("message", (message: object) => Object.assign(this.said, message));
-    // Who cannot be told anything has ended: the next wait says so.
+    // Sending fails only when the process has ended, and the next wait reports that.
     this.child.on("error", () => undefined);
   }
 
@@ -28,22 +28,22 @@ export class Companion {
     this.child.send(message);
   }
 
-  /** Waits until it has said `what`. Throws when it ends before that, or one of those it needs. */
+  /** Waits until the process has sent a field. Throws if it or one of its dependencies ends first. */
   async says<T>(what: string, seconds: number, needs: Companion[] = []): Promise<T> {
-    const missing = `${this.who} to say "${what}"`;
+    const missing = `${this.who} to send "${what}"`;
     await eventually(missing, { seconds, every: 100 }, async () => {
       if (what in this.said) return true;
       for (const each of [this, ...needs])
         if (!each.lives())
           throw new Error(
-            `${each.who} ended (${each.child.signalCode ?? `exit code ${each.child.exitCode}`}) while we waited for ${missing}: what they printed above, if anything, says why`,
+            `${each.who} ended (${each.child.signalCode ?? `exit code ${each.child.exitCode}`}) while we waited for ${missing}: see its output above`,
           );
-      return `they had said: ${Object.keys(this.said).join(", ") || "nothing"}`;
+      return `received so far: ${Object.keys(this.said).join(", ") || "nothing"}`;
     });
     return this.said[what] as T;
   }
 
-  /** What it holds, as the ports it listens on, is free then. */
+  /** Kills the process and waits for its exit, which frees its ports. */
   async end(): Promise<void> {
     if (!this.lives()) return;
     const exit = once(this.child, "exit");

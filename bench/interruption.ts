@@ -1,34 +1,33 @@
 import type { ChildProcess } from "node:child_process";
 
-/** What runs, and whether it leads a process group of its own. */
+/** The running child processes, and whether each leads its own process group. */
 const running = new Map<ChildProcess, boolean>();
 let wanted = false;
 
-/** Whether somebody wants the end. */
+/** Returns whether a signal has been received. */
 export const interrupted = (): boolean => wanted;
 
 /**
- * From now on a signal ends what runs and lets nothing new begin, so that who measures fails, and who called it cleans
- * up.
+ * Handles signals by stopping the child processes and refusing to start new ones. The measurement then fails, and its
+ * caller cleans up.
  */
 export function heed(log: (line: string) => void): void {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
     process.on(signal, () => {
-      if (!wanted) log("interrupted: what runs ends first, then all is cleaned up");
+      if (!wanted) log("interrupted: stopping the running processes, then cleaning up");
       wanted = true;
-      // A terminal sends Ctrl-C to all of our process group; other signals come to us alone.
+      // A terminal sends Ctrl-C to the whole process group. Other signals reach only this process.
       for (const [child, leads] of running)
         if (leads) killGroup(child);
         else if (signal !== "SIGINT") child.kill("SIGINT");
     });
 }
 
-/** Throws once somebody wants the end. */
 export function goOn(): void {
   if (wanted) throw new Error("interrupted");
 }
 
-/** Starts a process that a signal ends. Of one that `leads` a process group nothing outlives it. */
+/** Starts a process that is stopped on a signal. If it `leads` a process group, the group is killed when it exits. */
 export function begin<T extends ChildProcess>(start: () => T, leads = false): T {
   goOn();
   const child = start();

@@ -13,9 +13,9 @@ const log = (line: string) => console.error(line);
 const remove = () => rmSync(folder, { recursive: true, force: true });
 const parts = { cluster, previews, phases };
 
-/** What it finds goes to standard output, as BENCHMARKS.md has it; progress to standard error. */
+/** Runs the named benchmarks. Prints the results as Markdown to standard output, and progress to standard error. */
 async function bench(named: string[]): Promise<void> {
-  // What an earlier run left has servers of the same names.
+  // An earlier run may have left servers with the same names.
   await down(log);
   remove();
   goOn();
@@ -31,7 +31,7 @@ async function bench(named: string[]): Promise<void> {
   }
 }
 
-/** Says what became of it where it fails, so that what comes after it is done as well. */
+/** Runs an action and reports its failure without throwing, so that the later cleanup still runs. */
 async function attempt(act: () => unknown): Promise<void> {
   try {
     await act();
@@ -41,20 +41,20 @@ async function attempt(act: () => unknown): Promise<void> {
   }
 }
 
-/** `npm run bench`, or some of it by name. */
+/** Runs all benchmarks, or those named on the command line. */
 async function main(named: string[]): Promise<void> {
   const unknown = named.filter((name) => !(name in parts));
   if (unknown.length > 0)
     throw new Error(
-      `there is no bench ${unknown.join(", ")}: give some of ${Object.keys(parts).join(", ")}, or nothing for all`,
+      `cannot run the unknown benchmark ${unknown.join(", ")}. Name any of ${Object.keys(parts).join(", ")}, or none to run all`,
     );
   await checkHostRequirements(log);
   const release = await reserve(log);
-  // Until now there was nothing to clean up, and a signal just ended us.
+  // Before this point a signal may end the process, because there is nothing to clean up.
   heed(log);
   await attempt(() =>
     bench(named).catch((error) => {
-      // What fails because all is being ended is no news.
+      // Failures are expected after an interruption.
       if (!interrupted()) throw error;
     }),
   );

@@ -3,13 +3,13 @@ import type execa from "execa";
 
 export interface Measured {
   seconds: number;
-  /** Most memory that the process and all it started had at one time, each shared page counted once. */
+  /** Peak memory of the process and its descendants. Each shared page is counted once. */
   mebibytes: number;
-  /** Each line as it came, with the seconds since the start. */
+  /** The lines of standard output, each with the seconds since the start. */
   lines: { at: number; line: string }[];
 }
 
-/** Runs a process to its end, and looks at what it takes. */
+/** Waits for a process to end and measures its time and memory. */
 export async function measure(child: execa.ExecaChildProcess): Promise<Measured> {
   const began = process.hrtime.bigint();
   const since = () => Number(process.hrtime.bigint() - began) / 1e9;
@@ -32,7 +32,7 @@ export async function measure(child: execa.ExecaChildProcess): Promise<Measured>
   }
 }
 
-/** MiB of a process and of all below it. */
+/** Returns the memory of a process and its descendants, in MiB. */
 function memoryOf(pid: number): number {
   const parents = readdirSync("/proc")
     .filter((name) => /^\d+$/.test(name))
@@ -48,7 +48,7 @@ function memoryOf(pid: number): number {
     .reduce((sum, kib) => sum + kib / 1024, 0);
 }
 
-/** A process may end at any time. */
+/** Reads a number from a file in /proc. Returns an empty list if the process has ended. */
 function read(file: string, pattern: RegExp): number[] {
   try {
     return [Number(pattern.exec(readFileSync(file, "utf8"))?.[1] ?? 0)];
@@ -59,11 +59,11 @@ function read(file: string, pattern: RegExp): number[] {
 
 export const median = (values: number[]): number => [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
 
-/** What was measured, beside what it shall be at most. */
+/** Formats a measured value and whether it meets its upper limit. */
 export const judged = (what: string, value: number, most: number): string =>
   `- ${what}: **${Number.isInteger(value) ? value : value.toFixed(2)}**. Aim: at most ${most}, ${value <= most ? "met" : "**not met**"}.`;
 
-/** A table in Markdown. */
+/** Formats a Markdown table. */
 export const table = (head: string[], rows: (string | number)[][]): string =>
   [head, head.map(() => "---"), ...rows]
     .map(

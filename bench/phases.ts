@@ -8,21 +8,21 @@ const few = 3;
 const many = 50;
 const sizes = [few, 10, many];
 const rounds = 3;
-/** What goes side by side. */
+/** The steps that run on all members in parallel. */
 const steps = ["install", "mount", "configure"];
-const headings = ["login", "lease", "look and preflight", ...steps, "look again", "all"];
+const headings = ["login", "lease", "observe and preflight", ...steps, "observe again", "all"];
 
 interface Life {
   size: number;
   marks: Record<string, number>;
-  /** Most memory that the run's process had. */
+  /** Peak memory of the run's process. */
   mebibytes: number;
   logins: number[];
 }
 
 /**
- * What a run does on all new members at once, over real SSH to guests that are simulated, with the time that a real one
- * takes.
+ * Measures the phases that run on all new members in parallel. It uses real SSH and simulated guests that respond as
+ * slowly as real ones.
  */
 export async function phases(): Promise<string> {
   const lives: Life[] = [];
@@ -85,11 +85,11 @@ function told(lives: Life[]): string {
     `of the time for ${few}`,
     "without the installation",
   ];
-  return `### The phases that go side by side, on simulated guests (an installation takes ${installation} s)
+  return `### Parallel phases on simulated guests (an installation takes ${installation} s)
 
 ${table(head, rows)}
 
-${judged(`The time for ${many} guests by that for ${few}`, ratio(many), 1.3)}
-${judged("The same without the installation, which is simulated and takes all guests as long", ratio(many, installation), 1.3)}
+${judged(`The time for ${many} guests relative to ${few}`, ratio(many), 1.3)}
+${judged("The same without the simulated installation", ratio(many, installation), 1.3)}
 ${judged("Logins to a guest", Math.max(...lives.flatMap(({ logins }) => logins)), 1)}`;
 }

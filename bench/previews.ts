@@ -6,7 +6,7 @@ import { judged, measure, median, table, type Measured } from "./measure";
 import { inTurn, stackOf, type Kind } from "./stacks";
 
 const members = 5;
-/** Clusters, and how many pairs of previews. */
+/** The numbers of clusters, each with the number of pairs of previews to run. */
 const sizes = [
   [1, 7],
   [10, 5],
@@ -14,9 +14,8 @@ const sizes = [
 ] as const;
 
 /**
- * Previews in which nothing is to do. What is there is pretended, for no machine like this holds 250 servers: one
- * cluster is made of simulated guests in a simulated cloud, and its state copied. The previews are real, and ask the
- * real cloud.
+ * Measures previews without changes. One machine cannot run 250 servers, so one cluster is created in a simulated
+ * cloud and its state is copied. The previews are real and query the real cloud.
  */
 export async function previews(engine: Engine, folder: string): Promise<string> {
   const rows: (string | number)[][] = [];
@@ -33,11 +32,11 @@ export async function previews(engine: Engine, folder: string): Promise<string> 
     for (let run = 0; run <= runs; run++) {
       const pair = {} as Record<Kind, Measured>;
       for (const kind of inTurn(run)) pair[kind] = await preview(stacks[kind]);
-      // The first is to warm up.
+      // The first pair is a warm-up.
       if (run > 0) pairs.push(pair);
     }
     const took = (kind: Kind) => median(pairs.map((pair) => pair[kind].seconds));
-    // A machine's speed drifts: the two of a pair met the same.
+    // The machine's speed drifts, so only the two previews of one pair are compared.
     const ratio = median(pairs.map(({ plain, ours }) => ours.seconds / plain.seconds));
     const most = (kind: Kind) => Math.max(...pairs.map((pair) => pair[kind].mebibytes)).toFixed(0);
     console.error(
@@ -46,16 +45,16 @@ export async function previews(engine: Engine, folder: string): Promise<string> 
     ratios.push(ratio);
     rows.push([`${clusters} × ${members}`, took("plain"), took("ours"), ratio, most("plain"), most("ours")]);
   }
-  return `### A preview with nothing to do
+  return `### Preview without changes
 
-${table(["clusters × members", "plain resources, seconds", "ours, seconds", "ratio, median of the pairs", "plain, peak MiB", "ours, peak MiB"], rows)}
+${table(["clusters × members", "plain resources, seconds", "this package, seconds", "ratio, median of the pairs", "plain, peak MiB", "this package, peak MiB"], rows)}
 
 ${judged("The highest ratio", Math.max(...ratios), 1.2)}`;
 }
 
 const preview = ({ pulumi }: Stack): Promise<Measured> => measure(pulumi(["preview", "--expect-no-changes"]));
 
-/** The state after an `up` in which nothing was made. */
+/** Runs `pulumi up` against the simulated cloud and returns the exported state. */
 async function made(stack: Stack): Promise<string> {
   await pretended(
     stack,
@@ -67,14 +66,14 @@ async function made(stack: Stack): Promise<string> {
   return (await stack.pulumi(["stack", "export"])).stdout;
 }
 
-/** What the state of the first cluster is for another one, whose resources have a name and ids of their own. */
+/** Copies part of the first cluster's state for another cluster, with new names and ids. */
 const copyOf = (text: string, number: number, ids: string[]): string =>
   ids.reduce(
     (copy, id) => copy.replaceAll(id, `${String(number).padStart(8, "0")}${id.slice(8)}`),
     text.replaceAll("shop1", `shop${number}`),
   );
 
-/** Gives a stack so many copies of the one cluster that there is. */
+/** Imports the given number of copies of the cluster into a stack. */
 async function become({ pulumi }: Stack, state: string, clusters: number): Promise<void> {
   const stored = JSON.parse(state) as { deployment: { resources: Resource[] } };
   const ids = stored.deployment.resources.flatMap(({ type, id }) =>

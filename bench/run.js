@@ -1,5 +1,5 @@
-// One run on new members, in a process of its own and as it is built: so its memory is a provider's. Says of each phase
-// how many seconds it took.
+// Performs one run on new members and reports the seconds of each phase. It uses the compiled code in a separate
+// process, so that its memory is comparable to a provider's.
 const { readFileSync } = require("fs");
 const { newAuthority } = require("../dist/provider/security/certificates");
 const { galera } = require("../dist/provider/datastores/galera");
@@ -40,9 +40,9 @@ async function run({ members, privateKey, steps }) {
   await reconcile({ ...galera, plan }, cluster, { steps: [], resuming: false }, (line) => {
     const [, step] = /^step \d+\/\d+ (\w+) .*: done in /.exec(line) ?? [];
     if (step) mark(step);
-    else if (line.startsWith("step 1/")) mark("look and preflight");
+    else if (line.startsWith("step 1/")) mark("observe and preflight");
   });
-  mark("look again");
+  mark("observe again");
   await held.release();
   process.send({
     all: (Date.now() - began) / 1000,

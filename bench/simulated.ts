@@ -4,13 +4,13 @@ import { newKey } from "../test/provider/guest/sshd";
 import { answer } from "../test/support/machine";
 
 /**
- * Milliseconds that a real guest takes: for any command, and to fetch and install MariaDB. Measured with `npm run bench
+ * The milliseconds that a real guest needs for a command, and to download and install MariaDB. Measured with `npm run bench
  * -- cluster`.
  */
 const commandTakes = 30;
 export const installationTakes = 15_000;
 
-/** What it takes to be a guest of which only the phases that go side by side are asked. */
+/** A simulated guest that supports only the parallel phases. */
 class Simulated {
   logins = 0;
   private readonly files: Record<string, string> = {};
@@ -24,7 +24,7 @@ class Simulated {
     return this.installedAt === undefined ? "none" : Date.now() < this.installedAt ? "running" : "done";
   }
 
-  /** The standard output of a command of ours, known by what is in it. */
+  /** Returns the standard output of a provider command, which it recognizes by substrings. */
   answer(command: string, stdin: string): string {
     const has = (...words: string[]) => words.every((word) => command.includes(word));
     const written = (path: string) => this.files[path] ?? "";
@@ -68,8 +68,8 @@ function serve(guest: Simulated, command: string, channel: ServerChannel): void 
 }
 
 /**
- * A process of its own, for its work is not the provider's. Says when it is ready, and when asked how often each guest
- * was logged in to.
+ * Serves the guests in a separate process, so that their work does not count as the provider's. Reports when it is
+ * ready, and the number of logins to each guest on request.
  */
 async function main(addresses: string[], wanted: Buffer): Promise<void> {
   const hostKey = newKey();
@@ -108,7 +108,7 @@ if (require.main === module)
   main(process.argv[2]!.split(","), Buffer.from(process.argv[3]!, "base64")).catch((error: NodeJS.ErrnoException) => {
     console.error(
       error.code === "EADDRINUSE"
-        ? `${error.message}: simulated guests need port 22, which is where the provider dials. This machine's sshd holds it where it listens on all addresses, and a bench that was killed may. Way out: \`ss -ltnp "sport = :22"\` shows who holds it; end that, or give sshd only the addresses it needs, with ListenAddress in /etc/ssh/sshd_config`
+        ? `${error.message}: the simulated guests need port 22, because the provider connects there. This machine's sshd or a killed benchmark may hold it. Find the process with \`ss -ltnp "sport = :22"\` and stop it, or restrict sshd with ListenAddress in /etc/ssh/sshd_config`
         : error,
     );
     process.exit(1);

@@ -5,13 +5,13 @@ import { stack, type Stack } from "../demo/stack";
 import type { Engine } from "../tools/engine";
 import { begin } from "./interruption";
 
-/** What each figure of ours stands beside. */
+/** The variant under test: plain OpenStack resources as the baseline, or this package. */
 export type Kind = "plain" | "ours";
 
-/** They take turns, in both orders, for a machine has moods. */
+/** Returns the order of the variants in a round. It alternates, because the machine's speed drifts. */
 export const inTurn = (round: number): Kind[] => (round % 2 === 0 ? ["plain", "ours"] : ["ours", "plain"]);
 
-/** A stack of one of the two programs, in a folder of its own below `folder`. */
+/** Creates a stack of one variant in its own folder below `folder`. */
 export async function stackOf(
   kind: Kind,
   engine: Engine,
@@ -32,7 +32,7 @@ export async function stackOf(
   return made;
 }
 
-/** How many of each resource of OpenStack a stack has. */
+/** Counts a stack's OpenStack resources by type. */
 export async function resourcesOf({ pulumi }: Stack): Promise<Record<string, number>> {
   const { deployment } = JSON.parse((await pulumi(["stack", "export"])).stdout) as {
     deployment: { resources: { type: string }[] };

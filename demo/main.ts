@@ -17,9 +17,9 @@ let interrupted = false;
 let pulumi: ReturnType<Stack["pulumi"]> | undefined;
 for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
   process.on(signal, () => {
-    if (!interrupted) log("interrupted: what runs ends first (Ctrl-C again ends it at once), then all is cleaned up");
+    if (!interrupted) log("interrupted: waiting for the current command (Ctrl-C again stops it), then cleaning up");
     interrupted = true;
-    // A terminal sends Ctrl-C to all that runs in it; other signals come to us alone.
+    // A terminal sends Ctrl-C to the whole process group. Other signals reach only this process.
     if (signal !== "SIGINT") pulumi?.kill("SIGINT");
   });
 
@@ -35,7 +35,7 @@ async function part<T>(name: string, act: () => Promise<T>): Promise<T> {
 }
 
 async function demo(): Promise<void> {
-  const [tools] = await part("Get what is missing and start an OpenStack", () => both(engine(log), up(log)));
+  const [tools] = await part("Install the tools and start OpenStack", () => both(engine(log), up(log)));
   const galera = await stack(tools, join(root, "examples/galera"), folder, "demo");
   const shown = (...args: string[]) => (pulumi = galera.pulumi(args, { stdio: "inherit" }));
   await galera.pulumi(["config", "set", "--secret", "privateKey"], {
@@ -53,21 +53,21 @@ async function demo(): Promise<void> {
     "deletionProtection=false",
   ]);
   await part("pulumi up: three servers become one Galera cluster", () => shown("up", "--yes"));
-  await part("What the members themselves say", () => askMembers(galera));
+  await part("Query the members", () => askMembers(galera));
   await part("pulumi preview: nothing to do", () => shown("preview", "--expect-no-changes"));
   if (keep) return tellHowToLookAround(galera);
   await galera.pulumi(["config", "set", "members", "5"]);
   await part("pulumi preview: what members 3 to 5 will do", () => shown("preview"));
   await part("pulumi up: two members join", () => shown("up", "--yes", "--skip-preview"));
-  await part("What the members themselves say", () => askMembers(galera));
+  await part("Query the members", () => askMembers(galera));
   await galera.pulumi(["config", "set", "members", "3"]);
-  await part("pulumi up: they leave again, then their servers go", () => shown("up", "--yes"));
+  await part("pulumi up: two members leave, then their servers are deleted", () => shown("up", "--yes"));
   await part("pulumi destroy", () => shown("destroy", "--yes"));
 }
 
-/** Both must end before either's failure is told: what goes on alone could not be cleaned up. */
+/** Waits for both tasks even if one fails, because cleanup cannot start while the other is running. */
 async function both<A, B>(a: Promise<A>, b: Promise<B>): Promise<[A, B]> {
-  for (const each of [a, b]) each.catch((error) => log(`${told(error)} (what else is under way ends first)`));
+  for (const each of [a, b]) each.catch((error) => log(`${told(error)} (waiting for the other task to finish)`));
   const done = await Promise.allSettled([a, b]);
   for (const each of done) if (each.status === "rejected") throw each.reason;
   return done.map((each) => (each as PromiseFulfilledResult<unknown>).value) as [A, B];
@@ -101,18 +101,18 @@ async function askMembers(galera: Stack): Promise<void> {
 
 function tellHowToLookAround({ env, keyFile, program }: Stack): void {
   console.log(`
-The cluster and its OpenStack are left up. To look around:
+The cluster and its OpenStack are still running. To explore them:
   cd ${program}
   export PATH=${env.PATH!.split(":")[0]}:$PATH PULUMI_HOME=${env.PULUMI_HOME} OS_CLIENT_CONFIG_FILE=${cloudsYaml} OS_CLOUD=devcloud
   export PULUMI_BACKEND_URL=${env.PULUMI_BACKEND_URL} PULUMI_CONFIG_PASSPHRASE_FILE=${env.PULUMI_CONFIG_PASSPHRASE_FILE}
   pulumi stack output
   node ${join(root, "dist/cli/main.js")} status
   ssh -i ${keyFile} debian@ADDRESS       # the addresses are among the outputs
-To end it all:
+To remove everything:
   npm run devcloud -- down`);
 }
 
-/** A devcloud goes as a whole, with all servers and volumes: so the demo leaves nothing also when it fails half-way. */
+/** Removes the whole devcloud with its servers and volumes, so that even a failed demo leaves nothing behind. */
 const clean = async (): Promise<void> => {
   await down(log);
   rmSync(folder, { recursive: true, force: true });
@@ -124,8 +124,8 @@ async function main(): Promise<void> {
   try {
     await checkHostRequirements(log);
     await reserve(log);
-    // A demo that was killed or kept leaves half a cluster that no state need know.
-    if (existsSync(folder)) await part("Remove what an earlier demo left", clean);
+    // A demo that was killed or kept may have left resources that are in no state.
+    if (existsSync(folder)) await part("Clean up after an earlier demo", clean);
   } catch (error) {
     console.error(told(error));
     process.exit(1);
@@ -136,9 +136,9 @@ async function main(): Promise<void> {
     process.exitCode = interrupted ? 130 : 1;
     if (!interrupted) console.error(`\nThe demo failed: ${told(error)}`);
   }
-  if (!keep || process.exitCode) await part("Leave nothing behind", clean);
+  if (!keep || process.exitCode) await part("Clean up", clean);
   console.log(`\n${times.map(([name, seconds]) => `${seconds.toFixed(1).padStart(7)} s  ${name}`).join("\n")}`);
-  console.log(`${((Date.now() - began) / 1000).toFixed(1).padStart(7)} s  in all`);
+  console.log(`${((Date.now() - began) / 1000).toFixed(1).padStart(7)} s  total`);
 }
 
 void main();

@@ -3,12 +3,12 @@ import { connect } from "../provider/guest/ssh";
 import type { Guest } from "../provider/guest/guest";
 import type { Stack } from "./stack";
 
-/** The members of a stack's cluster, as a person with the key reaches them: nothing here goes through the provider. */
+/** Direct SSH access to the members of a stack's cluster, independent of any Pulumi run. */
 export interface Members {
   names: string[];
   address(name: string): string;
   guest(name: string): Guest;
-  /** Rows of a statement, run as root on that member. */
+  /** Runs SQL as root on a member and returns the rows. */
   sql(name: string, statements: string): Promise<string>;
   close(): void;
 }

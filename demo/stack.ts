@@ -9,7 +9,7 @@ import type { Engine } from "../tools/engine";
 /** A Pulumi stack of the devcloud, with its own backend, passphrase and SSH key in one folder. */
 export interface Stack {
   name: string;
-  /** What a shell needs to run `pulumi` on this stack. */
+  /** The environment for running `pulumi` on this stack. */
   env: Record<string, string>;
   /** Folder of the program. */
   program: string;
@@ -18,7 +18,7 @@ export interface Stack {
   pulumi(args: string[], options?: execa.Options): execa.ExecaChildProcess;
 }
 
-/** Copies an example into `folder`, below this repository so that it finds its packages, and makes a stack of it. */
+/** Copies an example into `folder`, below this repository so that it finds its packages, and creates a stack. */
 export async function stack(engine: Engine, example: string, folder: string, name: string): Promise<Stack> {
   const program = join(folder, basename(example));
   mkdirSync(program, { recursive: true, mode: 0o700 });
@@ -55,8 +55,8 @@ export async function stack(engine: Engine, example: string, folder: string, nam
 }
 
 /**
- * Our environment without what would lead to another cloud or another backend: `OS_CLOUD` beats even explicit
- * arguments.
+ * Returns the environment without the variables that select another cloud or backend. `OS_CLOUD` overrides even
+ * explicit arguments.
  */
 const environment = (): Record<string, string> =>
   Object.fromEntries(Object.entries(process.env).filter(([key]) => !/^(OS|PULUMI)_/.test(key))) as Record<

@@ -5,7 +5,7 @@ const config = new pulumi.Config();
 
 const network = openstack.networking.getNetworkOutput({ name: "private" }).id;
 
-/** What a GaleraCluster makes in the cloud. */
+/** Creates the same OpenStack resources as a GaleraCluster. */
 function servers(cluster: string): pulumi.Output<string>[] {
   const group = new openstack.compute.ServerGroup(cluster, { name: cluster, policies: ["soft-anti-affinity"] });
   const keyPair = new openstack.compute.Keypair(cluster, {
