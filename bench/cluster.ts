@@ -8,9 +8,10 @@ import type { Stack } from "../demo/stack";
 import type { Engine } from "../tools/engine";
 import { begin } from "./interruption";
 import { judged, measure, median, table, type Measured } from "./measure";
+import { estimateRatio, formatRatio } from "./ratio";
 import { inTurn, resourcesOf, stackOf, type Kind } from "./stacks";
 
-const rounds = 3;
+const rounds = 7;
 const names = [1, 2, 3].map((number) => `shop1-${number}`);
 
 interface Life extends Measured {
@@ -116,12 +117,13 @@ function told({ plain, ours }: Record<Kind, Life[]>): string {
     Math.max(...lives.map(({ mebibytes }) => mebibytes)),
     [...new Set(lives.flatMap(({ logins }) => logins))].sort().join(", "),
   ];
+  const ratio = estimateRatio(ours.map(({ seconds }, round) => seconds / plain[round]!.seconds));
   const middle = ours.find(({ seconds }) => seconds === b)!;
   return `### Creating three Synced members
 
 ${table(["", "seconds, median", "each", "peak MiB of `pulumi up`", "logins to a guest"], [row("(a) plain resources, then the shortest shell script", plain, a), row("(b) this package", ours, b)])}
 
-${judged("(b)/(a)", b / a, 1)}
+${formatRatio("(b)/(a)", ratio, 1)}
 ${judged("Logins of (b) to a guest", Math.max(...ours.flatMap(({ logins }) => logins)), 1)}
 
 Of (a), the script takes ${median(plain.map(({ shell }) => shell!)).toFixed(1)} s. Of (b):

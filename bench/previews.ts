@@ -2,13 +2,14 @@ import { join } from "node:path";
 import type { Stack } from "../demo/stack";
 import { pretended } from "../test/package/pretence";
 import type { Engine } from "../tools/engine";
-import { judged, measure, median, table, type Measured } from "./measure";
+import { measure, median, table, type Measured } from "./measure";
+import { estimateRatio, formatRatio } from "./ratio";
 import { inTurn, stackOf, type Kind } from "./stacks";
 
 const members = 5;
 /** The numbers of clusters, each with the number of pairs of previews to run. */
 const sizes = [
-  [1, 7],
+  [1, 15],
   [10, 5],
   [50, 5],
 ] as const;
@@ -19,7 +20,7 @@ const sizes = [
  */
 export async function previews(engine: Engine, folder: string): Promise<string> {
   const rows: (string | number)[][] = [];
-  const ratios: number[] = [];
+  const results: string[] = [];
   const stacks = {} as Record<Kind, Stack>;
   const states = {} as Record<Kind, string>;
   for (const kind of inTurn(0)) {
@@ -37,19 +38,19 @@ export async function previews(engine: Engine, folder: string): Promise<string> 
     }
     const took = (kind: Kind) => median(pairs.map((pair) => pair[kind].seconds));
     // The machine's speed drifts, so only the two previews of one pair are compared.
-    const ratio = median(pairs.map(({ plain, ours }) => ours.seconds / plain.seconds));
+    const ratio = estimateRatio(pairs.map(({ plain, ours }) => ours.seconds / plain.seconds));
     const most = (kind: Kind) => Math.max(...pairs.map((pair) => pair[kind].mebibytes)).toFixed(0);
     console.error(
-      `${clusters} clusters: plain ${took("plain").toFixed(1)} s, ours ${took("ours").toFixed(1)} s, ratio ${ratio.toFixed(2)}`,
+      `${clusters} clusters: plain ${took("plain").toFixed(1)} s, ours ${took("ours").toFixed(1)} s, ratio ${ratio.mean.toFixed(2)}`,
     );
-    ratios.push(ratio);
-    rows.push([`${clusters} × ${members}`, took("plain"), took("ours"), ratio, most("plain"), most("ours")]);
+    results.push(formatRatio(`The ratio for ${clusters} × ${members}`, ratio, 1.2));
+    rows.push([`${clusters} × ${members}`, took("plain"), took("ours"), most("plain"), most("ours")]);
   }
   return `### Preview without changes
 
-${table(["clusters × members", "plain resources, seconds", "this package, seconds", "ratio, median of the pairs", "plain, peak MiB", "this package, peak MiB"], rows)}
+${table(["clusters × members", "plain resources, seconds", "this package, seconds", "plain, peak MiB", "this package, peak MiB"], rows)}
 
-${judged("The highest ratio", Math.max(...ratios), 1.2)}`;
+${results.join("\n")}`;
 }
 
 const preview = ({ pulumi }: Stack): Promise<Measured> => measure(pulumi(["preview", "--expect-no-changes"]));
