@@ -4,23 +4,25 @@ import { clientOn } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Statements that make the package's own accounts. The administrator is for clients, over TLS only; `mysql` is for state
- * transfers, and known by its operating-system user, so no password lies on a disk. One statement makes the
- * administrator, and is all of a change of passwords. With two, the account would be nobody's between them, or have no
- * privileges: and replication is cut between statements.
+ * Returns the statements that create the accounts managed by this package. The administrator is for clients, and
+ * requires TLS. `mysql` is for state transfers, and authenticates as its operating-system user, so no password is
+ * stored on disk.
+ *
+ * A single statement creates the administrator or changes its passwords. Replication can be interrupted between two
+ * statements, which would leave the account without a working password or without privileges.
  */
 export function ownAccounts(passwords: Passwords): string[] {
   const ways = passwords.map((password) => `mysql_native_password USING '${storedAs(password)}'`).join(" OR ");
   return [
     `GRANT ALL PRIVILEGES ON *.* TO root@'%' IDENTIFIED VIA ${ways} REQUIRE SSL WITH GRANT OPTION`,
     "GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, REPLICA MONITOR, CONNECTION ADMIN ON *.* TO mysql@localhost IDENTIFIED VIA unix_socket",
-    // No `GRANT` unlocks an account. The stack alone changes the administrator's password, whatever
-    // `default_password_lifetime` is.
+    // `GRANT` does not unlock an account. Only the stack changes the administrator's password, so it must not expire,
+    // regardless of `default_password_lifetime`.
     "ALTER USER root@'%', mysql@localhost ACCOUNT UNLOCK PASSWORD EXPIRE NEVER",
   ];
 }
 
-/** Statements that give root on the guest itself its socket again, where no password is needed. */
+/** Returns the statements that restore passwordless login for root@localhost through the Unix socket. */
 export const rootOn = (guest: Guest): string[] =>
   vendorOf(guest).name === "percona"
     ? [
@@ -34,21 +36,25 @@ export const rootOn = (guest: Guest): string[] =>
       ];
 
 /**
- * Gives root on the guest what Debian's has beside that. No account that lacks this right can give it; a server can, at
- * its start.
+ * A statement that grants root@localhost the PROXY privilege, which it has in a default Debian installation. An account
+ * that lacks this privilege cannot grant it, but the server can at startup.
  */
 export const proxyForAll = "GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT OPTION";
 
-/** A command that does statements. Where one failed, the client's answer would quote it, and so the hash of a password: it is cut short. */
+/**
+ * Returns a shell command that runs the SQL statements on its standard input. Error messages are truncated, because the
+ * client quotes the failed statement, which may contain a password hash.
+ */
 export const tellStatements = (guest: Guest): string =>
   `answer=$(${clientOn(guest)} --connect-timeout=5 2>&1) || { sed -n "s/ near '.*//; /^ERROR/p" <<<"$answer" >&2; exit 1; }; printf %s "$answer"`;
 
 const linesOf = (statements: string[]): string => statements.map((statement) => `  ${statement};\n`).join("");
 
 /**
- * Runs statements on accounts, in one call, and answers why some of `optional` were not done. With a plugin that
- * validates passwords MariaDB takes no hash (`strict_password_validation`), but only the member that is asked looks at
- * that: there the check is off for as long as these take.
+ * Runs account statements in one call. Returns the error messages of the `optional` statements that failed.
+ *
+ * With a password validation plugin, MariaDB rejects password hashes (`strict_password_validation`). Only the member
+ * that receives the statements checks this, so the check is turned off there while they run.
  */
 export async function changeAccounts(guest: Guest, statements: string[], optional: string[] = []): Promise<string[]> {
   const answer = await guest.run(

@@ -13,24 +13,25 @@ import {
 } from "../status";
 
 /**
- * How the package comes back in where a restored dump has replaced all accounts. What one member is told of accounts is
- * told to all, so one that lets us in is enough, and none is restarted but where no other way is left: then the first,
- * which the others outlive. One that is down, as a cut in that restart leaves it, is started instead. What else there
- * is to do is seen after that.
+ * Plans the steps that regain access after a restored dump has replaced all accounts.
+ *
+ * Account statements are replicated, so one member that still accepts logins is enough. A member is restarted only as a
+ * last resort: the first locked one, while the others keep running. If a member is down, for example because that
+ * restart was interrupted, it is started instead. Any remaining work is planned afterwards.
  */
 export function letIn(statuses: Statuses, locked: string[], unit: string): Step<"secure" | "restart">[] {
   const [inside] = namesWhere(statuses, runs);
   if (inside !== undefined)
-    return [secure(inside), ...locked.map((name) => restart(name, "if it still lets nobody in"))];
+    return [secure(inside), ...locked.map((name) => restart(name, "if it still rejects logins"))];
 
   const others = namesWhere(statuses, (status) => mayRun(status) && !isLockedOut(status));
-  if (others.length === 0) return [restart(locked[0]!, "if it still lets nobody in"), secure(locked[0]!)];
+  if (others.length === 0) return [restart(locked[0]!, "if it still rejects logins"), secure(locked[0]!)];
 
   const [startable] = historiesOf(statuses).size > 1 ? [] : namesWhere(statuses, isStartable);
   if (startable !== undefined)
-    return [restart(startable, "it is down, and the others let nobody in"), secure(startable)];
+    return [restart(startable, "it is down, and the other members reject logins"), secure(startable)];
   throw new Refused(
-    "a member that lets nobody in is restarted only while all others run",
+    "cannot restart a member that rejects logins unless all other members are running",
     describeMembers(statuses),
     `run \`sudo systemctl restart ${unit}\` on ${others.join(", ")}, then \`pulumi refresh\` and \`pulumi up\``,
   );
@@ -39,7 +40,7 @@ export function letIn(statuses: Statuses, locked: string[], unit: string): Step<
 const secure = (name: string): Step<"secure"> => ({
   do: "secure",
   on: [name],
-  note: "accounts that a restored dump has replaced",
+  note: "recreates the accounts that a restored dump replaced",
 });
 
 const restart = (name: string, words: string): Step<"restart"> => ({

@@ -10,43 +10,43 @@ import { vendorOf } from "../vendors/vendor";
 
 export type Passwords = RunContext<unknown>["passwords"];
 
-/** What is seen of a member's accounts: those that state transfers and clients need, and which there are beside them. */
+/** The observed state of a member's accounts: the ones that clients and state transfers need, and any others. */
 export interface Accounts {
   /**
-   * The administrator logs in over TLS with the present password, as the outputs promise; the server keeps these
-   * passwords and no others; and a donor may copy its data.
+   * True if the administrator can log in over TLS with the current password, as the stack outputs promise, the server
+   * stores exactly the desired passwords, and the state transfer account has the privileges that a donor needs.
    */
   secured: boolean;
-  /** Why root on the guest itself may not read them. */
+  /** The error that root@localhost gets when it is not allowed to read the accounts. */
   keptOut?: string;
   /**
-   * Names who may log in at all. Members may differ: MariaDB replicates statements on accounts, and not the tables of
-   * accounts, which a restored dump fills on one member alone.
+   * A hash of the names of all accounts. It can differ between members: MariaDB replicates account statements but not
+   * the account tables, so a restored dump fills those tables on one member only.
    */
   accounts?: string;
 }
 
 /**
- * What `mysql@localhost` needs to copy a donor's data, as bits of `access`: RELOAD, PROCESS, LOCK TABLES, BINLOG
- * MONITOR and CONNECTION ADMIN. Without the last it would have to do what `init_connect` has each client do, and may
- * have no right to: then nobody ever gets all data.
+ * The privileges that `mysql@localhost` needs to copy a donor's data, as bits of `access`: RELOAD, PROCESS, LOCK
+ * TABLES, BINLOG MONITOR and CONNECTION ADMIN. Without CONNECTION ADMIN, the account would have to run `init_connect`
+ * like any client. If it lacked the privileges for that, every full state transfer would fail.
  */
 const toCopy = 2 ** 6 + 2 ** 8 + 2 ** 17 + 2 ** 20 + 2 ** 32;
 
 /**
- * Selects all users that may log in, as the server itself counts them, and all roles but `PUBLIC`, which no statement
- * makes.
+ * A query for all users that the server allows to log in, and all roles except `PUBLIC`, which cannot be created with a
+ * statement.
  */
 const everybody =
   "SELECT DISTINCT GRANTEE AS who FROM information_schema.USER_PRIVILEGES UNION SELECT User FROM mysql.global_priv WHERE JSON_VALUE(Priv, '$.is_role') = 1 AND User <> 'PUBLIC'";
 
 /**
- * A file that names accounts which only some members have, and which could not be made on the others. They do not count
- * as a difference any more.
+ * The file that lists accounts which exist on only some members and could not be created on the others. These accounts
+ * are ignored when members are compared.
  */
 export const apartFile = `${certificates}/accounts-apart`;
 
-/** A member outside of the cluster reads its own tables only with dirty reads. */
+/** The queries that inspect the accounts. Outside the cluster, a member can read its tables only with dirty reads. */
 const lookAtAccounts = `SET SESSION wsrep_dirty_reads = ON;
 SELECT 'administrator', Priv FROM mysql.global_priv WHERE User = 'root' AND Host = '%';
 SELECT 'copies', 1 FROM mysql.global_priv WHERE User = 'mysql' AND Host = 'localhost' AND JSON_VALUE(Priv, '$.plugin') = 'unix_socket' AND IFNULL(JSON_VALUE(Priv, '$.account_locked'), 0) = 0 AND CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & ${toCopy} = ${toCopy};
@@ -61,7 +61,7 @@ ${vendorOf(guest).client} --defaults-file=/dev/stdin ${vendorOf(guest).verify} -
 echo ---
 cat ${apartFile} 2>/dev/null || true`;
 
-/** Looks at the accounts of a member that runs. Whether the administrator gets in is tried. */
+/** Observes the accounts of a running member, and tests whether the administrator can log in. */
 export async function accountsOf(guest: Guest, passwords: Passwords): Promise<Accounts> {
   const answer = await guest.probe(lookOn(guest), asAdministrator(guest, passwords[0]));
   const [rows = "", loggedIn = "", apart = ""] = answer.split(/^---\n/m);
@@ -80,7 +80,7 @@ export async function accountsOf(guest: Guest, passwords: Passwords): Promise<Ac
   };
 }
 
-/** An options file by which a client on the guest logs in as clients elsewhere do. */
+/** Returns an options file with which a local client logs in as the administrator, the way a remote client does. */
 export const asAdministrator = (guest: Guest, password: string): string =>
   [
     "[client]",
@@ -93,15 +93,16 @@ export const asAdministrator = (guest: Guest, password: string): string =>
     "",
   ].join("\n");
 
-/** One way to log in, as the server keeps it of a user. */
+/** One of a user's authentication methods, as the server stores it. */
 interface Way {
   plugin?: string;
   authentication_string?: string;
 }
 
 /**
- * Each way to log in that the server keeps of a user: the hash of a password, or the name of another plugin. Where there
- * are several, an empty one stands for the user's own; it stays when the others are gone.
+ * Returns a user's authentication methods: a password hash, or the name of another plugin, for each. When a user has
+ * several methods, an empty entry in `auth_or` stands for the primary one. That entry remains after the other methods
+ * are removed.
  */
 function waysIn(priv: string): string[] {
   if (priv.trim() === "") return [];
@@ -112,28 +113,34 @@ function waysIn(priv: string): string[] {
   });
 }
 
-/** The hash that MariaDB keeps of a password. Statements have it, for they are replicated, and lie on disks. */
+/**
+ * Returns the hash that MariaDB stores for a password. Statements contain the hash instead of the password, because
+ * they are replicated and written to disk.
+ */
 export function storedAs(password: string): string {
   const sha1 = (data: string | Buffer) => createHash("sha1").update(data).digest();
   return `*${sha1(sha1(password)).toString("hex").toUpperCase()}`;
 }
 
 /**
- * Whether a server says that it lets its administrator in no more, or do nothing: a dump that is restored whole takes
- * the place of all accounts. It goes by the numbers of the errors, for their words may be of any language
- * (`lc_messages`).
+ * Checks whether an error says that the administrator can no longer log in or has lost its privileges. This happens
+ * when a full dump is restored, which replaces all accounts. The check uses error numbers, because the messages can be
+ * in any language (`lc_messages`).
  */
 export const saysLockedOut = (why: string): boolean => /ERROR (1044|1045|1130|1142|1227|1524|1698|4151)\b/.test(why);
 
-/** Whether root on the guest may not even read who has an account. The view of the cluster would not do: all may read it. */
+/**
+ * Checks whether root@localhost is locked out, by reading the table of accounts. Reading the cluster status would prove
+ * nothing, because every account may read it.
+ */
 export async function keepsRootOut(guest: Guest): Promise<boolean> {
   const statements = `SET SESSION wsrep_dirty_reads = ON; SELECT User FROM ${vendorOf(guest).users} LIMIT 0`;
   return saysLockedOut(await guest.probe(`${clientOn(guest)} --connect-timeout=2 -e "${statements}" 2>&1 || true`));
 }
 
 /**
- * Names who may log in at a member. `latest` waits until it has done all that others did before, which takes long where
- * it is behind.
+ * Returns the names of the accounts on a member. With `waitForReplication`, it first waits until the member has applied
+ * all earlier writes, which can take long if the member lags.
  */
 export async function accountsIn(guest: Guest, latest = false): Promise<string[]> {
   const wait = latest ? "SET SESSION wsrep_sync_wait = 1; " : "";

@@ -9,18 +9,18 @@ import { spreadAccounts } from "./spread";
 import { ask } from "../sql";
 
 /**
- * Users that keep the administrator from logging in on the guest itself, as old installations made them: MariaDB takes
- * the account with the most exact host.
+ * Accounts from old installations that prevent the administrator from logging in locally, because MariaDB picks the
+ * account with the most specific host.
  */
 const inTheWay = ["'root'@'127.0.0.1'", "'root'@'::1'"];
 
-/** Seconds for members to do what was changed on one of them. */
+/** Seconds to wait for an account change to reach the other members. */
 const replicationSeconds = 60;
 
 /**
- * Makes the package's own accounts as they are to be, on one member for all. Members that kept root out let it in by
- * that; one that still does not is not in the cluster any more, and is left to a restart. Then accounts that only some
- * members have, as a restored dump leaves them, come to all.
+ * Creates or repairs the managed accounts on one member, which replicates them to the others. This also restores root's
+ * access on locked members. A member that still rejects root has dropped out of the cluster and needs a restart.
+ * Finally, copies the accounts that exist on only some members, as after a restored dump, to all members.
  */
 export async function secureAccounts(guest: Guest, others: Guest[], passwords: Passwords): Promise<void> {
   const locked = await guestsWhere(others, keepsRootOut);
@@ -35,23 +35,25 @@ export async function secureAccounts(guest: Guest, others: Guest[], passwords: P
   await spreadAccounts(present);
 }
 
-/** Those of some guests for which a look answers yes. All are looked at side by side. */
+/** Returns the guests that pass an asynchronous check. The checks run in parallel. */
 async function guestsWhere(guests: Guest[], look: (guest: Guest) => Promise<boolean>): Promise<Guest[]> {
   const answers = await Promise.all(guests.map(look));
   return guests.filter((_, index) => answers[index]);
 }
 
-/** Waits until a member has done what lets root in again. Says so where it does not. */
+/** Waits until a member has applied the statements that restore root's access. Logs and returns false on timeout. */
 async function comesToLetRootIn(guest: Guest): Promise<boolean> {
   try {
-    await eventually(`${guest.name} to let root in`, { seconds: replicationSeconds, log: guest.log }, async () =>
-      (await keepsRootOut(guest)) ? (await ask(guest)).why : true,
+    await eventually(
+      `${guest.name} to accept logins from root`,
+      { seconds: replicationSeconds, log: guest.log },
+      async () => ((await keepsRootOut(guest)) ? (await ask(guest)).why : true),
     );
     return true;
   } catch (error) {
     if (!(error instanceof TimedOut)) throw error;
     guest.log(
-      `it still lets nobody in, ${replicationSeconds} s after another member was given accounts for all: only a restart is left`,
+      `still rejects logins ${replicationSeconds} s after the accounts were restored on another member, so it needs a restart`,
     );
     return false;
   }

@@ -6,13 +6,16 @@ import { clientOn, quote } from "../sql";
 
 const administrator = "root@'%'";
 
-/** Whether the administrator is as it is to be, and root on the guest itself; and whether the former has two passwords. */
+/**
+ * A query that returns two flags: whether the administrator and root@localhost are configured correctly, and whether
+ * the administrator has a second password.
+ */
 const look = `SELECT plugin = 'caching_sha2_password' AND ssl_type = 'ANY' AND account_locked = 'N' AND Grant_priv = 'Y' AND Super_priv = 'Y'
   AND EXISTS (SELECT 1 FROM mysql.user WHERE User = 'root' AND Host = 'localhost' AND plugin = 'auth_socket'),
   IFNULL(JSON_CONTAINS_PATH(User_attributes, 'one', '$.additional_password'), 0) FROM mysql.user WHERE User = 'root' AND Host = '%'`;
 const question = sh`-e ${look}`;
 
-/** Looks at the administrator of a member that runs. Whether it gets in with each password is tried. */
+/** Observes the administrator account of a running member, and tests a login with each password. */
 export async function accountsOf(guest: Guest, passwords: Passwords): Promise<Accounts> {
   const row = await guest.probe(`${clientOn(guest)} --connect-timeout=5 ${question} 2>&1 || true`);
   const [isAsWanted, hasTwo] = row.trim().split("\t");
@@ -28,8 +31,9 @@ const letsIn = async (guest: Guest, password: string): Promise<boolean> =>
   )) === "1\n";
 
 /**
- * Makes the administrator as it is to be, on one member for all. The server keeps two passwords: one that it is given
- * takes the first place, and the one that was there goes on working beside it. So none that is to work ends on the way.
+ * Creates or repairs the administrator account on one member, which replicates it to the others. The server stores two
+ * passwords: a new one becomes the primary, and the previous primary stays valid as the secondary. So no desired
+ * password stops working during the change.
  */
 export async function secureAccounts(guest: Guest, [present, former]: Passwords): Promise<void> {
   const takes = (password: string) =>

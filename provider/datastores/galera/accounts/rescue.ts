@@ -10,8 +10,8 @@ import { startAsAtBoot } from "../actions/start";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Whether root on the guest gets in. It does not where no server runs. Where the server keeps it out, the administrator
- * of clients may still get in, and then lets it in again on all members.
+ * Checks whether root@localhost can log in. Returns false if the server is stopped. If root is locked out, first tries
+ * to restore its access on all members through the administrator account, which may still work.
  */
 export async function letsRootIn(guest: Guest, passwords: Passwords): Promise<boolean> {
   if (await isStopped(guest)) return false;
@@ -24,18 +24,21 @@ export async function letsRootIn(guest: Guest, passwords: Passwords): Promise<bo
   return !(await keepsRootOut(guest));
 }
 
-/** What a server does at its start, before it takes part in the cluster. */
+/** The SQL file that the server runs at startup, before it joins the cluster. */
 const statementsFile = `${certificates}/accounts.sql`;
-/** The option that names that file. */
+/** Returns the path of the options file that sets `init_file` to that SQL file. */
 const optionFileOn = (guest: Guest): string => vendorOf(guest).optionsFile.replace(".cnf", "-accounts.cnf");
 
-/** The files of a way in, as a shell command is given them. */
+/** Returns the paths of the files that restore root's access at startup. */
 export const wayInFiles = (guest: Guest): string[] => [optionFileOn(guest), statementsFile];
 
 /**
- * Has a server let root in from its next start on, which `startAnew` is. That is MariaDB's own way for lost passwords,
- * `init_file`: who logs in is checked all the while. A cut leaves the files: at later starts they change nothing, and the
- * next change of accounts removes them. A server that is down, as a cut may leave it, is only started.
+ * Restores root's access by restarting the server with `init_file`. This is MariaDB's documented way to reset a lost
+ * password, and authentication stays enabled throughout. If the server is down, for example after an interrupted run,
+ * it is started without calling `restart`.
+ *
+ * An interrupted run leaves the files behind. They change nothing at later starts, and the next account change removes
+ * them.
  */
 export async function withWayIn(guest: Guest, startAnew: () => Promise<void>): Promise<void> {
   await guest.write(statementsFile, `${[...rootOn(guest), proxyForAll].join(";\n")};\n`);
@@ -44,11 +47,11 @@ export async function withWayIn(guest: Guest, startAnew: () => Promise<void>): P
   await guest.run(sh`rm -f ${wayInFiles(guest)}`);
 }
 
-/** Whether no server answers on the guest's socket because none has started. */
+/** Checks whether the server is stopped: nothing listens on its socket, and its unit is not active. */
 const isStopped = async (guest: Guest): Promise<boolean> =>
   /ERROR 2002/.test((await ask(guest)).why) && (await unitState(guest)) !== "active";
 
-/** Starts a server that is down, and waits until it is in the cluster or keeps root out. */
+/** Starts a stopped server, and waits until it has joined the cluster or rejects root's login. */
 async function startStopped(guest: Guest): Promise<void> {
   await guest.run(startAsAtBoot(guest));
   const waitOptions = { ...whileItMoves(guest), seconds: startSeconds };

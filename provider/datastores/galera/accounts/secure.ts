@@ -4,11 +4,11 @@ import * as percona from "./percona";
 import { accountsOf as accountsInMariadb, type Accounts, type Passwords } from "./logins";
 import { vendorOf } from "../vendors/vendor";
 
-/** Looks at the accounts of a member that runs. Whether the administrator gets in is tried. */
+/** Observes the accounts of a running member, and tests whether the administrator can log in. */
 export const accountsOf = (guest: Guest, passwords: Passwords): Promise<Accounts> =>
   vendorOf(guest).name === "percona" ? percona.accountsOf(guest, passwords) : accountsInMariadb(guest, passwords);
 
-/** Makes the package's own accounts as they are to be, on one member for all; `others` are in the cluster with it. */
+/** Creates or repairs the managed accounts on one member, which replicates them to the `others` in its cluster. */
 export const secureAccounts = (guest: Guest, others: Guest[], passwords: Passwords): Promise<void> =>
   vendorOf(guest).name === "percona"
     ? percona.secureAccounts(guest, passwords)

@@ -4,9 +4,9 @@ import { accountsIn, apartFile } from "./logins";
 import { clientOn, quote } from "../sql";
 
 /**
- * Makes accounts that only some members have on all of them. Statements on accounts are replicated, and the tables of
- * accounts are not: so these are made once more by statements, on a member that has them. What cannot be made so is
- * said, and not tried again.
+ * Copies the accounts that exist on only some members to all members. Galera replicates account statements but not the
+ * account tables, so each account is recreated with statements on a member that has it. Accounts that cannot be
+ * recreated are logged and not retried.
  */
 export async function spreadAccounts(guests: Guest[]): Promise<void> {
   const lists = await Promise.all(guests.map((guest) => accountsIn(guest)));
@@ -19,34 +19,34 @@ export async function spreadAccounts(guests: Guest[]): Promise<void> {
   const apart = onSomeOnly(await Promise.all(guests.map((guest) => accountsIn(guest, true))));
   if (apart.length === 0) return;
   guests[0]!.log(
-    `accounts that could not be made on all members: ${apart.join(", ")}. If they log in by a plugin, load it on all members with \`plugin_load_add\` in \`configuration\`; then make them with CREATE OR REPLACE USER on one member`,
+    `cannot create these accounts on all members: ${apart.join(", ")}. If they use an authentication plugin, load it on all members with \`plugin_load_add\` in \`configuration\`. Then run CREATE OR REPLACE USER for them on one member`,
   );
   await Promise.all(guests.map((guest) => guest.write(apartFile, `${apart.join("\n")}\n`)));
 }
 
-/** Makes accounts of one member on all. One that was dropped meanwhile is not brought back. */
+/** Copies accounts from one member to all others. Skips accounts that have been dropped in the meantime. */
 async function spreadFrom(guest: Guest, onSome: string[]): Promise<void> {
   const present = onSome.length === 0 ? [] : await accountsIn(guest, true);
   const accounts = onSome.filter((who) => present.includes(who));
   if (accounts.length === 0) return;
-  guest.log(`accounts that only it has come to all members: ${accounts.join(", ")}`);
+  guest.log(`copying accounts from this member to the members that lack them: ${accounts.join(", ")}`);
   for (const why of await changeAccounts(guest, [], await statementsOf(guest, accounts)))
-    guest.log(`not all that these accounts may do came along: ${why}. Grant it once more`);
+    guest.log(`cannot copy some privileges of these accounts: ${why}. Grant them again`);
 }
 
-/** Those that are in one list at least, and not in all. */
+/** Returns the accounts that are in at least one list, but not in all of them. */
 const onSomeOnly = (lists: string[][]): string[] =>
   [...new Set(lists.flat())].filter((who) => lists.some((list) => !list.includes(who)));
 
-/** An account as statements name it. */
+/** A user or a role, with its name quoted for SQL. */
 interface Account {
   isUser: boolean;
   name: string;
 }
 
 /**
- * Reads an account from the server's own list, which has users as `'name'@'host'` and escapes nothing. None where a
- * name has a line break, and so is no line of the list.
+ * Parses one line of the server's account list, which shows users as `'name'@'host'` without escaping. Returns an empty
+ * array if the line is only a fragment of a name that contains a line break.
  */
 function accountIn(line: string): Account[] {
   const [, user, host] = /^'(.*)'@'([^']*)'$/.exec(line) ?? [];
@@ -56,7 +56,7 @@ function accountIn(line: string): Account[] {
   return [{ isUser: false, name: `\`${role}\`` }];
 }
 
-/** The statements that make accounts with all that they may do, as the server itself says them. */
+/** Returns the statements that recreate accounts and their privileges, as the server prints them. */
 async function statementsOf(guest: Guest, lines: string[]): Promise<string[]> {
   const accounts = lines.flatMap(accountIn);
   const users = accounts.filter(({ isUser }) => isUser);

@@ -7,31 +7,34 @@ import type { Galera } from "../actions/gates";
 import { letTell } from "../observe";
 import { vendorOf } from "../vendors/vendor";
 
-/** The folder for data that no server is to use any more: they stay on their volume, and nothing deletes them. */
+/**
+ * Returns a timestamped directory name for data that is taken out of use. It stays on the volume and is never deleted.
+ */
 const asideOf = (why: "left" | "given-up" | "differs" | "cut"): string =>
   `${data}.${why}-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
 
 const words = {
-  left: "held when it left",
-  "given-up": "held, and the cluster goes on without,",
-  differs: "held when the others threw it out, for its rows differ from theirs,",
+  left: "had when it left the cluster",
+  "given-up": "had when a recovery chose another member's data",
+  differs: "had when it was evicted as inconsistent",
 };
 
 /**
- * Moves a member's data aside, and makes its volume a new one: data that it took along when it left, that a person gave up
- * for those of another, or with which the others did not agree. A cut in the middle loses none of them.
+ * Moves a member's data aside and marks its volume as new. This is done when the member has left the cluster, when an
+ * operator chose another member's data in a recovery, or when the cluster evicted the member as inconsistent. No data
+ * is lost if this is interrupted.
  */
 export async function setAside(guest: Guest, { spec }: Galera, member: Member, why: keyof typeof words): Promise<void> {
   const aside = asideOf(why);
   await mark(guest, spec.owner, member, { hasHadData: false, left: true });
   const moved = await guest.run(sh`[ ! -e ${data} ] || { mv -T ${data} ${aside}; echo moved; }`);
   await mark(guest, spec.owner, member, { hasHadData: false, left: false });
-  if (moved !== "") guest.log(`what ${member.name} ${words[why]} is kept in ${aside}`);
+  if (moved !== "") guest.log(`the data that ${member.name} ${words[why]} is kept in ${aside}`);
 }
 
 /**
- * Whether a member has data that MariaDB cannot open. It is asked for their position at each start, and with such data it
- * never comes to ask for a state transfer.
+ * Checks whether a member has data that MariaDB cannot open. Every start first recovers the data's Galera position, so
+ * a member with such data fails before it can request a state transfer.
  */
 export async function isUnreadable(guest: Guest): Promise<boolean> {
   if ((await guest.probe(sh`[ ! -e ${data}/ibdata1 ] || echo yes`)) === "") return false;
@@ -40,14 +43,15 @@ export async function isUnreadable(guest: Guest): Promise<boolean> {
 }
 
 /**
- * Moves half a state transfer aside that MariaDB cannot open. The mark that the volume has had data goes first, for no
- * server starts from such a volume once it is empty. It comes back with the data.
+ * Moves aside an incomplete state transfer that MariaDB cannot open. The volume's `hasHadData` marker is cleared first,
+ * because the server refuses to start on an empty volume that has it. The marker is set again once the member has
+ * received its data.
  */
 export async function setUnreadableAside(guest: Guest, { spec }: Galera, member: Member): Promise<void> {
   const aside = asideOf("cut");
   await mark(guest, spec.owner, member, { hasHadData: false, left: false });
   await guest.run(sh`mv -T ${data} ${aside}`);
   guest.log(
-    `what a power cut left of a state transfer to ${member.name} is kept in ${aside}: ${vendorOf(guest).title} cannot open it, and where room is short it may go`,
+    `a power loss interrupted a state transfer to ${member.name}, and ${vendorOf(guest).title} cannot open the incomplete data. It is kept in ${aside}, which you can delete to free space`,
   );
 }

@@ -5,18 +5,21 @@ import { hasMarkedData } from "../../../guest/volume";
 import { dataPath as data } from "../settings/configuration";
 import { vendorOf } from "../vendors/vendor";
 
-/** MiB of data that come in a moment from one member to another over the connections of a run. */
+/** The largest data size, in MiB, that can be copied quickly between members over the provider's SSH connections. */
 const mostMiB = 128;
 
-/** Prints `yes` on a member that has no data and never had any. */
+/** A shell command that prints `yes` if the member has no data and never had any. */
 const tellEmpty = `if [ -z "$(ls -A ${data} 2>/dev/null)" ] && ! ${hasMarkedData}; then echo yes; fi`;
 
-/** Adds to a copy the file that tells the version of its tables. Without it Debian would upgrade them at the start. */
+/**
+ * A shell command that appends the file with the tables' version to the backup. Without that file, Debian would upgrade
+ * the tables at startup.
+ */
 const streamVersion = `find ${data} -maxdepth 1 -name '*_upgrade_info' -printf '%f ' | xargs -r mbstream -c -C ${data}`;
 
 /**
- * Prints a copy of the data of a server that runs. Prints nothing where they are large, and of a cluster that was verified
- * once. Nor with a binary log: a copy lacks what the log says of GTIDs.
+ * A shell script that prints a backup of a running server. It prints nothing if the data is large, or if the cluster
+ * has already been verified. It also prints nothing if the binary log is on, because the backup lacks its GTID state.
  */
 const copyOut = `! ${hasMarkedData} || exit 0
 size=$(du -sm --apparent-size --exclude='ib_logfile*' --exclude='ibtmp*' --exclude='galera.cache' --exclude='gcache.page.*' ${data} | cut -f 1)
@@ -26,8 +29,8 @@ folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
 { mariadb-backup --backup --galera-info --stream=xbstream --user=root --target-dir="$folder" && ${streamVersion}; } 2>"$folder/log" | gzip -1 | base64 -w 0 || { tail -n 3 "$folder/log" >&2; exit 1; }`;
 
 /**
- * Makes data of such a copy, with the position up to which they have all writes. They are made aside and moved in one go:
- * they are whole or absent, and take nobody's place.
+ * A shell script that restores such a backup, along with its Galera position. It prepares the data in a temporary
+ * directory and renames that atomically, so the data is either complete or absent, and never replaces existing data.
  */
 const copyIn = `new=${data}.new; trap 'rm -rf "$new"' EXIT; rm -rf "$new"; mkdir -m 700 "$new"
 base64 -d | gunzip | mbstream -x -C "$new"
@@ -39,10 +42,11 @@ sync -f "$new"; mv -T "$new" ${data}
 ${settle}`;
 
 /**
- * Gives a member of a new cluster the data of another, as MariaDB describes it for a transfer by hand ("Manual SST of
- * Galera Cluster Node with mariadb-backup"). It then joins with the writes since. The server's own transfer does the same
- * and waits ten seconds first, which is most of the time that an empty member takes to join. Where this fails, that one
- * is left.
+ * Copies another member's data to an empty member of a new cluster, following MariaDB's "Manual SST of Galera Cluster
+ * Node with mariadb-backup". The member then needs only the later writes when it joins.
+ *
+ * The server's built-in state transfer does the same, but first waits ten seconds, which is most of the time that an
+ * empty member takes to join. If the copy fails, the built-in transfer is the fallback.
  */
 export async function copyNewData(from: Guest, to: Guest): Promise<void> {
   if (vendorOf(to).upgradesItself) return;
@@ -52,6 +56,6 @@ export async function copyNewData(from: Guest, to: Guest): Promise<void> {
     if (copy !== "") await to.run(copyIn, copy);
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error;
-    to.log(`the data of ${from.name} could not be copied, so MariaDB transfers them itself: ${reason(error)}`);
+    to.log(`cannot copy the data from ${from.name}, so MariaDB will use its own state transfer: ${reason(error)}`);
   }
 }

@@ -4,9 +4,9 @@ import type { Galera } from "../actions/gates";
 import { wsrep } from "../sql";
 
 /**
- * The members that are to give a joining one its data, best first, as Galera's option takes them. Those that write least
- * come first, for a donor may fall behind. `givers` may give data to it, of those that run in the cluster. Where that is
- * all of them, a comma at the end lets any other do it when none of these can.
+ * Returns the value of `wsrep_sst_donor` for a joining member. Members with the fewest client writes come first,
+ * because a donor may fall behind. `eligible` lists the running members that may be donors. If all of them may, a
+ * trailing comma lets Galera fall back to any member when the listed ones are unavailable.
  */
 export async function donorsFor(
   cluster: Galera,
@@ -18,9 +18,9 @@ export async function donorsFor(
   const mayBeAny = givers.length === running.length;
   if (candidates.length === 0 && !mayBeAny)
     throw new Refused(
-      "a member gets its data from one whose name is not the beginning of another's",
-      `only ${givers.join(", ")} may give ${joining.name} its data, and Galera takes that name for other members too`,
-      "bring it in as it was before: set `version` and `image` back, and `pulumi up`",
+      "cannot use a donor whose name is a prefix of another member's name",
+      `only ${givers.join(", ")} can be the donor for ${joining.name}, and Galera matches donor names by prefix`,
+      "revert `version` and `image`, and run `pulumi up` to rejoin the member with its previous version",
     );
   const byWrites = await sortedByWrites(cluster, candidates);
   const donors = byWrites.slice(0, Math.max(1, byWrites.length - 1));
@@ -28,13 +28,14 @@ export async function donorsFor(
 }
 
 /**
- * Whether another member's name begins with this one. Galera would take it for either, `orders-1` for `orders-10` too
- * (`group_find_node_by_name` in gcs_group.cpp), and gives no data where the other one is the member that joins.
+ * Checks whether a name is a prefix of another member's name. Galera matches donor names by prefix, so `orders-1` also
+ * matches `orders-10` (`group_find_node_by_name` in gcs_group.cpp). If the other member is the joiner itself, the state
+ * transfer fails.
  */
 const isBeginningOf = (name: string, names: string[]): boolean =>
   names.some((other) => other !== name && other.startsWith(name));
 
-/** Members by what their clients write: those first that wrote least between two looks, then those that ever did. */
+/** Sorts members by client writes, fewest first: by the bytes written between two samples, then by the total. */
 async function sortedByWrites(cluster: Galera, members: string[]): Promise<string[]> {
   const bytesWritten = async (name: string) => Number((await wsrep(await cluster.guest(name)))?.replicated_bytes ?? 0);
   const before = await Promise.all(members.map(bytesWritten));

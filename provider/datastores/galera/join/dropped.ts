@@ -1,8 +1,8 @@
 import { optionOf, plainName } from "../settings/spelling";
 
 /**
- * Options with which a major version does not start, though an earlier one knew them: MariaDB's `--help --verbose` of
- * both tells. What it has dropped and still reads over, such as `innodb_defragment`, is none of them.
+ * The removed options that keep each major version from starting, found by comparing `--help --verbose` between
+ * versions. Removed options that MariaDB merely ignores, such as `innodb_defragment`, are not listed.
  */
 const dropped: Record<string, string[]> = {
   "11.4": ["innodb_change_buffer_max_size", "old_alter_table"],
@@ -10,8 +10,8 @@ const dropped: Record<string, string[]> = {
 };
 
 /**
- * Whether a major version has dropped an option. `loose_` before its name has each version read over what it does not
- * know.
+ * Checks whether an option would keep a major version from starting because it was removed. Options with the `loose_`
+ * prefix never do, because the server ignores them if they are unknown.
  */
 export const isDropped = (option: string, version: string | undefined): boolean =>
   !plainName(option).startsWith("loose_") && (dropped[version ?? ""] ?? []).includes(optionOf(option));

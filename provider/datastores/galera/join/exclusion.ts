@@ -6,14 +6,14 @@ import { vendorOf } from "../vendors/vendor";
 const file = `${dataPath}/${differs}`;
 const noteProgram = "/usr/local/lib/datastores/note-exclusion";
 
-/** Shell commands: write down that the others excluded this member, for its rows differ from theirs. */
+/** Shell commands that record that the cluster evicted this member because its data is inconsistent. */
 export const noteExclusion = sh`touch ${file}; sync -f ${dataPath}`;
-/** A shell command: prints a word if that is written down. */
+/** A shell command that prints `differs` if an eviction is recorded. */
 export const tellExclusion = sh`[ ! -e ${file} ] || echo differs`;
 
 /**
- * The program that the member's unit runs before it stops the server: only a server that runs tells whether the others
- * excluded it. The program ends after a while, for a server that hangs tells nothing.
+ * Returns the script that records an eviction. The member's unit runs it before stopping the server, because only a
+ * running server reports that it was evicted. The script has a timeout, because a hung server never responds.
  */
 export const exclusionNote = (guest: Guest): { path: string; text: string } => ({
   path: noteProgram,
@@ -24,8 +24,9 @@ ${noteExclusion}
 });
 
 /**
- * Lines of the member's unit: once the others excluded it, only a run starts it. By itself it would get all data of the
- * others, over what may be the only copy of some rows. A run sets those aside first.
+ * Lines for the member's systemd unit that keep an evicted member from starting by itself. A start would trigger a full
+ * state transfer and overwrite what may be the only copy of some rows. `pulumi up` moves the data aside first, and then
+ * starts the member.
  */
 export const exclusionGuard = [
   `ExecCondition=+/bin/sh -c '[ ! -e ${file} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,

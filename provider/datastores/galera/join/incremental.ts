@@ -10,17 +10,16 @@ import { execute, query, wsrep, type Wsrep } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Seconds for which a member may be away whose server gets a new disk: for the cloud to make it, and for its packages
- * to come.
+ * The expected downtime, in seconds, of a member whose server is rebuilt: the time to rebuild it and install packages.
  */
 const awaySeconds = 900;
 /**
- * The first version that makes members copy each table with system versioning of an older one, before they join; and
- * how many bytes of them a busy machine copies in a second.
+ * The first version whose upgrade copies every system-versioned table before the member joins, and the number of bytes
+ * that a busy machine copies per second.
  */
 const [copiesSince, copiedBytes] = ["11.5", 10 * 2 ** 20];
 
-/** For how many bytes of writes a member has room that it may still give to others (Galera parameters: gcache.size). */
+/** Returns the size in bytes of a member's write-set cache (Galera parameters: gcache.size). */
 async function roomOf(guest: Guest): Promise<number> {
   const options = await query(guest, "SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_options'");
   const [, size = "0", unit = ""] = /gcache\.size = (\d+)([KMGT]?)/.exec(options) ?? [];
@@ -28,29 +27,31 @@ async function roomOf(guest: Guest): Promise<number> {
 }
 
 /**
- * Of what members keep, Galera gives nobody the oldest part, for it may be gone before it is sent: a share of all, and
- * so many writes at most (`group_find_ist_donor` in gcs_group.cpp).
+ * The oldest part of the cache, as a fraction and as a maximum number of writes. Galera does not use it for incremental
+ * transfers, because it may be purged before it is sent (`group_find_ist_donor` in gcs_group.cpp).
  */
 const [reservedShare, mostReserved] = [1 / 128, 2 ** 20];
 
-/** The oldest position from which a member gets only what it has missed since, by the views of those that run. */
+/** Returns the oldest position that still allows an incremental transfer, given the running members' wsrep status. */
 function oldestIn(views: (Wsrep | undefined)[]): number {
   const lowest = Math.min(...views.map((view) => Number(view?.local_cached_downto ?? Infinity)));
   const last = Math.max(...views.map((view) => Number(view?.last_committed ?? 0)));
   return lowest + Math.min(Math.max(0, Math.floor((last - lowest) * reservedShare)), mostReserved);
 }
 
-/** The writes that others keep for a member which is away. */
+/** The capacity of the other members' caches to hold the writes that a stopped member misses. */
 interface Backlog {
-  /** How many of the last ones until now. */
+  /** The number of recent writes that are cached now. */
   writes: number;
-  /** For how many seconds from now, where as much is written as now. A cache that is not full yet keeps more than it holds. */
+  /**
+   * The seconds of writes that fit in the cache at the current write rate, based on its size rather than its contents.
+   */
   seconds: number;
-  /** How many bytes are written in a second. */
+  /** The current write rate, in bytes per second. */
   pace: number;
 }
 
-/** Asks the others what they keep of the writes that a member misses while it is away. Undefined where none answers. */
+/** Measures how many missed writes the other members can cache for a member. Returns undefined if none responds. */
 async function backlogFor(cluster: Galera, name: string): Promise<Backlog | undefined> {
   const guests = await Promise.all(otherGuests(cluster, name));
   const began = Date.now();
@@ -68,13 +69,13 @@ async function backlogFor(cluster: Galera, name: string): Promise<Backlog | unde
   return { writes, pace, seconds: pace > 0 ? (room * (1 - reservedShare)) / pace : Infinity };
 }
 
-/** Bytes of writes that a member has had from its own clients and from others. */
+/** Returns the total bytes of writes that a member has processed, from its own clients and from other members. */
 const bytesSeen = (view: Wsrep | undefined): number =>
   Number(view?.replicated_bytes ?? 0) + Number(view?.received_bytes ?? 0);
 
 /**
- * Says whether the others keep the writes that a member misses while it is away, and for how long: after that it gets
- * all data anew. No step stops because nobody can tell that.
+ * Logs how long a member can be down and still catch up from the other members' caches. After that it needs a full
+ * state transfer. A failed measurement is logged and does not fail the step.
  */
 export async function tellWhatItMayMiss(cluster: Galera, { name }: Member): Promise<void> {
   const { log } = await cluster.guest(name);
@@ -83,31 +84,31 @@ export async function tellWhatItMayMiss(cluster: Galera, { name }: Member): Prom
     if (backlog) log(wordsOf(backlog));
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error;
-    log(`whether the others keep the writes that it misses is not known: ${reason(error)}`);
+    log(`cannot check whether the other members cache the writes that this member will miss: ${reason(error)}`);
   }
 }
 
 function wordsOf({ writes, seconds }: Backlog): string {
-  if (writes <= 0) return "the others keep no writes: it gets all data anew";
-  const room = seconds < Infinity ? `, and room for those of ${Math.round(seconds)} s at this pace` : "";
-  return `the others keep the last ${writes} writes${room}: for as long it gets only what it misses`;
+  if (writes <= 0) return "the other members have no cached writes, so this member will need a full state transfer";
+  const room = seconds < Infinity ? `, and can hold ${Math.round(seconds)} s of writes at the current rate` : "";
+  return `the other members cache the last ${writes} writes${room}. Within that limit, this member needs no full state transfer`;
 }
 
 const versionOf = async (guest: Guest): Promise<string | undefined> =>
   majorOf(await versionOn(guest, vendorOf(guest).server));
 
-/** Whether a member that has packages is to have those of another major version. */
+/** Checks whether a member has a major version installed that differs from the desired one. */
 export async function changesVersion({ guest: reach, spec }: Galera, { name }: Member): Promise<boolean> {
   const { version } = spec.options;
   const installed = version === undefined ? undefined : await versionOf(await reach(name));
   return installed !== undefined && installed !== version;
 }
 
-/** How many seconds a member needs to copy tables when it gets another major version. */
+/** Estimates the seconds that a member needs to copy its system-versioned tables during a major upgrade. */
 async function copySeconds(guest: Guest, to: string): Promise<number> {
   const from = await versionOf(guest);
   if (from === undefined || !isOlder(from, copiesSince) || isOlder(to, copiesSince)) return 0;
-  // That opens each table, which takes longer than a look may.
+  // This query opens every table, which can exceed the timeout of a probe.
   const bytes = await execute(
     guest,
     "SELECT COALESCE(SUM(DATA_LENGTH + INDEX_LENGTH), 0) FROM information_schema.TABLES WHERE TABLE_TYPE = 'SYSTEM VERSIONED'",
@@ -116,35 +117,35 @@ async function copySeconds(guest: Guest, to: string): Promise<number> {
 }
 
 /**
- * Refuses to take a member away for another major version where the others may not keep what it misses meanwhile: it
- * would need all data from a member of another version, and the vendor knows no such transfer.
+ * Refuses to stop a member for a major upgrade if the other members may not be able to cache the writes that it will
+ * miss. It would then need a full state transfer from another major version, which the vendor does not support.
  */
 export async function refuseToMissMore(cluster: Galera, { name }: Member): Promise<void> {
   const copying = await copySeconds(await cluster.guest(name), cluster.spec.options.version!);
   const away = awaySeconds + copying;
   const backlog = await backlogFor(cluster, name);
   if (!backlog || backlog.seconds >= away) return;
-  const rule = "a member gets another major version only while the others keep what it misses meanwhile";
+  const rule = "cannot upgrade a member to a new major version unless the others can cache the writes it will miss";
   if (backlog.writes <= 0)
     throw new Refused(
       rule,
-      "they keep no writes",
-      "run `pulumi up` again once something was written; else set `version` and `image` back",
+      "the other members have no cached writes",
+      "write to the database, then run `pulumi up` again. To cancel the upgrade, revert `version` and `image`",
     );
-  const forTables = copying > 0 ? `, ${copying} s of them to copy its tables with system versioning` : "";
+  const forTables = copying > 0 ? `, including ${copying} s to copy its system-versioned tables` : "";
   const enough = Math.ceil((backlog.pace * away) / 2 ** 20);
   throw new Refused(
     rule,
-    `their caches hold the writes of ${Math.round(backlog.seconds)} s at the pace of now, and it may be away for ${away} s${forTables}`,
-    `wait for an hour with fewer writes; or set \`version\` and \`image\` back and \`gcacheSize\` to ${enough}M or more, which restarts the members one at a time, \`pulumi up\`, and then change them again`,
+    `their caches hold ${Math.round(backlog.seconds)} s of writes at the current rate, but the member may be down for ${away} s${forTables}`,
+    `retry at a time with fewer writes. Or revert \`version\` and \`image\`, set \`gcacheSize\` to at least ${enough}M, and run \`pulumi up\`, which restarts the members one at a time. Then retry the upgrade`,
   );
 }
 
-/** The oldest position from which these members still give only what was missed. */
+/** Returns the oldest position from which these members can still serve an incremental transfer. */
 const oldest = async (cluster: Galera, among: string[]): Promise<number> =>
   oldestIn(await Promise.all(among.map(async (name) => wsrep(await cluster.guest(name)))));
 
-/** Whether a member gets only what it missed from others that keep all writes since this position. */
+/** Checks whether a stopped member can catch up incrementally from caches that start at the given position. */
 const missesOnly = (status: Status, from: number): boolean =>
   status.is === "down" &&
   status.data.is === "whole" &&
@@ -153,8 +154,9 @@ const missesOnly = (status: Status, from: number): boolean =>
   status.data.seqno >= from;
 
 /**
- * The members that may give a joining one what it has not: any of those that run, where it gets only the writes that it
- * missed, or where all are of one version; else those of its own version. `sight` is what is seen of it.
+ * Returns the running members that can be the donor for a joining member, whose status is `status`. All of them can if
+ * an incremental transfer is enough, or if all have the joiner's major version. Otherwise only the members with that
+ * version can.
  */
 export async function giversOf(
   cluster: Galera,
@@ -168,16 +170,16 @@ export async function giversOf(
   if (alike.length === running.length || missesOnly(status, await oldest(cluster, running))) return running;
   if (alike.length === 0)
     throw new Refused(
-      "a member gets all data from one of its own major version",
-      `${name} is of ${own}, the others of ${[...new Set(versions)].join(", ")}, and they do not keep what it missed`,
-      `bring it in as it was before: set \`version\` and \`image\` back, and \`pulumi up\`; if its data were opened by ${own} already, which it then says, ${madeAnew}`,
+      "cannot do a full state transfer between different major versions",
+      `${name} has version ${own}, the other members have ${[...new Set(versions)].join(", ")}, and their caches lack the writes that it missed`,
+      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run reports that ${own} has already opened the data, ${madeAnew}`,
     );
   return alike;
 }
 
 /**
- * Refuses another major version to a member that is down already, where the others do not keep what it missed. That is
- * known before its server is touched.
+ * Refuses a major upgrade of a stopped member if the other members' caches lack the writes that it missed. This is
+ * checked before its server is changed.
  */
 export async function refuseToHaveMissed(
   cluster: Galera,
@@ -193,8 +195,8 @@ export async function refuseToHaveMissed(
   )
     return;
   throw new Refused(
-    "a member gets another major version only while the others keep what it missed",
-    `${name} is down, and the others do not keep what it missed`,
-    `bring it in first, with the \`version\` and \`image\` that the others have, and \`pulumi up\``,
+    "cannot upgrade a member to a new major version unless the others have cached the writes it missed",
+    `${name} is down, and the other members' caches lack the writes that it missed`,
+    `rejoin the member first: set \`version\` and \`image\` to match the other members, and run \`pulumi up\``,
   );
 }

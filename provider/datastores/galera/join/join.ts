@@ -27,8 +27,8 @@ import { isTransferred, openMoreFiles } from "./transfer";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Joins a running cluster: a member gets only the writes that it missed where its data allow it, else all data from a
- * donor.
+ * Joins a member to the running cluster. It receives only the writes that it missed (IST) if its data allows that, and
+ * otherwise a full state transfer (SST) from a donor.
  */
 export const join: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -36,7 +36,7 @@ export const join: ActionHandler = async (cluster, member) => {
   const others = await runningOthers(cluster, member);
   await openGroup(cluster, others);
   const isDown = hasEnded(await unitState(guest));
-  // One that starts has asked for its data already: any member may be the one that gives them.
+  // A member that is already starting has requested its state transfer, so any member may be its donor.
   const givers = isDown ? await readyData(cluster, member, others) : others;
   const isToMark = await clearForJoin(cluster, member, isDown);
   await Promise.all(givers.map(async (name) => openMoreFiles(await cluster.guest(name))));
@@ -51,7 +51,7 @@ export const join: ActionHandler = async (cluster, member) => {
   await guest.run("systemctl unset-environment MYSQLD_OPTS");
 };
 
-/** The other members that run in the cluster. Refuses where there is none: this one would begin another cluster. */
+/** Returns the other running members. Refuses if there are none, because this member would form a separate cluster. */
 async function runningOthers(cluster: Galera, { name }: Member): Promise<string[]> {
   const others = await running(
     cluster,
@@ -59,28 +59,26 @@ async function runningOthers(cluster: Galera, { name }: Member): Promise<string[
   );
   if (others.length > 0) return others;
   throw new Refused(
-    "a member joins a cluster that runs",
+    "cannot join a member while the cluster is not running",
     "no other member is Synced or a donor",
-    "run `pulumi up` again: it plans from what it then sees",
+    "run `pulumi up` again to make a new plan from the current state",
   );
 }
 
-/**
- * Upgrades the tables of a member that is down, before it is in the cluster, and answers who may give it what it missed.
- */
+/** Upgrades the tables of a stopped member before it joins the cluster. Returns the members that can be its donor. */
 async function readyData(cluster: Galera, member: Member, others: string[]): Promise<string[]> {
   const status = await refuseNewer(cluster, member, others);
   let givers = await giversOf(cluster, member, status, others);
   const hasWholeData = status.is === "down" && status.data.is === "whole";
-  // An upgrade may take long, and who could give what it missed may have it no more.
+  // An upgrade can take long, and the donors' caches may no longer hold the writes that the member missed.
   if (hasWholeData && (await upgradeTables(await cluster.guest(member.name))))
     givers = await giversOf(cluster, member, status, others);
   return givers;
 }
 
 /**
- * Looks at the member, and refuses to bring it in where it holds later writes than those that run: a join would erase
- * them. What lies on a volume under a new server is only known now that MariaDB is there.
+ * Returns the member's status, or refuses if it has newer writes than the running members, because joining would erase
+ * them. After a server is replaced, the data on its volume can be inspected only now that MariaDB is installed.
  */
 async function refuseNewer(cluster: Galera, member: Member, others: string[]): Promise<Status> {
   const statuses = await Promise.all(
@@ -93,14 +91,16 @@ async function refuseNewer(cluster: Galera, member: Member, others: string[]): P
   return new Map(statuses).get(member.name)!;
 }
 
-/** Says below a volume's root that the last state transfer was not whole on the disk when the power was lost. */
+/**
+ * A shell command, run at a volume's root, that prints `cut` if a power loss left the last state transfer incomplete.
+ */
 const lookForCut = `${isTransferred} || echo cut`;
 
 /**
- * Sets aside what a join would erase, the data of a member that the others excluded, and what would keep it from
- * joining: half a state transfer that MariaDB cannot open, and the marks of one that left or was held. Answers whether
- * the volume is to be marked again as one that has had data, once others are there: that mark goes with what is set
- * aside.
+ * Prepares a member's volume for a join. Moves aside the data of an evicted member, which the join would erase, and an
+ * incomplete state transfer that MariaDB cannot open. Clears the `left` and `held` markers, which would block the join.
+ *
+ * Moving data aside also clears `hasHadData`. Returns true if that marker must be set again after the join.
  */
 async function clearForJoin(cluster: Galera, member: Member, isDown: boolean): Promise<boolean> {
   const guest = await cluster.guest(member.name);
@@ -119,15 +119,16 @@ async function clearForJoin(cluster: Galera, member: Member, isDown: boolean): P
 
 const isTransferWhole = transferred(`${mountPoint}/${transferFile}`, mountPoint);
 /**
- * A shell command: without a state of its own a member gets all data anew. So does one that lost power before a transfer
- * was on its disk, however whole its data look.
+ * Returns a shell command that deletes a stopped member's `grastate.dat` if a power loss interrupted its last state
+ * transfer. Without that file the member requests a full state transfer, however complete its data looks.
  */
 const forgetHalfTransfer = (unit: string): string =>
   `case "$(systemctl is-active ${unit} || true)" in inactive|failed) ${isTransferWhole} || rm -f ${data}/grastate.dat;; esac`;
 
 /**
- * Shell commands: start a server with options of its own, which count until another start. A bootstrap that was killed
- * in the middle leaves its word in /run until the next boot, and this start would begin a cluster by it: it goes first.
+ * Returns shell commands that start the server with extra options, which apply until the next start. They first remove
+ * the flag that a killed bootstrap leaves in /run until the next boot, because it would make this start bootstrap a new
+ * cluster.
  */
 function startWith(guest: Guest, options: string): string {
   const { unit } = vendorOf(guest);
@@ -146,8 +147,8 @@ function startWith(guest: Guest, options: string): string {
 }
 
 /**
- * Where the members that run are reached. The options file does not do: it names only members that stay, and none of
- * these may run.
+ * Returns the addresses of the running members. The list in the options file is not enough: it omits members that are
+ * leaving, which may be the only ones running.
  */
 const addressesOf = ({ spec, leaving }: Galera, running: string[]): string =>
   [...spec.members, ...leaving]

@@ -4,15 +4,16 @@ import { sh } from "../../../guest/shell";
 import { dataPath as data, transferFile } from "../settings/configuration";
 import { vendorOf } from "../vendors/vendor";
 
-/** A shell condition at a volume's root, `$root`: the last state transfer is whole on the disk. */
+/** A shell condition that holds if the last state transfer is completely on disk. `$root` is the volume's root. */
 export const isTransferred = transferred(`$root/${transferFile}`, "$root");
 
-/** As many as the kernel lets a process open, unless it was told otherwise (fs.nr_open). */
+/** The limit on open files: the kernel's default maximum for a process (fs.nr_open). */
 export const mostFiles = 1_048_576;
 
 /**
- * Lets a server that runs, and what it starts, open as many files as its unit lets it from its next start on: what
- * copies its data holds one open for each table and partition, and units of earlier releases let it have 32,768.
+ * Raises the open file limit of a running server and its future child processes to the limit that its unit sets at the
+ * next start. The backup tool keeps one file open for each table and partition, and units written by earlier releases
+ * allow only 32,768.
  */
 export const openMoreFiles = (guest: Guest): Promise<string> =>
   guest.run(
@@ -20,8 +21,8 @@ export const openMoreFiles = (guest: Guest): Promise<string> =>
   );
 
 /**
- * Tells what a donor has said in these last minutes of data that it could not give: the member that was to get them knows
- * only that they did not come.
+ * Returns the state transfer errors that a donor logged in the last `minutes`, as a suffix for an error message. The
+ * joiner's own log says only that the data did not arrive.
  */
 export async function whyNotGiven(guest: Guest, minutes: number): Promise<string> {
   const said =
@@ -30,7 +31,7 @@ journalctl -q -o cat -u ${vendorOf(guest).unit} --since=-${minutes}min 2>/dev/nu
   const lines = said.split("\n").filter(Boolean);
   if (lines.length === 0) return "";
   const more = said.includes("Too many open files")
-    ? `. Way forward: change \`restartTrigger\` and run \`pulumi up\`: started anew, a member may open ${mostFiles} files`
+    ? `. Way forward: change \`restartTrigger\` and run \`pulumi up\`. After a restart, a member can open ${mostFiles} files`
     : "";
-  return `. ${guest.name}, which was to give the data, says: ${lines.join(" | ")}${more}`;
+  return `. The donor ${guest.name} logged: ${lines.join(" | ")}${more}`;
 }

@@ -1,21 +1,21 @@
 import type { Guest } from "../../../guest/guest";
 import { query } from "../sql";
 
-/** A write of another member that one still applies, while all later ones wait behind it. */
+/** A replicated write that a member is still applying, and that blocks all later writes. */
 export interface BusyWrite {
   seconds: number;
-  /** How many rows it has changed so far. */
+  /** The number of rows that it has changed so far. */
   rows: number;
   /** The statement without its values. */
   statement: string;
 }
 
-/** From so many seconds on a write is long: shorter ones are part of any work. */
+/** The duration, in seconds, from which a write is reported. Shorter writes are normal. */
 const longSeconds = 10;
 
 /**
- * The write that a member applies for longest, if that is long: each row of a table without a primary key is looked for
- * in the whole table.
+ * Returns the replicated write that a member has been applying the longest, if it has taken at least `minSeconds`. The
+ * usual cause is a table without a primary key, where every changed row needs a full table scan.
  */
 export async function busyWrite(guest: Guest, least = longSeconds): Promise<BusyWrite | undefined> {
   const rows = await query(
@@ -27,7 +27,7 @@ FROM information_schema.INNODB_TRX JOIN information_schema.PROCESSLIST ON ID = t
   return seconds === "" ? undefined : { seconds: Number(seconds), rows: Number(changed), statement: firstWords(info) };
 }
 
-/** The words of a statement up to where its first value may stand: that may be secret. */
+/** Returns the start of a statement, up to where its first value could appear, because values may be secret. */
 export function firstWords(statement: string): string {
   const [words = ""] = /^(?:[A-Za-z_][\w.$]*|`[^`]*`|[\s.,])*/.exec(statement.replace(/\/\*.*?\*\//g, " ")) ?? [];
   return (
@@ -39,6 +39,6 @@ export function firstWords(statement: string): string {
   );
 }
 
-/** What a person is told of such a write. */
+/** Describes a slow write for the status report. */
 export const wordsOf = (name: string, { seconds, statement }: BusyWrite): string =>
-  `${name} has applied \`${statement}\` for ${seconds} s, and later writes wait behind it: a large change of a table without a primary key takes long on each member`;
+  `${name} has been applying \`${statement}\` for ${seconds} s, which blocks later writes. Large changes to a table without a primary key are slow on every member`;

@@ -14,13 +14,13 @@ import { inCluster } from "../status";
 import { clientOn, receives, unitState, viewIn, type Wsrep } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
-/** What is asked of a server for people, beside its view of the cluster. */
+/** The wsrep status of a server, plus the extra values that the status report needs. */
 interface Vitals extends Wsrep {
-  /** Writes of others that have arrived and wait to be applied. */
+  /** The number of replicated writes that are waiting to be applied. */
   local_recv_queue: string;
-  /** Nanoseconds for which flow control has held up the cluster's writes, since the server started. */
+  /** The nanoseconds for which flow control has paused the cluster's writes since the server started. */
   flow_control_paused_ns: string;
-  /** How often this member had the others wait for it. */
+  /** The number of times that this member has asked the others to pause. */
   flow_control_sent: string;
   provider_options: string;
   version: string;
@@ -30,20 +30,20 @@ const showOn = (guest: Guest): string =>
   `${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
 
 /**
- * Two looks a second apart: totals since a server's start say nothing of this moment, and a queue that is gone in a
- * second is none.
+ * Returns a shell script that takes two samples a second apart. Totals since startup say nothing about the present, and
+ * a queue that drains within a second is not a problem.
  */
 const twice = (guest: Guest): string => `${showOn(guest)} || exit 0
 sleep 1; echo ---; ${showOn(guest)} || true`;
 
-/** How a person asks a member the same. */
+/** Returns the command with which an operator can run a statement on the member. */
 const asks = (guest: Guest, statement: string): string => `${vendorOf(guest).client} -e "${statement}"`;
 const processes = "SHOW FULL PROCESSLIST";
 
-/** From this share of a second on, clients feel that their writes wait. */
+/** The fraction of time paused by flow control from which clients notice delayed writes. */
 const feltPause = 0.1;
 
-/** How one member is at this moment, as it says itself. */
+/** Returns a member's current status report, based on what the member itself reports. */
 export async function report(
   { guest: reach, spec, passwords }: RunContext<Options>,
   { name }: Member,
@@ -69,7 +69,7 @@ export async function report(
   };
 }
 
-/** The same, and that a write holds it up: after what else is wrong, for it may be why. */
+/** Adds a slow write to the report. It is appended to any existing problem, because it may be the cause. */
 function withBusyWrite(report: Report, guest: Guest, busy: BusyWrite | undefined): Report {
   if (!busy) return report;
   const what = wordsOf(guest.name, busy);
@@ -81,7 +81,7 @@ function withBusyWrite(report: Report, guest: Guest, busy: BusyWrite | undefined
   };
 }
 
-/** The same, and what is wrong with its accounts where nothing else is. */
+/** Adds a problem with the managed accounts to the report, unless the report already has a problem. */
 async function withAccounts(
   report: Report,
   guest: Guest,
@@ -91,13 +91,13 @@ async function withAccounts(
   return {
     ...report,
     wrong: {
-      what: `${guest.name} has not the accounts that the package made: \`rootPassword\` may let nobody in there. A dump that is restored with its system tables replaces them; the next \`pulumi refresh\` and \`pulumi up\` make them anew`,
+      what: `${guest.name} lacks the accounts that the package created, so \`rootPassword\` may not work there. Restoring a dump that includes the system tables replaces these accounts. Run \`pulumi refresh\` and \`pulumi up\` to recreate them`,
       shownBy: asks(guest, `SELECT User, Host FROM ${vendorOf(guest).users}`),
     },
   };
 }
 
-/** The same, and which rows are lost with this member, where nothing else is wrong. */
+/** Adds the unreplicated tables, which would be lost with this member, unless the report already has a problem. */
 async function withOwnRows(report: Report, guest: Guest): Promise<Report> {
   if (report.wrong || report.role !== "in cluster") return report;
   const tables = await ownRows(guest).catch(() => []);
@@ -106,7 +106,7 @@ async function withOwnRows(report: Report, guest: Guest): Promise<Report> {
   return {
     ...report,
     wrong: {
-      what: `${guest.name} has rows that no other member gets, and that are lost with it: Galera replicates only InnoDB tables, and not ${tables.join(", ")}. Copy the rows into InnoDB tables; do not change the engine of these`,
+      what: `${guest.name} has unreplicated rows that would be lost with this member, in ${tables.join(", ")}. Galera replicates only InnoDB tables. Copy the rows into InnoDB tables. Do not change the engine of the existing tables`,
       shownBy: asks(
         guest,
         `SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM information_schema.TABLES WHERE ENGINE IN ('${engines}')`,
@@ -115,7 +115,7 @@ async function withOwnRows(report: Report, guest: Guest): Promise<Report> {
   };
 }
 
-/** How a member is whose server answers, from two looks. */
+/** Builds the report for a responding server from two samples. */
 function ofServer(guest: Guest, was: Vitals, is: Vitals): Report {
   const { role, wrong } = ofView(guest, is);
   const waiting = Math.min(Number(was.local_recv_queue), Number(is.local_recv_queue));
@@ -125,7 +125,7 @@ function ofServer(guest: Guest, was: Vitals, is: Vitals): Report {
     (paused >= feltPause && Number(is.flow_control_sent) > Number(was.flow_control_sent));
   const share = paused < 0.01 ? undefined : `${Math.round(paused * 100)} %`;
   const writes = `${waiting} ${waiting === 1 ? "write" : "writes"}`;
-  // A donor may fall behind as far as it likes, and who joins has to catch up.
+  // Lag is expected on a donor, and on a joiner that is catching up.
   const isSlow = role === "in cluster" && holdsUp;
   return {
     role,
@@ -136,16 +136,16 @@ function ofServer(guest: Guest, was: Vitals, is: Vitals): Report {
   };
 }
 
-/** What is wrong with a member that has the others wait for it; `share` is for how much of a second it did. */
+/** Describes a member that slows down the cluster. `pausedPercent` is the part of the sample in which writes paused. */
 function slowness(guest: Guest, waiting: number, share: string | undefined): Report["wrong"] {
-  const pause = share ? `, and for ${share} of the second that was looked at the cluster took no other` : "";
+  const pause = share ? `, and flow control paused the cluster's writes for ${share} of a one-second sample` : "";
   return {
-    what: `${guest.name} applies writes slower than they come: ${waiting} wait${pause}`,
+    what: `${guest.name} cannot apply writes as fast as they arrive: its queue holds ${waiting}${pause}`,
     shownBy: asks(guest, processes),
   };
 }
 
-/** What a member is to its cluster, by its own view of that, and what is wrong with it. */
+/** Returns a member's role in the cluster and its problem, if any, from its own wsrep status. */
 function ofView(
   guest: Guest,
   { cluster_status, cluster_size, ready, local_state_comment: state }: Vitals,
@@ -157,16 +157,16 @@ function ofView(
       role: state === "Synced" ? "in cluster" : "donor",
       ...(ready !== "ON" && {
         wrong: {
-          what: `${name} is ${state} and takes no statements: its wsrep_ready is ${ready}`,
+          what: `${name} is ${state} but rejects queries, because wsrep_ready is ${ready}`,
           shownBy: asks(guest, "SHOW GLOBAL STATUS LIKE 'wsrep_%'"),
         },
       }),
     };
-  if (primary) return { role: "joining", wrong: { what: `${name} has still to catch up with the cluster` } };
+  if (primary) return { role: "joining", wrong: { what: `${name} is still catching up with the cluster` } };
   return {
     role: "outside",
     wrong: {
-      what: `${name} runs outside of the cluster and takes no statements: it sees ${cluster_size} ${cluster_size === "1" ? "member" : "members"}, itself too, and these are no majority; those that lost each other find each other again by themselves`,
+      what: `${name} is running outside the cluster and rejects queries. It sees ${cluster_size} ${cluster_size === "1" ? "member" : "members"}, including itself, which is not a majority. Disconnected members reconnect automatically`,
     },
   };
 }
@@ -175,12 +175,12 @@ async function withoutServer(guest: Guest, state: string, why: string): Promise<
   const { name } = guest;
   const { title } = vendorOf(guest);
   if (isDown(state))
-    return { role: "down", state, wrong: { what: `${title} does not run on ${name}: its unit is ${state}` } };
+    return { role: "down", state, wrong: { what: `${title} is not running on ${name}: its unit is ${state}` } };
   if (await receives(guest))
     return {
       role: "joining",
       state: "receives all data",
-      wrong: { what: `${name} receives all data from a donor, and is no member for as long` },
+      wrong: { what: `${name} is receiving a full state transfer from a donor, and joins the cluster when it ends` },
     };
   if (state === "activating") return { role: "starting", state, wrong: { what: `${title} is starting on ${name}` } };
   if (state === "deactivating") return { role: "stopping", state, wrong: { what: `${title} is stopping on ${name}` } };
@@ -189,19 +189,19 @@ async function withoutServer(guest: Guest, state: string, why: string): Promise<
       role: "locked",
       state,
       wrong: {
-        what: `${name} runs and does not let in its administrator any more, as after a restored dump that brought other accounts: the next \`pulumi refresh\` and \`pulumi up\` make them anew (${why})`,
+        what: `${name} is running but rejects the administrator's login (${why}). A restored dump may have replaced the accounts. Run \`pulumi refresh\` and \`pulumi up\` to recreate them`,
       },
     };
   return {
     role: "silent",
     state,
-    wrong: { what: `${title} on ${name} is ${state} and does not answer root on its socket: ${why}` },
+    wrong: { what: `${title} on ${name} is ${state} but does not respond to root on its socket: ${why}` },
   };
 }
 
 /**
- * As many writes may wait at a member before it has the others wait; Galera counts it by the cluster's size unless one
- * member alone is written to.
+ * Returns the queue length at which a member triggers flow control. Galera scales the limit with the cluster's size,
+ * unless it is configured for a single writer.
  */
 function flowControlLimit({ provider_options, cluster_size }: Vitals): number {
   const options = Object.fromEntries(

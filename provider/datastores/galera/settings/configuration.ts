@@ -13,52 +13,56 @@ import { apart } from "./replication";
 import { literalLine, settingLine } from "./spelling";
 import { vendorOf, vendors, type Vendor } from "../vendors/vendor";
 
-/** Whose server a guest has, as its packages name it. */
+/** Returns the package names and the unit of a guest's database server. */
 export function ownPackages(guest: Guest): ServerPackages {
   const { server, title, families, unit } = vendorOf(guest);
   return { server: { name: server, title }, families, unit: `${unit}.service` };
 }
 
-/** What a member runs on, as apt takes it: it fetches nothing where it is not offered the wanted major version. */
+/**
+ * Returns a member's packages as apt arguments, pinned so that apt fails if the desired major version is unavailable.
+ */
 export function ofVersion({ packages, families }: Vendor, version: string | undefined): string[] {
   const isOfServer = (name: string) => name.startsWith(families[0]!);
   return packages.map((name) => (version !== undefined && isOfServer(name) ? `${name}=1:${version}.*` : name));
 }
 
-/** Below the volume's root, beside the marker: a state transfer empties this directory whole. */
+/**
+ * The data directory. It is a subdirectory of the volume, so that a state transfer, which empties it, spares the
+ * marker.
+ */
 export const dataDirectory = "mysql";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
-/** A file in a data directory that was made for a new cluster which no client could log in to yet. */
+/** A marker file in the data directory of a new cluster that clients cannot log in to yet. */
 export const unsecured = "unsecured";
 /**
- * A file in the data directory of a member that the others threw out, for its rows differ from theirs: it may hold the
- * only copy of some.
+ * A marker file in the data directory of a member that was evicted as inconsistent. Its data may hold the only copy of
+ * some rows.
  */
 export const differs = "differs-from-others";
-/** Below the volume's root: a state transfer makes it anew, and nothing else does. */
+/** A file that is recreated by every state transfer and by nothing else, relative to the volume's root. */
 export const transferFile = `${dataDirectory}/ibdata1`;
-/**
- * Where `mariadb-upgrade` writes down of which version the system tables are; the second is how it was called before
- * 11.0.
- */
+/** The file in which `mariadb-upgrade` records the version of the system tables, followed by its name before 11.0. */
 export const tablesFile = "mariadb_upgrade_info";
 export const formerTablesFile = "mysql_upgrade_info";
-/** A shell condition: Galera knows of no history here, and will ask for a whole state. */
+/** A shell condition that holds if the member has no cluster state UUID, and so will request a full state transfer. */
 export const noHistory = `! grep -q '^uuid: *[0-9a-f-]*[1-9a-f]' ${dataPath}/grastate.dat 2>/dev/null`;
-/** The options that the server runs with: those it was started with, and what it took since. */
+/** The file with the running server's options: the ones it started with, plus the changes applied since. */
 export const runningFile = "/run/datastores/options";
 export const certificates = "/etc/mysql/datastore";
 /**
- * Sums of authorities that were dropped, and that Galera trusts until its server is started anew: of those that it has
- * read it gives up none.
+ * The file with checksums of removed CAs that the running server still trusts. Galera can load more CAs at runtime, but
+ * drops one only when it restarts.
  */
 export const droppedFile = "/run/datastores/dropped";
-/** What MariaDB said of the position of data that were not closed. */
+/** The file with the Galera position that MariaDB recovered after an unclean shutdown. */
 export const positionFile = "/run/datastores/position";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
-/** Names what a member is started anew for beside its settings, as a sum that tells neither of them. */
+/**
+ * Returns a hash of the arguments, other than settings, that restart a member. The hash does not reveal their values.
+ */
 function restartSum({ restartTrigger, upgradeTrigger, gcacheSize }: Options): string | undefined {
   const reasons = [
     restartTrigger,
@@ -69,9 +73,11 @@ function restartSum({ restartTrigger, upgradeTrigger, gcacheSize }: Options): st
 }
 
 /**
- * MariaDB's options of one member, and whose certificates it was configured with. It holds no secret. `before` is the
- * text that it has now. Earlier releases wrote some lines otherwise for the same arguments: a group's name that is too
- * long, and settings letter for letter. Each such line stays where it stands, for a release alone changes no file.
+ * Renders a member's options file, which also identifies the CA of its certificates. It contains no secrets.
+ * `currentText` is the file that the member has now.
+ *
+ * Earlier releases wrote some lines differently for the same arguments: a group name that is too long, and settings
+ * copied verbatim. Such lines are preserved, because upgrading this package must not change any file by itself.
  */
 export function optionsText(
   spec: ClusterSpec<Options>,
@@ -103,6 +109,6 @@ export function optionsText(
   });
 }
 
-/** Members know each other by name without a resolver: one that hangs makes each state transfer take minutes. */
+/** Renders /etc/hosts, so that members need no DNS. A hanging resolver makes every state transfer take minutes. */
 export const hostsText = (spec: ClusterSpec<Options>): string =>
   render(dirname(__dirname), "hosts", word, { members: spec.members });

@@ -1,16 +1,18 @@
 import { createHash } from "node:crypto";
 import type { ClusterSpec } from "../../../planning/spec";
 
-/** Bytes that Galera keeps of a group's name: with a longer one a member runs alone, and nobody ever joins it. */
+/** The maximum length of a Galera group name, in bytes. With a longer name, no second member can ever join. */
 const groupBytes = 32;
 
-/** The name of a cluster's group: its own where that fits, else what does of it, and a sum that is no other's. */
+/** Returns the Galera group name: the cluster's name if it fits, or else a prefix of it followed by a hash. */
 export function groupOf(cluster: string): string {
   if (Buffer.byteLength(cluster) <= groupBytes) return cluster;
   const sum = createHash("sha256").update(cluster).digest("hex").slice(0, 8);
   return `${cluster.slice(0, groupBytes - sum.length - 1).replace(/-$/, "")}-${sum}`;
 }
 
-/** Whether a cluster may have the group that earlier releases gave it, with a name too long for a second member. */
+/**
+ * Checks whether a cluster may keep an overlong group name from an earlier release. Only a single-member cluster may.
+ */
 export const mayKeepGroup = ({ members, owner }: ClusterSpec<unknown>): boolean =>
   members.length === 1 && groupOf(owner.cluster) !== owner.cluster;

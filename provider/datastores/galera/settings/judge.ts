@@ -3,9 +3,9 @@ import { serverWith, withPlugins } from "./settings";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Asks the server that is installed whether it would start with these options: it alone knows all of its names and
- * values. It reads the image's own files too, which may load plugins. Answers what it refuses, and says what it would take
- * otherwise than it was given.
+ * Checks whether the installed server would start with these options. Only the server knows all valid names and values.
+ * It also reads the image's own option files, which may load plugins. Returns an error message if the server rejects
+ * the options, and logs its warnings about values that it would adjust.
  */
 export async function judgeOptions(guest: Guest, text: string): Promise<string | undefined> {
   const judgementOf = async (options: string) =>
@@ -19,19 +19,20 @@ export async function judgeOptions(guest: Guest, text: string): Promise<string |
   const { errors, warnings } = alone.errors.some((line) => line.startsWith("unknown "))
     ? await judgementOf(await withPlugins(guest, text))
     : alone;
-  for (const warning of warnings) guest.log(`configuration: ${vendorOf(guest).title} says: ${warning}`);
+  for (const warning of warnings) guest.log(`configuration: ${vendorOf(guest).title} warns: ${warning}`);
   return errors.length > 0
-    ? `${vendorOf(guest).title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Mend it in \`configuration\``
+    ? `${vendorOf(guest).title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Fix it in \`configuration\``
     : undefined;
 }
 
 const misread = /was not recognized\. Set to OFF\.$/;
-/** Warnings of the limits of the shell that asks, of tables that are not looked at, and of what packages set. */
+/** Warnings that the user's settings did not cause: about the shell's limits, unopened tables, and package defaults. */
 const notTheUsers = /max_open_files|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
 
 /**
- * Reads what a server says of its options, in lines such as `2026-11-24 0:59:13 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'foo_bar=1'`; the reason of some
- * failures has no label.
+ * Parses the server's output about its options, which has lines such as
+ * `2026-11-24 0:59:13 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'foo_bar=1'`.
+ * Some failures are printed without a severity label.
  */
 export function readJudgement(answer: string): { errors: string[]; warnings: string[] } {
   const lines = [
@@ -52,7 +53,7 @@ export function readJudgement(answer: string): { errors: string[]; warnings: str
     lines.filter((line) => line.startsWith(label)).map((line) => line.slice(label.length).trim());
   const errors = [
     ...labelled("[ERROR]").filter((line) => line !== "Aborting"),
-    // MySQL would start, and take `yes` for off.
+    // MySQL only warns about an invalid boolean such as `yes`, and would start with the option off.
     ...labelled("[Warning]")
       .filter((line) => misread.test(line))
       .map((line) => line.replace(misread, "is neither ON nor OFF")),

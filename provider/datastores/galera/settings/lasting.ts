@@ -6,23 +6,24 @@ import { optionOf, unquoted } from "./spelling";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Options that count when data are first made, with what they are without a word. Other values do not open the data,
- * but for `lower_case_table_names`, with which tables whose names have capitals are no longer found. Tried on 10.11 and
- * 11.8 with all options of InnoDB and Aria: the number of undo tablespaces and the checksums may change later. Aria's
- * block size cannot be another at all: `mariadb-backup` does not copy its files then.
+ * The options that are fixed when the data is initialized, with their defaults. With another page size the server
+ * cannot open the data. With another `lower_case_table_names` it cannot find tables whose names have capitals.
+ *
+ * All InnoDB and Aria options were tested on 10.11 and 11.8. The number of undo tablespaces and the checksums can
+ * change later. Aria's block size must always be the default, because `mariadb-backup` cannot copy its files otherwise.
  */
 const standards: Record<string, string> = { innodb_page_size: "16K", lower_case_table_names: "0" };
 
 const spellings = Object.keys(standards)
   .map((name) => name.replaceAll("_", "[-_]"))
   .join("|");
-/** How such an option looks on the command line that MariaDB makes of its options files. */
+/** A pattern that matches these options, in any spelling, in the output of `my_print_defaults`. */
 const inAnySpelling = `^--(loose[-_])*(${spellings})=`;
 
 /**
- * Shell commands that make the first data of a cluster in a folder, with the options that count only then, as the
- * server is to read them at each start, and with the names of time zones: without them it does not start with one of
- * these names.
+ * Returns shell commands that initialize a new cluster's data in a directory. They take the immutable options from the
+ * server's option files. For MariaDB they also load the time zone tables, without which the server cannot start with a
+ * named time zone.
  */
 export const makeData = (guest: Guest, folder: string): string =>
   vendorOf(guest).name === "percona" ? makeDataOfPercona(folder) : makeDataOfMariadb(folder);
@@ -34,7 +35,10 @@ if [ -d /usr/share/zoneinfo ] && mariadb-tzinfo-to-sql --skip-write-binlog /usr/
 mariadb-install-db --no-defaults $lasting --user=mysql --datadir=${folder} --skip-test-db --auth-root-authentication-method=socket --auth-root-socket-user=root --extra-file="$more" >/dev/null
 rm -f "$more"`;
 
-/** The same for Percona XtraDB Cluster. Root on the guest needs no password, from the first start on. */
+/**
+ * Returns the initialization commands for Percona XtraDB Cluster. root@localhost needs no password from the first
+ * start.
+ */
 const makeDataOfPercona = (folder: string): string => sh`
 lasting=$(my_print_defaults mysqld | grep -iE ${inAnySpelling} || true)
 root=$(mktemp /run/datastores/root.XXXXXX)
@@ -44,7 +48,7 @@ install -d -o mysql -g mysql -m 750 ${folder}
 mysqld --no-defaults $lasting --initialize-insecure --user=mysql --datadir=${folder} --init-file="$root"
 rm -f "$root"`;
 
-/** What data are made with where an option is given this value, or none. */
+/** Returns the normalized value of an immutable option, or its default if no value is given. */
 function madeWith(name: string, given: string | number | boolean = standards[name]!): string | number {
   const text = unquoted(String(given))
     .toLowerCase()
@@ -53,25 +57,25 @@ function madeWith(name: string, given: string | number | boolean = standards[nam
   return bytesOf(text) ?? text;
 }
 
-/** What an option is set to, by its name; undefined where nothing is said of it. */
+/** A function that returns an option's value by name, or undefined if it is not set. */
 type Given = (name: string) => string | number | boolean | undefined;
 
-/** Why a cluster that has data cannot get other options, if it cannot. */
+/** Returns an error message if an option that is fixed at initialization would change. */
 export function lastingChange(was: Given, wanted: Given): string | undefined {
   const name = Object.keys(standards).find((each) => madeWith(each, was(each)) !== madeWith(each, wanted(each)));
   return (
     name &&
-    `configuration.${name} counts when data are first made, and these were made with ${madeWith(name, was(name))}: set it back, or give it to a new cluster and load the data there`
+    `configuration.${name} cannot change, because the data was initialized with the value ${madeWith(name, was(name))}. Revert it, or create a new cluster with the new value and load the data there`
   );
 }
 
-/** What a configuration says of an option, in whatever spelling. */
+/** Returns a function that looks up an option in a configuration, under any spelling of its name. */
 const givenIn =
   ({ configuration }: Pick<Options, "configuration">): Given =>
   (name) =>
     Object.entries(configuration).findLast(([key]) => optionOf(key) === name)?.[1];
 
-/** Why the data that a cluster has do not allow it other options. */
+/** Returns an error message if the new configuration changes an option that is fixed by the cluster's existing data. */
 export const lasting = (
   was: Pick<Options, "configuration">,
   wanted: Pick<Options, "configuration">,

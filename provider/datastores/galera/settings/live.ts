@@ -4,9 +4,9 @@ import { optionOf } from "./spelling";
 import type { Vendor } from "../vendors/vendor";
 
 /**
- * The options that a MariaDB server takes while it runs: `SET GLOBAL`, and new connections have them. What Debian's
- * 10.11 and 11.8 both said of themselves (information_schema.SYSTEM_VARIABLES, READ_ONLY) and took, when each was given
- * its own value. A preview asks nobody else; the server itself is asked before it is given any.
+ * The options that MariaDB can change at runtime with `SET GLOBAL`, for new connections. Debian's 10.11 and 11.8 both
+ * report them as writable (information_schema.SYSTEM_VARIABLES, READ_ONLY), and accepted each when it was set to its
+ * current value. A preview relies on this list alone. An update also asks the server before it applies a setting.
  */
 const live = new Set(
   `
@@ -66,13 +66,13 @@ const live = new Set(
     .split(/\s+/),
 );
 
-/** Options whose variable has a name of its own. */
+/** The options whose system variable has a different name. */
 const named: Record<string, string> = { default_time_zone: "time_zone" };
 
-/** The server's variable of an option. */
+/** Returns the name of the system variable for an option. */
 export const variableOf = (option: string): string => named[option] ?? option;
 
-/** Whether an option, by its plain name, counts only from a server's next start. Of one that is not known it is so. */
+/** Checks whether a change to an option takes effect only after a restart. Unknown options are assumed to need one. */
 export function needsRestart(option: string, vendor: Vendor["name"] = "mariadb"): boolean {
   const taken = vendor === "percona" ? liveInPercona : live;
   return !taken.has(optionOf(option)) && !partIsLive(option);

@@ -1,7 +1,7 @@
 /**
- * The options that Percona XtraDB Cluster 8.0 and 8.4 take while they run: those that MySQL 8.0.33 and 8.4.2 took when
- * each was given its own value, and those of Percona Server and of replication whose documentation calls them dynamic
- * (psmysql-docs, pxc-docs: lists of variables).
+ * The options that Percona XtraDB Cluster 8.0 and 8.4 can change at runtime. The list has the options that MySQL 8.0.33
+ * and 8.4.2 accepted when each was set to its current value, plus the Percona Server and replication options that are
+ * documented as dynamic (psmysql-docs, pxc-docs: lists of variables).
  */
 export const liveInPercona = new Set(
   `

@@ -1,12 +1,12 @@
 import { optionOf, settingLine, unquoted } from "./spelling";
 
-/** An option of Galera's own, one of many in `wsrep_provider_options`. */
+/** A Galera provider option: one entry in `wsrep_provider_options`. */
 interface Own {
-  /** What it is without a word. */
+  /** The default value. */
   standard: string;
-  /** Whether a member that runs takes another value. */
+  /** True if the option can be changed at runtime. */
   live: boolean;
-  /** How its values look. */
+  /** The pattern of valid values. */
   like: RegExp;
 }
 
@@ -21,8 +21,9 @@ const all = (live: boolean, like: RegExp, standards: Record<string, string>): [s
   Object.entries(standards).map(([key, standard]) => [key, { standard, live, like }]);
 
 /**
- * Those that harm nobody, with what Galera 26.4 has itself. Which of them a member takes while it runs was tried on
- * real ones. Any other is the package's, or of one member alone, or can end a server.
+ * The provider options that users can safely set, with the defaults of Galera 26.4. Tests on real members showed which
+ * ones can be changed at runtime. Every other option is managed by the package, is specific to one member, or can crash
+ * the server.
  */
 const own = new Map([
   ...all(true, flag, { "cert.log_conflicts": "no", "cert.optimistic_pa": "yes", "gcs.sync_donor": "no" }),
@@ -41,7 +42,7 @@ const own = new Map([
   }),
   ...all(true, share, { "gcs.fc_factor": "1.0" }),
   ...all(true, size, { "gcache.keep_pages_size": "0" }),
-  // Of this one Galera takes no unit.
+  // Galera does not accept a unit suffix for this size.
   ...all(true, count, { "repl.max_ws_size": "2147483647" }),
   ...all(true, /^FLAT(8|16)A?$/, { "repl.key_format": "FLAT8" }),
   ...all(false, flag, { "gcs.fc_master_slave": "no", "gcs.fc_single_primary": "no" }),
@@ -49,20 +50,20 @@ const own = new Map([
   ...all(false, buffer, { "socket.recv_buf_size": "auto", "socket.send_buf_size": "auto" }),
 ]);
 
-/** Why others are the package's, by how their names begin. */
+/** The reasons why users cannot set the other provider options, by name prefix. */
 const reasons: [RegExp, string][] = [
   [/^gcache\.size$/, "`gcacheSize` sets it"],
   [/^socket\.(ssl|dynamic)/, "replication uses the cluster's own certificates"],
-  [/^gcache\./, "the package looks for the cache of writes where Galera puts it, and counts on it after a restart"],
-  [/^pc\./, "the package counts on Galera's own rule of who is a majority"],
-  [/^(base_|gmcast\.|ist\.)/, "members find each other by it"],
-  [/^evs\.auto_evict$/, "who leaves the cluster is decided by `pulumi up`"],
+  [/^gcache\./, "the package expects the write-set cache in its default location, and relies on it after a restart"],
+  [/^pc\./, "the package relies on Galera's default quorum rules"],
+  [/^(base_|gmcast\.|ist\.)/, "members use it to find each other"],
+  [/^evs\.auto_evict$/, "only `pulumi up` may remove members from the cluster"],
 ];
 
-/** The name of the setting that holds them all. */
+/** The name of the setting that holds all provider options. */
 export const container = "wsrep_provider_options";
 
-/** The options in a text such as `gcs.fc_limit=256; gcs.fc_factor=0.8`. */
+/** Parses a string such as `gcs.fc_limit=256; gcs.fc_factor=0.8` into names and values. */
 export const partsOf = (text: string): [string, string][] =>
   unquoted(text)
     .split(";")
@@ -72,7 +73,7 @@ export const partsOf = (text: string): [string, string][] =>
       return [key.trim().toLowerCase(), value.trim()];
     });
 
-/** Seconds in a duration such as `PT1M30S`. */
+/** Converts a duration such as `PT1M30S` to seconds. */
 function secondsIn(text: string): number {
   const units = { D: 86_400, H: 3600, M: 60, S: 1 };
   return [...text.matchAll(/([\d.]+)([DHMS])/g)].reduce(
@@ -82,8 +83,8 @@ function secondsIn(text: string): number {
 }
 
 /**
- * Names values that do not go together. A member that runs takes some of them, and does not start with them the next
- * time: these are the bounds that it then has, tried on real ones.
+ * Returns an error for each conflict between provider options. A running member accepts some of these combinations, but
+ * then fails at its next start. The limits were found by testing real members.
  */
 function wrongTogether(text: string): string[] {
   const given = new Map(partsOf(text));
@@ -95,12 +96,12 @@ function wrongTogether(text: string): string[] {
   const rules: [holds: boolean, rule: string][] = [
     [
       keepalive >= 0.1 && 3 * keepalive < suspect,
-      "evs.keepalive_period must be PT0.1S at least, and less than a third of evs.suspect_timeout",
+      "evs.keepalive_period must be at least PT0.1S, and less than a third of evs.suspect_timeout",
     ],
     [suspect <= inactive, "evs.suspect_timeout must not be longer than evs.inactive_timeout"],
     [
       install >= 1 && install <= inactive,
-      "evs.install_timeout must be PT1S at least, and not longer than evs.inactive_timeout; without a word it is half of that",
+      "evs.install_timeout must be at least PT1S, and not longer than evs.inactive_timeout. Its default is half of evs.inactive_timeout",
     ],
     [
       Number(valueOf("evs.user_send_window")) <= Number(valueOf("evs.send_window")),
@@ -110,7 +111,7 @@ function wrongTogether(text: string): string[] {
   return rules.filter(([holds]) => !holds).map(([, rule]) => rule);
 }
 
-/** What is wrong with a user's part of these options, named by key. */
+/** Validates the user's provider options. Returns the error messages, each of which names the option. */
 export function wrongParts(text: string): string[] {
   const wrong = wrongAlone(text);
   return wrong.length > 0 ? wrong : wrongTogether(text);
@@ -119,19 +120,19 @@ export function wrongParts(text: string): string[] {
 function wrongAlone(text: string): string[] {
   return partsOf(text).flatMap(([key, value]) => {
     const known = own.get(key);
-    const why = reasons.find(([pattern]) => pattern.test(key))?.[1] ?? "a wrong value can end a member";
-    if (known === undefined) return [`${key} is set by the package itself: leave it out; ${why}`];
+    const why = reasons.find(([pattern]) => pattern.test(key))?.[1] ?? "a wrong value can crash a member";
+    if (known === undefined) return [`${key} cannot be set, because ${why}. Remove it`];
     return known.like.test(value)
       ? []
-      : [`${key} cannot be ${JSON.stringify(value)}: without a word it is ${known.standard}`];
+      : [`${key} cannot be ${JSON.stringify(value)}. Use the same format as its default, ${known.standard}`];
   });
 }
 
 type Setting = [name: string, value: string | number | boolean];
 
 /**
- * Has the binary log synced at each commit, unless a person says otherwise. With that log MariaDB takes back at its next
- * start what is not in it, and by its own default a power cut would cost commits that it has acknowledged.
+ * Adds `sync_binlog = 1` if the binary log is on and the user has not set `sync_binlog`. At startup, MariaDB rolls back
+ * transactions that are missing from the binary log, so with the default a power loss would lose acknowledged commits.
  */
 function withSyncedLog(settings: Setting[]): Setting[] {
   const log = settings.findLast(([key]) => optionOf(key) === "log_bin");
@@ -141,7 +142,7 @@ function withSyncedLog(settings: Setting[]): Setting[] {
     : settings;
 }
 
-/** A configuration without Galera's own options, and these by their names, as settings like others. */
+/** Splits a configuration into server settings and individual Galera provider options. */
 export function apart(configuration: Record<string, Setting[1]>): { settings: Setting[]; parts: [string, string][] } {
   const entries = Object.entries(configuration);
   return {
@@ -150,7 +151,9 @@ export function apart(configuration: Record<string, Setting[1]>): { settings: Se
   };
 }
 
-/** The users' parts in the text that an options file has, which has the package's own too. */
+/**
+ * Returns the user's provider options from a `wsrep_provider_options` value, omitting the ones that the package adds.
+ */
 export const ownParts = (text: string): [string, string][] => partsOf(text).filter(([key]) => own.has(key));
 
 export const isPart = (setting: string): boolean => own.has(setting);
@@ -158,12 +161,12 @@ export const partIsLive = (setting: string): boolean => own.get(setting)?.live =
 export const standardOf = (setting: string): string => own.get(setting)!.standard;
 
 /**
- * What a server calls one of these options where each is a variable of its own: one that has loaded the plugin
- * `wsrep_provider`, as MariaDB 11.8 does by itself. It refuses another text of all of them.
+ * Returns the system variable for a provider option. A server with the `wsrep_provider` plugin, which MariaDB 11.8
+ * loads by default, has one variable for each option and rejects changes to `wsrep_provider_options`.
  */
 export const variableOfPart = (key: string): string => `wsrep_provider_${key.replaceAll(".", "_")}`;
 
-/** A value as such a variable has it: seconds, numbers, and ON or OFF. */
+/** Converts a provider option's value to the format of its system variable: seconds, a plain number, or ON or OFF. */
 export function partAs(type: string, value: string): string {
   if (type === "BOOLEAN") return /^(yes|true|on|1)$/i.test(value) ? "ON" : "OFF";
   if (duration.test(value)) return String(secondsIn(value));
@@ -171,11 +174,11 @@ export function partAs(type: string, value: string): string {
   return digits === undefined ? value : String(Number(digits) * 1024 ** ("KMGT".indexOf(unit!.toUpperCase()) + 1));
 }
 
-/** Statements by which a server reads its certificates anew, for clients and for other members. */
+/** The statements that make MariaDB reload its certificates, for both client and replication connections. */
 export const readCertificates = `FLUSH SSL;
 SET @plugin = (SELECT COUNT(*) FROM information_schema.SYSTEM_VARIABLES WHERE VARIABLE_NAME = '${variableOfPart("socket.ssl_reload")}');
 EXECUTE IMMEDIATE IF(@plugin, 'SET GLOBAL ${variableOfPart("socket.ssl_reload")} = ON', "SET GLOBAL ${container} = 'socket.ssl_reload=1'");`;
 
-/** The same for Percona XtraDB Cluster. */
+/** The statements that make Percona XtraDB Cluster reload its certificates. */
 export const readCertificatesInPercona = `ALTER INSTANCE RELOAD TLS;
 SET GLOBAL ${container} = 'socket.ssl_reload=1';`;

@@ -8,12 +8,12 @@ import { clientOn, query, quote } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Stands among the settings for what restarts a member without a change of them. No option of MariaDB has a capital in
- * its name.
+ * The name of a pseudo-setting that restarts a member when no real setting has changed. It cannot collide with a
+ * MariaDB option, because it contains a capital letter.
  */
 const trigger = "restartTrigger";
 
-/** The settings in an options file, by what they set, as lines; but for those that the package itself decides. */
+/** Parses an options file into a map from setting name to line. Omits the settings that the package manages. */
 export function settingsIn(text: string): Map<string, string> {
   const [server = ""] = text.split(/^\[(?!mysqld\])/m);
   return new Map(
@@ -27,25 +27,25 @@ export function settingsIn(text: string): Map<string, string> {
   );
 }
 
-/** The value that a setting has in an options file, without the quotes. */
+/** Returns the unquoted value of a setting in an options file. */
 export const valueIn = (text: string, setting: string): string | undefined => {
   const quoted = /^[^ ]+ = (.*)$/.exec(settingsIn(text).get(setting) ?? "")?.[1];
   return quoted?.replace(/^"|"$/g, "").replace(/\\(.)/g, "$1");
 };
 
-/** The settings that are otherwise in one options file than in another. */
+/** Returns the names of the settings that differ between two options files. */
 export function differing(was: string, wanted: string): string[] {
   const [before, then] = [settingsIn(was), settingsIn(wanted)];
   return [...new Set([...before.keys(), ...then.keys()])].filter((key) => before.get(key) !== then.get(key));
 }
 
-/** Those of some settings that a server takes only when it is started anew: as is known of them, or as it says itself. */
+/** Returns the given settings that need a restart, according to the built-in lists or to the server itself. */
 export async function fixedOf(guest: Guest, settings: string[]): Promise<string[]> {
   const types = await typesOf(guest, settings);
   return settings.filter((key) => !types.has(key));
 }
 
-/** The types of those settings that the server takes while it runs. */
+/** Returns the types of the given settings that the server can change at runtime. */
 async function typesOf(guest: Guest, settings: string[]): Promise<Map<string, string>> {
   const live = settings.filter((key) => key !== trigger && !needsRestart(key, vendorOf(guest).name));
   const parts = live.filter(isPart).map((key): [string, string] => [key, container]);
@@ -57,7 +57,7 @@ async function typesOf(guest: Guest, settings: string[]): Promise<Map<string, st
   return new Map([...parts, ...types.map(([name, type]): [string, string] => [variables.get(name) ?? name, type])]);
 }
 
-/** The types of those of some variables that MariaDB takes while it runs. */
+/** Returns the types of the given variables that MariaDB can change at runtime. */
 async function typesInMariadb(guest: Guest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quote).join(", ");
   const rows = await query(
@@ -67,7 +67,9 @@ async function typesInMariadb(guest: Guest, variables: string[]): Promise<[strin
   return rowsIn(rows);
 }
 
-/** The same for Percona XtraDB Cluster, which tells no types: a value shows its own. */
+/**
+ * Returns the types of variables in Percona XtraDB Cluster. It reports no types, so they are inferred from the values.
+ */
 async function typesInPercona(guest: Guest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quote).join(", ");
   const rows = rowsIn(await query(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`));
@@ -87,12 +89,12 @@ const rowsIn = (answer: string): [string, string][] =>
     .filter(Boolean)
     .map((row) => row.split("\t") as [string, string]);
 
-/** What a server calls a setting that it takes while it runs. */
+/** Returns the name of the system variable for a dynamic setting. */
 const nameOf = (key: string): string => (isPart(key) ? variableOfPart(key) : variableOf(key));
 
 /**
- * What a server runs with once it was given all of `options` that it takes: of some settings that wait for a restart,
- * what it was started with.
+ * Returns the options that a server runs with after the dynamic settings in `options` are applied. The `staticSettings`
+ * keep their values from `running` until the next restart.
  */
 export function withoutFixed(running: string, options: string, fixed: string[]): string {
   const [before, then] = [settingsIn(running), settingsIn(options)];
@@ -104,22 +106,26 @@ export function withoutFixed(running: string, options: string, fixed: string[]):
   return ["[mysqld]", ...then.values(), ""].join("\n");
 }
 
-/** A setting that a server is given while it runs. */
+/** A setting to apply to a running server. */
 interface Asked {
   key: string;
   type: string;
-  /** As the server itself would have it at its next start. */
+  /** The value that the server would have after its next start. */
   value: string;
 }
 
-/** How often a server is told again what it took otherwise: some settings bound others, whichever of them comes first. */
+/**
+ * The maximum number of attempts to apply a setting. Some settings limit others, so a value may apply only on a retry.
+ */
 const rounds = 3;
 
 /**
- * Gives a server that runs what it takes of the settings in `wanted`, and of those that were taken out of `was`. It gets
- * the values that it would have at its next start, in its own words: a size is a number, and a setting that was taken out
- * goes back to what Debian's files or MariaDB itself have. It is told all of them, whatever becomes of one. Then this
- * fails with those that it refused, and says which it has otherwise than asked.
+ * Applies the dynamic settings in `desired` to a running server, and resets the ones that were removed since
+ * `previous`. Each gets the value that the server reports for its next start: a size becomes a number, and a removed
+ * setting returns to Debian's or MariaDB's default.
+ *
+ * All settings are attempted even if one fails. Then this logs the values that the server adjusted, and throws if it
+ * rejected any.
  */
 export async function setLive(guest: Guest, was: string, wanted: string): Promise<void> {
   const types = await typesOf(guest, [...new Set([...settingsIn(wanted).keys(), ...differing(was, wanted)])]);
@@ -138,25 +144,25 @@ export async function setLive(guest: Guest, was: string, wanted: string): Promis
   }
   for (const { key, value } of open.filter((asked) => !answer.errors.has(asked.key)))
     guest.log(
-      `configuration: ${vendorOf(guest).title} took ${answer.taken.get(key)} for ${key} where ${value} was asked`,
+      `configuration: ${vendorOf(guest).title} set ${key} to ${answer.taken.get(key)} instead of the requested ${value}`,
     );
   if (answer.errors.size > 0) throw new Error([...answer.errors.values()].join("; "));
 }
 
-/** The place of a setting among others: a file or folder comes before the switch that begins to write there. */
+/** Returns a setting's sort order. A file or directory must be set before the switch that starts writing to it. */
 function turnOf({ key, type }: Asked): number {
   if (/_(file|path|dir)$|tmpdir$/.test(key)) return 0;
   return type === "BOOLEAN" ? 2 : 1;
 }
 
 interface Answer {
-  /** By setting, why the server refused it. */
+  /** The server's error for each setting that it rejected. */
   errors: Map<string, string>;
-  /** By setting, what the server has now. */
+  /** The server's current value of each setting. */
   taken: Map<string, string>;
 }
 
-/** Tells a server settings and asks what it has then, over one connection: a setting may leave none for the next. */
+/** Applies settings and reads them back over one connection, because a setting may block new connections. */
 async function tell(guest: Guest, settings: Asked[]): Promise<Answer> {
   const variables = settings.filter(({ type }) => type !== container);
   const statements = [
@@ -188,7 +194,7 @@ function statementOf({ key, type, value }: Asked): string {
   return `SET GLOBAL ${nameOf(key)} = ${literal(type, value)};`;
 }
 
-/** Whether a server has what it was asked to have. Lists may have more than was named: `ANSI` stands for others. */
+/** Checks whether a server has the requested value. A list may have extra items, because `ANSI` expands to others. */
 function isTaken({ type, value }: Asked, taken: string | undefined): boolean {
   if (taken === undefined || value === noDefault) return true;
   if (type === "BOOLEAN") return /^(1|ON|TRUE)$/i.test(taken) === /^(1|ON|TRUE)$/i.test(value);
@@ -202,7 +208,7 @@ function isTaken({ type, value }: Asked, taken: string | undefined): boolean {
   return Number(taken) === Number(value) || taken.toLowerCase() === value.toLowerCase();
 }
 
-/** What a server would have of some settings if it began with these options. */
+/** Returns the values that the given settings would have if the server started with these options. */
 async function nextValues(guest: Guest, options: string, settings: string[]): Promise<Map<string, string>> {
   const given = settingsIn(options);
   const parts = settings
@@ -216,8 +222,9 @@ async function nextValues(guest: Guest, options: string, settings: string[]): Pr
 }
 
 /**
- * Asks a server what it would begin with, and answers those of some variables that it knows. `server` is the shell
- * command that runs it, which reads `input`. On and off are in the words that `SET` takes too.
+ * Returns the values that a server would start with, for the given variables that it knows. `server` is the shell
+ * command that runs the server, and `input` is its standard input. Booleans are returned as ON and OFF, which `SET`
+ * accepts.
  */
 export async function startValues(
   guest: Guest,
@@ -250,8 +257,8 @@ export async function startValues(
 }
 
 /**
- * Adds to options the plugins that somebody has installed by hand. A server that is asked without its tables does not know
- * of them by itself, nor of their settings.
+ * Adds the manually installed plugins to the options. A server that is run without its tables would not know these
+ * plugins or their settings.
  */
 export async function withPlugins(guest: Guest, options: string): Promise<string> {
   const rows = await query(guest, "SELECT DISTINCT dl FROM mysql.plugin").catch(() => "");
@@ -266,9 +273,10 @@ export async function withPlugins(guest: Guest, options: string): Promise<string
 }
 
 /**
- * Shell commands that end with a server which reads the options on standard input as the service would: in place of the
- * file that it has, beside the image's own. The file itself is left alone, and so are the data of a server that runs:
- * of its tables, which are open, this one would say that they are broken.
+ * Returns a shell script whose last command runs the server, so that flags can be appended. The server reads the
+ * options on standard input as the service would: in place of its options file, together with the image's own files.
+ * The real options file is not changed. If a server is running, a temporary data directory is used, because a second
+ * server would report the open tables as corrupt.
  */
 export function serverWith(guest: Guest): string {
   const { daemon, optionsFile } = vendorOf(guest);
@@ -284,10 +292,10 @@ server() {
 server`;
 }
 
-/** What a server says of a variable that has no value. */
+/** The text that the server prints for a variable without a value. */
 export const noDefault = "(No default value)";
 
-/** A value as `SET` takes it. */
+/** Formats a value for a `SET` statement. */
 function literal(type: string, value: string): string {
   if (value === noDefault) return "DEFAULT";
   return ["VARCHAR", "ENUM", "SET", "FLAGSET"].includes(type) ? quote(value) : value;

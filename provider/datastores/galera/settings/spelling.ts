@@ -1,6 +1,6 @@
 import { cnf } from "../../../member/template";
 
-/** Options that MariaDB's 10.11 and 11.8 both have as on or off. Given without a value they are on. */
+/** The options that are boolean in both MariaDB 10.11 and 11.8. They are on when given without a value. */
 const flags = new Set(
   `
   allow_suspicious_udfs aria_encrypt_tables aria_page_checksum automatic_sp_privileges big_tables
@@ -36,10 +36,7 @@ const flags = new Set(
     .split(/\s+/),
 );
 
-/**
- * Options that have a value for on and one for off, and for which MariaDB knows no `true`: it refuses it, or takes it
- * for 0.
- */
+/** Options that can be turned on and off but do not accept `true`. MariaDB either rejects it or reads it as 0. */
 const switches = new Set(
   `
   delay_key_write event_scheduler innodb_doublewrite innodb_encrypt_tables innodb_fast_shutdown
@@ -51,24 +48,26 @@ const switches = new Set(
 );
 
 /**
- * Options that begin to write files, and whose value is the files' name: none is to be called `true` or `ON`. Those of
- * the binary log get the name that MariaDB gives them by itself where Debian's unit starts it; written out, for else it
- * warns each time.
+ * The lines that turn on options whose value is a file name, so that no file is named `true` or `ON`. The binary log
+ * gets the name that MariaDB would choose under Debian's unit. It is set explicitly, because MariaDB otherwise warns at
+ * every start.
  */
 const written = new Map([
   ["log_bin", 'log_bin = "mysqld-bin"'],
   ["log_error", "log_error"],
 ]);
 
-/** MariaDB takes these words before a name, one after another: the first changes nothing, the others turn a flag. */
+/**
+ * The prefixes that MariaDB accepts before an option name, in any number. Only `loose` leaves the meaning unchanged.
+ */
 const prefixes = /^(?:(loose)_|(skip|disable|enable|maximum|autoset)_)/;
 
-/** An option's name as MariaDB reads it: with underscores for dashes and in lower case. */
+/** Normalizes an option name as MariaDB does: lower case, with underscores instead of dashes. */
 export const plainName = (option: string): string => option.toLowerCase().replaceAll("-", "_");
 
 /**
- * The name of what an option sets. `skip_name_resolve` is an option by itself, `skip_slow_query_log` is
- * `slow_query_log` turned off.
+ * Returns the name of the setting that an option controls, without prefixes. For example, `skip_slow_query_log` turns
+ * off `slow_query_log`, whereas `skip_name_resolve` is an option in its own right.
  */
 export function optionOf(option: string): string {
   const name = plainName(option);
@@ -77,15 +76,15 @@ export function optionOf(option: string): string {
   return optionOf(name.slice(prefix.length));
 }
 
-/** What a person means who writes a value as in an option file: quotes around the whole of it are none of it. */
+/** Removes the quotes around a whole value, which users may write as they would in an options file. */
 export const unquoted = (value: string): string => /^\s*(["'])((?:(?!\1)[^])*)\1\s*$/.exec(value)?.[2] ?? value;
 
-/** A line of an options file that gives an option its value letter for letter. */
+/** Returns an options file line that sets an option to the value verbatim. */
 export const literalLine = (option: string, value: string | number | boolean): string => `${option} = ${cnf(value)}`;
 
 /**
- * A line of an options file by which MariaDB does what a person means. It has the value as it was given, wherever
- * MariaDB understands that.
+ * Returns an options file line that has the effect that the user intends. The value is translated only if MariaDB would
+ * not understand it as given.
  */
 export function settingLine(option: string, value: string | number | boolean): string {
   const name = optionOf(option);
@@ -100,19 +99,19 @@ export function settingLine(option: string, value: string | number | boolean): s
 const on = /^(true|on|yes|1)$/i;
 const off = /^(false|off|no|0)$/i;
 
-/** The line that turns an option on or off which has the name of a file for its value. */
+/** Returns the line that turns an option on or off, for options whose value is a file name. */
 function fileLine(name: string, text: string): string | undefined {
   if (on.test(text) || text === "") return written.get(name);
   return written.has(name) && off.test(text) ? `skip_${name}` : undefined;
 }
 
-/** Words for on and off that MariaDB does not know as values of an option. */
+/** Returns a pattern for the boolean words that MariaDB does not accept for an option. */
 function unknownWords(name: string): RegExp {
   if (switches.has(name)) return /^(true|false)$/i;
   return flags.has(name) ? /^(yes|no)$/i : /(?!)/;
 }
 
-/** A line of an options file in one spelling: two that say the same of one option are the same. */
+/** Normalizes the spelling of an options file line, so that equivalent lines compare equal. */
 export function normalized(line: string): string {
   const [, option = "", rest = ""] = /^([\w.-]+)(.*)$/.exec(line) ?? [];
   return `${plainName(option).replace(/^(loose_)+/, "")}${rest}`;

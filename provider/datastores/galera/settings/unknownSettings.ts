@@ -4,8 +4,8 @@ import { doubtsAbout, knownIn, type Doubt, type Known } from "../../../member/kn
 import { optionOf, plainName } from "./spelling";
 
 /**
- * Options that the wanted MariaDB may not know. It takes the first letters of a name for the name, and reads over a
- * name after `loose_` that it does not know.
+ * Returns the settings that the desired server version may not know. The server accepts any prefix of an option's name,
+ * and ignores unknown options that start with `loose_`.
  */
 export const unknownSettings = (settings: string[], wanted: Software): Doubt[] =>
   doubtsAbout(
@@ -15,7 +15,7 @@ export const unknownSettings = (settings: string[], wanted: Software): Doubt[] =
     wanted,
   );
 
-/** What the servers of one vendor know. */
+/** Returns the known option names for each server version of one vendor. */
 const ofVendor = (vendor = "mariadb"): Known =>
   Object.fromEntries(
     Object.entries(knownIn(dirname(__dirname))).filter(([server]) => server.toLowerCase().startsWith(vendor)),

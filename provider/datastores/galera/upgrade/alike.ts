@@ -10,29 +10,34 @@ import { execute, quote } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Has each character set its former default collation. With MariaDB 11.8's own value members of one cluster differ:
- * `ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4` gives a table utf8mb4_uca1400_ai_ci on the member that is asked, and
- * utf8mb4_general_ci on all others, which then refuse other rows than it does.
+ * The setting that is always overridden, so that each character set keeps its old default collation. With the default
+ * of MariaDB 11.8, members diverge: `ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4` gives a table
+ * utf8mb4_uca1400_ai_ci on the member that receives the statement, and utf8mb4_general_ci on all others. The members
+ * then reject different rows.
  */
 const always = "character_set_collations";
 
 /**
- * Settings whose default differs between major versions, and by which the same statement makes other tables or rows.
- * Members get the new ones together, once all have the new version.
+ * The settings whose defaults differ between major versions, so that the same statement produces different tables or
+ * rows. All members switch to the new defaults together, once all of them have the new version.
  */
 export const alikeSettings = [always, "character_set_server", "collation_server", "innodb_snapshot_isolation"];
 
-/** Read before the cluster's own options file, so that what `configuration` says counts. */
+/**
+ * The options file for these settings. It is read before the main options file, so that `configuration` overrides it.
+ */
 export const alikeFile = "/etc/mysql/mariadb.conf.d/98-datastore-versions.cnf";
 
 const unfinished = "# The server that runs is still to be given these.";
 const olderLine = `^(collation_server|${unfinished})`;
-/** A shell condition: a member has an older version's defaults, or is still to lose them. */
+/**
+ * A shell condition that holds if a member has an older version's defaults, or has not finished switching from them.
+ */
 export const hasOlderDefaults = sh`grep -Eqs ${olderLine} ${alikeFile}`;
 
 type Settings = Map<string, string>;
 
-/** What a member shows of its version and of its file of these settings. */
+/** A member's major version and the state of its version defaults file. */
 interface Shown {
   guest: Guest;
   version?: string;
@@ -41,10 +46,12 @@ interface Shown {
 }
 
 /**
- * Gives a member the defaults of an older version for as long as another member has that version, and those of its own
- * once all have it. A server that runs, which `answers` says, gets them at once, and new connections have them. One that
- * is down takes over what the others run with. A cluster that was made without a file of these settings, and has no
- * member of another version, stays as it is.
+ * Keeps the version-dependent defaults the same on all members. A member uses an older version's defaults while any
+ * other member has that version, and its own once all are upgraded.
+ *
+ * If the server is running (`isRunning`), the defaults apply at once to new connections. A stopped member copies the
+ * defaults that the others use. A cluster that was created without the defaults file is left unchanged unless its
+ * members have different versions.
  */
 export async function makeAlike(cluster: Galera, { name }: Member, answers: boolean): Promise<void> {
   const guest = await cluster.guest(name);
@@ -66,13 +73,13 @@ export async function makeAlike(cluster: Galera, { name }: Member, answers: bool
   if (own.hasOlder || isNew) await takeOwn(guest, answers);
 }
 
-/** The other members whose versions count. One that is to leave does for as long as it runs. */
+/** Returns the other members whose versions matter. A member that is being removed matters while it is running. */
 async function othersThatCount(cluster: Galera, name: string): Promise<string[]> {
   const leaving = await running(cluster, names({ members: cluster.leaving }));
   return [...names(cluster.spec), ...leaving].filter((other) => other !== name);
 }
 
-/** The member whose defaults another one is to have, if it is not to have those of its own version. */
+/** Returns the member to copy the defaults from, or undefined if this member should use its own version's defaults. */
 function modelOf(own: Shown, others: Shown[], answers: boolean): Shown | undefined {
   const older = others.find(
     ({ version }) => version !== undefined && own.version !== undefined && isOlder(version, own.version),
@@ -82,8 +89,8 @@ function modelOf(own: Shown, others: Shown[], answers: boolean): Shown | undefin
 }
 
 /**
- * Gives a member the defaults of its own version. Until a server that runs has them, the file says that it is still to
- * be given them: a run that is cut before that is gone on with.
+ * Switches a member to its own version's defaults. The file is marked as pending until the running server has them, so
+ * that the next run can finish the switch after an interruption.
  */
 async function takeOwn(guest: Guest, answers: boolean): Promise<void> {
   await writeSettings(guest, new Map(), answers);
@@ -102,7 +109,7 @@ async function lookAt(guest: Guest): Promise<Shown> {
   return { guest, hasFile: alike === "yes", hasOlder: older === "yes", ...(version && { version }) };
 }
 
-/** Writes those of the settings that the member's server knows; the first always. */
+/** Writes the settings that the member's server knows, always including `character_set_collations` if it is known. */
 async function writeSettings(guest: Guest, settings: Settings, isUnfinished = false): Promise<boolean> {
   const known = await defaultsOf(guest);
   const lines = [...new Map([[always, ""], ...settings])]
@@ -114,8 +121,8 @@ async function writeSettings(guest: Guest, settings: Settings, isUnfinished = fa
 }
 
 /**
- * Tells what a member's server begins with, by its options files. It is asked without its data: of tables that are open a
- * second server says that they are broken.
+ * Returns the values that a member's server would start with, given its options files. The server is run with an empty
+ * data directory, because a second server would report the open tables as corrupt.
  */
 async function defaultsOf(guest: Guest): Promise<Settings> {
   const values = await startValues(
@@ -124,11 +131,11 @@ async function defaultsOf(guest: Guest): Promise<Settings> {
 mariadbd --user=mysql --datadir="$folder"`,
     alikeSettings,
   );
-  // The character set of a server comes before its collation, which it would change.
+  // The sort puts the character set before the collation, because setting the character set resets the collation.
   return new Map([...values].sort().map(([key, value]) => [key, value === noDefault ? "" : value]));
 }
 
-/** Gives a server that runs what it would have after a restart. */
+/** Applies the values that the server would have after a restart to the running server. */
 async function adopt(guest: Guest): Promise<void> {
   const settings = [...(await defaultsOf(guest))];
   await execute(guest, settings.map(([key, value]) => `SET GLOBAL ${key} = ${quote(value)};`).join("\n"));

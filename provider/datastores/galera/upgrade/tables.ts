@@ -15,40 +15,39 @@ const [written, formerlyWritten] = [tablesFile, formerTablesFile].map((file) => 
   string,
 ];
 /**
- * A shell condition, by dpkg's word for "at least": the tables are of the major version of the server that is
- * installed.
+ * Returns a shell condition that holds if the tables have at least the installed server's major version. `atLeast` is
+ * the dpkg operator: `ge-nl` also accepts an unrecorded version.
  */
 const areOf = (atLeast: "ge" | "ge-nl"): string =>
   `dpkg --compare-versions "$(cat ${written} 2>/dev/null || cat ${formerlyWritten} 2>/dev/null || true)" ${atLeast} "$(${installedMajor("mariadb-server")} || true)"`;
-/** A shell condition: this member has no data that it would keep. Without a history it gets all data anew. */
-const keepsNothing = `[ ! -e ${dataPath}/${transferFile.split("/")[1]!} ] || ${noHistory}`;
 /**
- * A shell condition: no table is to be upgraded. Where it is not written down of which version they are, they count as
- * older.
+ * A shell condition that holds if the member has no data, or has no cluster state UUID and so will replace its data.
  */
+const keepsNothing = `[ ! -e ${dataPath}/${transferFile.split("/")[1]!} ] || ${noHistory}`;
+/** A shell condition that holds if no table needs an upgrade. Tables with no recorded version count as outdated. */
 const tablesAreCurrent = `{ ${keepsNothing} || ${areOf("ge")}; }`;
 
-/** A shell command: has a server check all tables for its version. `--auto-repair` upgrades those that need it. */
+/** Returns a shell command that checks all tables against the server's version. `--auto-repair` also upgrades them. */
 const check = (options: string): string =>
   `mariadb-check ${options} --all-databases --check-upgrade --skip-write-binlog --silent`;
 /**
- * Shell commands: put into `old` the names of the tables that are still to be upgraded. Only a check after the upgrade
- * tells: the upgrade itself prints all that it began with.
+ * Returns a shell command that sets `$old` to the names of the tables that still need an upgrade. This takes a separate
+ * check, because the upgrade itself prints every table that it started on.
  */
 const findOld = (options = ""): string =>
   `old=$(${check(options)} | sed -n 's/ *Needs upgrade with.*//p' | paste -sd ,)`;
 const sayOld = 'echo "still of the former version: $old" >&2';
 
 /**
- * In place of settings for clients that would keep a server from copying a table: a `sql_mode`, for one, that refuses a
- * date of zeros which the table has.
+ * Flags that override client-oriented settings which could keep the server from copying a table. For example, a
+ * `sql_mode` may reject zero dates that the table already contains.
  */
 const willing =
   "--sql-mode=STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION --max-statement-time=0 --transaction-read-only=OFF --max-allowed-packet=1G";
 
 /**
- * The system tables that are not crash-safe: the optimizer's statistics and the texts of `HELP`. `mariadb-upgrade` writes
- * them anew and does not sync them, so a power cut within half a minute leaves their files empty.
+ * The system tables that are not crash-safe: the optimizer's statistics and the `HELP` texts. `mariadb-upgrade`
+ * rewrites them without syncing, so a power loss within half a minute leaves their files empty.
  */
 const fragile = [
   "table_stats",
@@ -61,8 +60,8 @@ const fragile = [
 ];
 
 /**
- * Shell commands: rebuild each of these tables that is damaged, on this member alone. Until then every
- * upgrade fails at them. They hold no rows of clients.
+ * Returns shell commands that rebuild any of these tables that is corrupt, on this member only. A corrupt one makes
+ * every upgrade fail. These tables hold no user data.
  */
 const repairFragile = (options = ""): string =>
   `for table in $(mariadb ${options} --batch -e 'CHECK TABLE ${fragile.join(", ")}' mysql | awk '$NF == "Corrupt" { print $1 }'); do
@@ -73,9 +72,9 @@ const onSocket = `--socket=${socket}`;
 const repair = check(`${onSocket} --auto-repair`);
 
 /**
- * A shell script: upgrades all tables on a server that knows of no cluster and that no client reaches, and ends it. Its
- * events and replicas stay off, for they would write what other members have not. `mariadb-upgrade` comes last: it
- * writes down that the tables are upgraded, also where it could not upgrade them.
+ * A shell script that upgrades all tables on a temporary server, isolated from the cluster and from clients. Events and
+ * replication stay off, because they would make writes that the other members lack. `mariadb-upgrade` runs last,
+ * because it records the tables as upgraded even if it failed to upgrade them.
  */
 export const upgradeAlone = `set -o pipefail
 [ ! -e ${take} ] || ${take} || exit
@@ -98,9 +97,9 @@ sync -f ${dataPath}
 exit $ended`;
 
 /**
- * Upgrades the tables of a member that is down and holds data of an older major version, before it is in the cluster. A
- * table with system versioning from 10.11 shows no rows on 11.8 until then, and a write to one that comes from another
- * member throws this one out. Answers whether there was something to do.
+ * Upgrades the tables of a stopped member whose data is from an older major version, before it joins the cluster. Until
+ * then, a system-versioned table from 10.11 appears empty on 11.8, and a replicated write to it gets the member
+ * evicted. Returns true if an upgrade was needed.
  */
 export async function upgradeTables(guest: Guest): Promise<boolean> {
   if (vendorOf(guest).upgradesItself) return false;
@@ -109,15 +108,15 @@ export async function upgradeTables(guest: Guest): Promise<boolean> {
   await upgradeBy(
     guest,
     upgradeAlone,
-    "mend what MariaDB says there, then run `pulumi up` again. An upgrade copies a table: a larger `volume.size` gives it room",
+    "fix the error that MariaDB reports, then run `pulumi up` again. If the volume is full, increase `volume.size`, because the upgrade copies tables",
   );
   return true;
 }
 
 /**
- * A shell script for a server that runs: upgrades the system tables where that is due. Where any table is of the former
- * version after that, it writes down that an upgrade is due: then the next run looks again, and the next start of the
- * member begins with the upgrade.
+ * A shell script that upgrades the system tables of a running server if needed. If any table is still outdated
+ * afterwards, it records that an upgrade is pending. The next run then checks again, and the member's next start begins
+ * with the upgrade.
  */
 const upgradeRunning = `set -o pipefail
 ${repairFragile()}
@@ -127,8 +126,8 @@ ${findOld()} || exit
 [ -z "$old" ] || { printf 0.0 >${written}; ${sayOld}; exit 1; }`;
 
 /**
- * Sees to it that the tables of a server that runs are upgraded. Debian begins that by itself at a start, in the
- * background, and writes down that it is done also where it failed.
+ * Ensures that the tables of a running server are upgraded. Debian starts the upgrade in the background at startup, but
+ * records it as done even if it failed.
  */
 export async function upgradeSystemTables(guest: Guest): Promise<void> {
   if (vendorOf(guest).upgradesItself) return;
@@ -136,13 +135,13 @@ export async function upgradeSystemTables(guest: Guest): Promise<void> {
   await upgradeBy(
     guest,
     upgradeRunning,
-    `run \`sudo systemctl stop mariadb\` on ${guest.name}, then \`pulumi up\`: it upgrades them before the member joins. Until then the member may not show their rows`,
+    `run \`sudo systemctl stop mariadb\` on ${guest.name}, then run \`pulumi up\`, which upgrades the tables before the member rejoins. Until then, these tables may appear empty on this member`,
   );
 }
 
 /**
- * Leaves the system tables of a server that runs whole and on its disk. A state transfer does not tell of which version
- * they are, so Debian upgrades them after each one, in the background.
+ * Waits for Debian's background upgrade, then repairs the system tables and syncs them to disk. Debian upgrades them
+ * after every state transfer, because the transfer does not record their version.
  */
 export async function settleSystemTables(guest: Guest): Promise<void> {
   if (vendorOf(guest).upgradesItself) return;
@@ -150,7 +149,9 @@ export async function settleSystemTables(guest: Guest): Promise<void> {
   await guest.run(`${repairFragile()}\nsync -f ${dataPath}`);
 }
 
-/** Runs a script in a unit that a lost connection does not cut, and fails where the tables are not upgraded by it. */
+/**
+ * Runs an upgrade script in a systemd unit, which survives a dropped connection. Throws if the tables stay outdated.
+ */
 async function upgradeBy(guest: Guest, script: string, wayForward: string): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${unit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${unit} --description="Upgrade of tables" --service-type=oneshot /bin/bash -c ${script}`);
@@ -160,28 +161,28 @@ systemd-run --quiet --no-block --unit=${unit} --description="Upgrade of tables" 
   const noise = `${unit}|\\[Note\\]`;
   const log = await guest.probe(sh`journalctl -q -o cat -n 20 -u ${unit} | grep -vE ${noise} | tail -n 5 || true`);
   const why = log.trim().split("\n").join(" | ");
-  throw new Error(`the tables of ${guest.name} are not upgraded: ${why}. Way forward: ${wayForward}`);
+  throw new Error(`cannot upgrade the tables of ${guest.name}: ${why}. Way forward: ${wayForward}`);
 }
 
 const isDue = async (guest: Guest): Promise<boolean> => (await guest.probe(`${tablesAreCurrent} || echo due`)) !== "";
 
-/** Waits until nobody upgrades tables any more. A unit of type oneshot is `activating` for as long as it works. */
+/** Waits until no table upgrade is running. A oneshot unit stays `activating` while it runs. */
 const ended = (guest: Guest): Promise<void> =>
   eventually(`the tables of ${guest.name} to be upgraded`, whileItMoves(guest), async () =>
     (await guest.probe(
       sh`case "$(systemctl is-active ${unit} || true)" in active|activating|deactivating) echo yes;; *) ! pgrep -x ${"mariadb-upgrade|mysql_upgrade|debian-start"} >/dev/null || echo yes;; esac`,
     )) === ""
       ? true
-      : "they are being upgraded",
+      : "the upgrade is still running",
   );
 
 /**
- * A shell command: writes down of which version the tables are, where nobody has. It is run before another version is
+ * A shell command that records the tables' version if it is not recorded yet. It runs before a new version is
  * installed.
  */
 export const noteTables = `[ ! -e ${dataPath} ] || [ -s ${written} ] || [ -s ${formerlyWritten} ] || printf %s "$(${installedMajor("mariadb-server")})" >${written}`;
 
-/** A program that the member's unit asks before it starts. */
+/** A script that the member's unit runs before each start. It blocks an automatic start with outdated tables. */
 export const tablesGuard = {
   path: "/usr/local/lib/datastores/tables-are-upgraded",
   text: `#!/bin/sh

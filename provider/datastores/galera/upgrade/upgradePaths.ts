@@ -5,8 +5,8 @@ import type { Options } from "../options";
 import { runs, type Status } from "../status";
 
 /**
- * From one long-term release to a later one, member by member (MariaDB: Upgrading Galera Cluster, and Upgrading Between
- * Major MariaDB Versions).
+ * The supported rolling upgrades, from one long-term release to a later one (MariaDB: Upgrading Galera Cluster, and
+ * Upgrading Between Major MariaDB Versions).
  */
 export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
   mariadb: {
@@ -20,9 +20,12 @@ export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
 };
 
 /**
- * Gives all members the defaults of their own version at the end of the run in which the last one gets it. Until then
- * each has those of the older version, by which the same statement makes the same tables everywhere. None does while a
- * canary keeps others back, whose version is not told. Percona's members keep their own defaults all along.
+ * Plans the step that switches all members to the new version's defaults, at the end of the run that upgrades the last
+ * member. Until then all members use the older version's defaults, so that a statement creates the same tables
+ * everywhere.
+ *
+ * No step is planned while a canary rollout defers other members, whose versions are not reported. Percona members
+ * always use their own version's defaults.
  */
 export function adopts(
   { members, vendor }: Desired,

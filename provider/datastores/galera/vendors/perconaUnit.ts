@@ -1,15 +1,15 @@
 import { dataPath } from "../settings/configuration";
 import type { Vendor } from "./vendor";
 
-/** A program on a member that its unit runs. */
+/** A script that is installed on a member for its systemd unit. */
 interface Program {
   path: string;
   text: string;
 }
 
 /**
- * Tells systemd from which position the server is to start, by the package's own script. That one looks into the data
- * directory, and fails where a member has still to get its data.
+ * A script that recovers the server's start position and passes it to systemd. It wraps Percona's own script, which
+ * reads the data directory and fails if the member has no data yet.
  */
 const positionNote: Program = {
   path: "/usr/local/lib/datastores/note-position",
@@ -22,8 +22,9 @@ systemctl set-environment _WSREP_START_POSITION="$position"
 };
 
 /**
- * Begins a cluster as MariaDB's program of this name does, for runs and for people. Percona's own `mysql@bootstrap` is
- * masked: a server in another unit would pass none of the guards, and its member would be taken for down.
+ * A script that bootstraps a cluster like MariaDB's script of the same name, for the provider and for operators.
+ * Percona's `mysql@bootstrap` unit is masked: a server in that unit would bypass the start guards, and its member would
+ * appear to be down.
  */
 const newCluster: Program = {
   path: "/usr/local/sbin/galera_new_cluster",
@@ -37,10 +38,12 @@ exit $ended
 };
 
 /**
- * Lines for the unit of Percona XtraDB Cluster, which then starts as MariaDB's does: a member joins with options for one
- * start, and one unit begins a cluster too. What the package's own unit does before a start it would do here as well:
- * it makes first data where a member is to get those of others, and in the first minutes after a boot it starts no member
- * that lost power (`build-ps/debian/extra/mysql.service` and `mysql-systemd`).
+ * Lines that make the unit of Percona XtraDB Cluster start like MariaDB's: a member can join with one-time options, and
+ * the same unit can bootstrap a cluster.
+ *
+ * They replace Percona's own pre-start commands, which would initialize data on a member that should receive it from a
+ * donor. In the first minutes after a boot, those commands also refuse to start a member that lost power
+ * (`build-ps/debian/extra/mysql.service` and `mysql-systemd`).
  */
 const lines = [
   "RuntimeDirectory=mysqld",
@@ -50,10 +53,13 @@ const lines = [
   "ExecStart=/usr/sbin/mysqld $MYSQLD_OPTS $_WSREP_NEW_CLUSTER $_WSREP_START_POSITION",
 ];
 
-/** The package's own `ExecStop` would end the server before it is asked whether the others excluded it. systemd ends it too. */
+/**
+ * Lines that clear Percona's own commands. Its `ExecStop` would stop the server before the eviction check runs, and
+ * systemd stops the server anyway.
+ */
 const cleared = ["ExecStartPre=", "ExecStop="];
 
-/** What a vendor's unit needs beside what all of them need: lines that come first, lines that come last, and programs. */
+/** Returns a vendor's additions to the common systemd unit: lines to put first, lines to put last, and scripts. */
 export const unitOf = ({ name }: Vendor): { before: string[]; after: string[]; programs: Program[] } =>
   name === "percona"
     ? { before: cleared, after: lines, programs: [positionNote, newCluster] }

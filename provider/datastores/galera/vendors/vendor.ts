@@ -1,53 +1,56 @@
 import type { Guest } from "../../../guest/guest";
 import type { Source } from "../../../guest/sources";
 
-/** What the vendors of servers with Galera call otherwise, or do otherwise. */
+/** The names and behavior that differ between the vendors of Galera servers. */
 export interface Vendor {
   name: "mariadb" | "percona";
-  /** As people call the server. */
+  /** The product name, for messages. */
   title: string;
-  /** The package that gives the server its version. */
+  /** The package that determines the server's version. */
   server: string;
-  /** What a member runs on. */
+  /** The packages to install on a member. */
   packages: string[];
-  /** How the names of those begin that are to be of one version on all members: the server, and what copies its data. */
+  /**
+   * Name prefixes of the packages that must have the same version on all members: the server and its transfer tools.
+   */
   families: string[];
-  /** What the server's packages depend on of each other, as apt's preferences name it. */
+  /** The server's interdependent packages, as patterns for apt preferences. */
   related: string[];
   /** The unit that runs the server. */
   unit: string;
-  /** The program by which root talks to the server, and the server's own. */
+  /** The names of the client program and the server program. */
   client: string;
   daemon: string;
-  /** The client's option by which it verifies whom it talks to. */
+  /** The client option that verifies the server's certificate. */
   verify: string;
-  /** Read after the package's own option files. */
+  /** The options file that this package writes. It is read after the vendor's own files. */
   optionsFile: string;
   /** The table of accounts. */
   users: string;
-  /** The package's other units that would hold the server's port, or run a server that no look sees. */
+  /** The vendor's other units, which are masked because they would take the port or run an unmonitored server. */
   masked: string[];
   /**
-   * Begins each session of the package. What is set for clients does not bind it: another `sql_mode` reads its
-   * statements otherwise, and nobody could take a limit back that holds for all. And it reads at once where a member is
-   * behind: it asks why. No `GRANT` makes a user, who would need no password.
+   * The statements that begin each of the provider's sessions, so that settings meant for clients do not affect it.
+   * Another `sql_mode` would change the meaning of its statements, and a global limit could block the statement that
+   * lifts it. Reads do not wait for replication, so that a lagging member can be diagnosed. `GRANT` cannot implicitly
+   * create a user, which would have no password.
    */
   sessionStart: string;
-  /** Has the server tell the position of its data, and end. */
+  /** The command that makes the server print the Galera position of its data and exit. */
   recover: string;
-  /** Options with which the server judges its other options, and ends. */
+  /** The flags that make the server validate its options and exit. */
   validate: string;
-  /** Options with which it prints the values that it would start with, and ends. */
+  /** The flags that make the server print the values that it would start with and exit. */
   listValues: string;
-  /** The file in the data directory that has the names of time zones, and the pattern of a name in it. */
+  /** The file in the data directory that holds time zone names, and the pattern that matches a name in it. */
   zones: { file: string; row(name: string): string };
-  /** The file in the data directory in which a donor says why it could not give its data. */
+  /** The file in the data directory where a donor logs why a state transfer failed. */
   donorLog: string;
-  /** MiB beside the buffer pool: connections, dictionaries, and writes that are under way. */
+  /** The MiB needed in addition to the buffer pool, for connections, dictionaries and writes in progress. */
   memory: number;
-  /** The vendor's own package source, for what Debian has not. Without a version it is that of the newest. */
+  /** Returns the vendor's apt repository, if Debian lacks its packages. The version defaults to the newest. */
   repository?(version: string | undefined, suite: string): Source;
-  /** Whether the server upgrades its tables by itself, and makes the same ones whatever its version. */
+  /** True if the server upgrades its tables by itself, and every version creates identical tables. */
   upgradesItself: boolean;
 }
 
@@ -68,7 +71,7 @@ export const mariadb: Vendor = {
   users: "mysql.global_priv",
   masked: ["mariadb.socket", "mariadb-extra.socket"],
   sessionStart: `SET SESSION sql_mode = NO_AUTO_CREATE_USER, sql_big_selects = ON, max_statement_time = 0, wsrep_sync_wait = 0; ${reading}`,
-  // Without TLS, so that a member that has lost its key still tells its position.
+  // TLS is off, so that a member that has lost its key can still report its position.
   recover: "mariadbd --user=mysql --wsrep-recover --skip-ssl --disable-log-error",
   validate: "--help --verbose",
   listValues: "--help --verbose",
@@ -78,7 +81,7 @@ export const mariadb: Vendor = {
   upgradesItself: false,
 };
 
-/** `docs/percona.md` names the source of each difference. */
+/** The settings for Percona XtraDB Cluster. `docs/percona.md` cites the source of each difference from MariaDB. */
 export const percona: Vendor = {
   name: "percona",
   title: "Percona XtraDB Cluster",
@@ -90,13 +93,13 @@ export const percona: Vendor = {
   client: "mysql",
   daemon: "mysqld",
   verify: "--ssl-mode=VERIFY_CA",
-  // After `mysqld.cnf`, by its name.
+  // The name sorts after `mysqld.cnf`, so this file is read later.
   optionsFile: "/etc/mysql/mysql.conf.d/zz-datastore.cnf",
   users: "mysql.user",
   masked: ["mysql@.service"],
   sessionStart: `SET SESSION sql_mode = '', sql_big_selects = ON, max_execution_time = 0, wsrep_sync_wait = 0; ${reading}`,
   recover: "mysqld --user=mysql --wsrep-recover --log-error-verbosity=3 --skip-log-error",
-  // With `--help` MySQL says nothing of an unknown option. A server that is only asked does not load Galera.
+  // With `--help`, MySQL does not report unknown options. Galera is not loaded just to check the options.
   validate: "--validate-config --log-error-verbosity=2 --wsrep-provider=none",
   listValues: "--help --verbose --wsrep-provider=none",
   zones: { file: "mysql.ibd", row: (name) => `\\Q${name.padEnd(64)}\\E` },
@@ -114,14 +117,14 @@ export const percona: Vendor = {
 
 export const vendors = { mariadb, percona };
 
-/** A guest that knows whose server it has. */
+/** A guest that is tagged with the vendor of its database server. */
 export interface Server extends Guest {
   vendor?: Vendor;
 }
 
-/** Whose server a guest has. */
+/** Returns the vendor of a guest's database server. The default is MariaDB. */
 export const vendorOf = ({ vendor = mariadb }: Server): Vendor => vendor;
 
-/** A guest that knows whose server it has: all else it does as before. */
+/** Returns the guest tagged with a vendor. Its behavior is otherwise unchanged. */
 export const withVendor = (guest: Guest, name: Vendor["name"]): Server =>
   name === "mariadb" ? guest : Object.assign(Object.create(guest) as Guest, { vendor: vendors[name] });
