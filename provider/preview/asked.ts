@@ -2,13 +2,13 @@ import type { dynamic } from "@pulumi/pulumi";
 import type { Volume } from "../document/volumes";
 import type { Named } from "../index";
 
-/** What is asked of the cloud for a cluster. */
+/** The cloud resources that a cluster requests. */
 export interface Asked {
   cluster: string;
   members: string[];
-  /** Members whose server is made again: after it is gone it would be late to learn that there is no image. */
+  /** The members whose servers are replaced. Their image is checked in advance, before the old server is deleted. */
   replace?: string[];
-  /** Groups whose members are each to be on another host; all are one group where it is left out. */
+  /** The server groups, within which members are placed on different hosts. By default, all members form one group. */
   groups?: Record<string, string[]>;
   servers: {
     flavor: string;
@@ -18,7 +18,7 @@ export interface Asked {
     volumeType?: string;
     availabilityZones?: string[];
     volumeSize: number;
-    /** By member, the volumes of roles that have their own. */
+    /** The volume settings of members whose role has its own, by member name. */
     volumes?: Record<string, Volume>;
     memberOverrides?: Record<string, { zone?: string; networks?: string[]; flavor?: string }>;
   };
@@ -26,6 +26,6 @@ export interface Asked {
 
 export type Wrong = dynamic.CheckFailure[];
 
-/** What a name stands for in the cloud, if it stands for one thing. */
+/** Returns the cloud resource that a name lookup found, or undefined unless it found exactly one. */
 export const thing = <T extends object>(found: Named<T> | undefined): T | undefined =>
   typeof found === "object" && !("unasked" in found) ? (found as T) : undefined;

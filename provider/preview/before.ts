@@ -9,18 +9,19 @@ import { entriesAfter, entriesOf, interruptedRuns, type Journal } from "../docum
 import { plain } from "../document/unknowns";
 import { volumeOf } from "../document/volumes";
 
-/** What is asked for, as far as it is known before the cluster's first resource is registered. */
+/** The part of the request that is known before the cluster's first resource is registered. */
 interface Asked {
   cluster: string;
   members: string[];
-  /** Members whose servers are to be made again. */
+  /** The members whose servers are to be replaced. */
   replace?: string[];
   servers: Raw;
 }
 
 /**
- * Why a change of a cluster that is there is refused: told before any of its resources changes. The cluster itself
- * would refuse it too, but it comes last. Without a preview its servers would be others by then.
+ * Returns the reason for refusing a change to an existing cluster, before any of its resources changes. The Cluster
+ * resource would refuse the change too, but it is updated last: without a preview, its servers would already have
+ * changed by then.
  */
 export async function refusedChange(before: Before, asked: Asked, document: Raw): Promise<string | undefined> {
   const olds = before.cluster as Outputs | undefined;
@@ -28,7 +29,7 @@ export async function refusedChange(before: Before, asked: Asked, document: Raw)
   const renamed = otherName(before.resource, olds, asked) ?? otherServers(before, olds);
   if (renamed !== undefined) return renamed;
   const news = documentOf(before, olds, asked, document);
-  // After a failure the engine compares with the arguments of the last success, which are not known here.
+  // After a failed run, the engine compares against the inputs of the last successful run, which are unknown here.
   const [wrong] = olds.status !== "failed" ? await wrongChange(olds, news) : [];
   if (wrong) return `${wrong.property}: ${wrong.reason}`;
   const keys = changed(olds, news);
@@ -65,48 +66,50 @@ export function unguardedMembers(before: Before, registered: Partial<Asked>, ask
   );
 }
 
-/** Why the members, as they were last seen, do not allow a change of arguments. */
+/** Returns the reason why the members' last observed state does not allow a change of arguments. */
 function unsafeChange(olds: Outputs, news: Raw, keys: string[]): string | undefined {
-  // A member may be well again, and the state not know it yet: so this never stops a run that only goes on or repairs.
+  // A member may have recovered since the state was stored, so never block a run that only resumes or repairs.
   if (keys.length === 0 || needsNoGuest(olds, news, keys)) return undefined;
   const { refused } = forecast(olds, news as unknown as Document);
   return refused && refusedByPlan(olds.owner.cluster, refused);
 }
 
-/** A cluster keeps its name: under another one all of its servers would be made anew, and the present ones deleted. */
+/** Refuses to rename a cluster, because Pulumi would create new servers and delete the existing ones. */
 function otherName(resource: string, { owner, members }: Outputs, { cluster }: Asked): string | undefined {
   if (owner.cluster === cluster) return undefined;
-  return `${keepsItsName(resource, owner.cluster, cluster)}. Its servers are ${members.map(({ name }) => name).join(", ")}`;
+  return `${keepsItsName(resource, owner.cluster, cluster)}. The existing servers are ${members.map(({ name }) => name).join(", ")}`;
 }
 
-/** What is said where a resource would give another name to a cluster that is there. */
+/** Returns the error message for a resource that would rename an existing cluster. */
 export function keepsItsName(resource: string, former: string, cluster: string): string {
-  const instead = former === resource ? "take `aliases` out" : `give it \`aliases: [{ name: "${former}" }]\``;
-  return `name: the cluster of ${resource} is called ${former}, and keeps that name; as ${cluster} it would get new, empty servers: ${instead}`;
+  const instead = former === resource ? "Remove `aliases`" : `Set \`aliases: [{ name: "${former}" }]\``;
+  return `name: cannot rename the cluster of ${resource} from ${former} to ${cluster}, because it would get new, empty servers. ${instead}`;
 }
 
 /**
- * Why a new cluster would be made in place of one that the stack has: the engine knows a resource by its name and by
- * the types of its parents.
+ * Refuses to create a new cluster that is probably an existing one, renamed or moved without an alias. The engine
+ * identifies a resource by its name and by the types of its parents.
  */
 export function madeAnew({ resource, cluster, elsewhere, dropped }: Before): string | undefined {
   if (dropped !== undefined)
     return (
-      `name: the program has no cluster ${dropped} any more, or creates it long after ${resource}, and ${dropped} is protected from deletion. ` +
-      `If ${resource} is its new name, give ${resource} \`aliases: [{ name: "${dropped}" }]\`. If ${resource} is another cluster, create ${dropped} before it; ` +
-      `or, to delete ${dropped}, set its deletionProtection to false and run \`pulumi up\` before you take it out`
+      `name: cannot create ${resource}, because the protected cluster ${dropped} is missing from the program or is declared much later. ` +
+      `If you renamed ${dropped} to ${resource}, give ${resource} \`aliases: [{ name: "${dropped}" }]\`. ` +
+      `If ${resource} is a different cluster, declare ${dropped} before it. ` +
+      `To delete ${dropped}, set its deletionProtection to false and run \`pulumi up\` before you remove it`
     );
   if (cluster === undefined || elsewhere === undefined) return undefined;
   const { owner, members } = cluster as Outputs;
   return (
-    `name: the stack has a cluster ${owner.cluster} under another parent, with the servers ${members.map(({ name }) => name).join(", ")}. If it was moved, give it \`aliases: ["${elsewhere}"]\`; ` +
-    "if this is another cluster, give it another name"
+    `name: cannot create ${owner.cluster}, because the stack has a cluster of that name under a different parent, ` +
+    `with the servers ${members.map(({ name }) => name).join(", ")}. ` +
+    `If you moved it, set \`aliases: ["${elsewhere}"]\`. If this is a different cluster, choose a different name`
   );
 }
 
 /**
- * The members' servers are there, but as resources of other names: a rename was cut, and new ones would be made beside
- * them.
+ * Refuses to continue if the state has the members' servers under other resource names. An interrupted rename leaves
+ * them so, and Pulumi would create duplicates.
  */
 function otherServers({ servers }: Before, { owner, members }: Outputs): string | undefined {
   const others = members
@@ -116,17 +119,18 @@ function otherServers({ servers }: Before, { owner, members }: Outputs): string 
   if (first === undefined) return undefined;
   const names = `s/(::|")${first.replace(/(-\d+)+$/, "")}(["-])/\\1${owner.cluster}\\2/g`;
   return (
-    `name: the state has the servers of ${owner.cluster} as resources of other names, ${others.join(", ")}, for a rename was cut, and new ones would be made beside them. ` +
-    `Give them their names back: \`pulumi stack export | sed -E '${names}' | pulumi stack import\``
+    `name: cannot update ${owner.cluster}, because an interrupted rename left its servers in the state as ` +
+    `${others.join(", ")}, and Pulumi would create duplicates. ` +
+    `Restore their names with \`pulumi stack export | sed -E '${names}' | pulumi stack import\``
   );
 }
 
-/** The document that the cluster will be handed. Of a server or a volume that is still to be made nothing is known. */
+/** Predicts the inputs of the Cluster resource. Servers and volumes that do not exist yet get unknown values. */
 function documentOf({ servers, volumes, journal }: Before, olds: Outputs, asked: Asked, document: Raw): Raw {
   const { unknownValue: unknown } = runtime;
   const again = (asked.replace ?? []).filter((name) => !olds.replace?.includes(name));
   const members = asked.members.map((name) => {
-    // Among those that were to leave, too: a shrink that failed may be taken back.
+    // `known` includes leaving members, because a failed shrink may be reverted.
     const old = olds.known.find((each) => each.name === name);
     if (!old) return { name, address: unknown, server: unknown, volume: unknown };
     const isNew = again.includes(name) || servers[old.server] === undefined;

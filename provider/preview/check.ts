@@ -26,8 +26,8 @@ export async function check(
 }
 
 /**
- * Completes the document that a component hands over, with passwords, authorities, and the plan under its title; or
- * refuses what can be refused without a look at the cluster.
+ * Completes the inputs that a component passes with the password, the CAs and the titled plan. Also reports the
+ * failures that can be detected without observing the cluster.
  */
 async function completeDocument(
   olds: Raw | undefined,
@@ -37,7 +37,7 @@ async function completeDocument(
   const news = before ? { ...asked, owner: ownerOf(before as Document, asked as Document) } : asked;
   const log = (lines: string[]) => print(news as Document, lines);
   for (const { property, reason } of wrongBefore(before, news))
-    log([`${argument(news, property)} ${reason}; this cluster has it already and goes on`]);
+    log([`${argument(news, property)} ${reason} (accepted, because this cluster already uses the value)`]);
 
   const rootPassword = news.rootPassword ?? before?.rootPassword ?? randomBytes(18).toString("base64url");
   const { revision, unfinished } = inputsFromJournal(before, journal);
@@ -49,13 +49,13 @@ async function completeDocument(
     inputs: { ...wanted, ...secretsOf({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
     failures: problems.map(failure),
   });
-  // A change that is refused makes no authority.
+  // Do not create a CA for a change that is refused.
   if (before && problems.length > 0) return complete(before.authority, {});
   const authority = await authorityOf(before, news as Document, journal);
   if (problems.length > 0) return complete(authority, {});
 
   const plan = planOf(before, wanted);
-  log(Object.entries(pending).map(([name, what]) => `${name} is still to move (${what}): ${oneByOne}`));
+  log(Object.entries(pending).map(([name, what]) => `${name} still has to move (${what}): ${oneByOne}`));
   if (!before) log([...doubtful(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
@@ -72,22 +72,25 @@ function refuseReplacement({ owner }: Document): dynamic.CheckResult {
   return { inputs: {}, failures: [{ property: "", reason }] };
 }
 
-/** The document that a cluster had; undefined for a new one, of which Pulumi may hand over an empty object. */
+/** Returns the previous inputs, or undefined for a new cluster, for which Pulumi may pass an empty object. */
 const formerOf = (olds: Raw | undefined): Raw | undefined =>
   olds !== undefined && Object.keys(olds).length > 0 ? olds : undefined;
 
-/** By member: the zone or volume type that it still has to move to, where that is known. */
+/** Returns each member's pending change of zone or volume type, as far as it is known. */
 const dueMoves = (places: Record<string, Placed> | undefined): Record<string, string> =>
   places === undefined || isUnknown(places) ? {} : moves(places);
 
 /**
- * The owner that a cluster was made with, also once its project or stack has another name: the members' volumes are
- * marked with it.
+ * Returns the owner that the cluster was created with, even if its project or stack has since been renamed. The
+ * members' volumes are marked with that owner.
  */
 const ownerOf = ({ owner: before }: Document, { owner }: Document): Document["owner"] =>
   before.cluster === owner.cluster ? before : owner;
 
-/** Keeps the authorities whose names stay, takes new ones from the journal or creates them, and drops the others. */
+/**
+ * Returns the desired CAs. Existing ones are kept, new ones come from the journal or are created, and others are
+ * dropped.
+ */
 async function authorityOf(
   before: Raw | undefined,
   { owner, authorities = defaultAuthorities }: Document,
@@ -99,7 +102,10 @@ async function authorityOf(
   return ofThese(await Promise.all(authorities.map((name) => known.get(name) ?? newAuthority(owner.cluster, name))));
 }
 
-/** The change under its title. When nothing changed the old one stays, so that a second `up` is an empty diff. */
+/**
+ * Returns the plan lines, keyed by the title of the change. If no argument changed, returns the stored plan as it is,
+ * so that a second `pulumi up` shows no diff.
+ */
 function planOf(olds: Raw | undefined, news: Raw): Inputs["plan"] {
   if (unknownMembers(news)) return {};
   const wanted = news as Document;
@@ -111,7 +117,9 @@ function planOf(olds: Raw | undefined, news: Raw): Inputs["plan"] {
   return { [titleOf(was, wanted, keys)]: lines };
 }
 
-/** The arguments from which a change starts: the previous ones, or those of an interrupted run that this one reverts. */
+/**
+ * Returns the arguments that a change starts from: the previous ones, or those of an interrupted run that it reverts.
+ */
 function startingPoint(olds: Inputs, news: Raw): Inputs {
   const interrupted = interruptedRuns(olds, news).at(-1);
   return interrupted && changed(olds, news).length === 0 ? withArguments(olds, interrupted) : olds;

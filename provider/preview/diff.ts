@@ -10,21 +10,21 @@ import { optionsOf, type Outputs } from "../document/inputs";
 import { interruptedRuns } from "../document/journal";
 import { differing, hasUnknown, isUnknown } from "../document/unknowns";
 
-/** What may change of a cluster in maintenance. */
+/** The inputs that may change while a cluster is in maintenance. */
 const whileMaintained = ["maintenance", "deletionProtection", "access", "rollout", "cloud", "resource"];
 
 /**
- * What may change of a cluster that is stopped, while it stays so or is being stopped: all else would have to be proven
- * by databases that run.
+ * The inputs that may change while a cluster is stopped or being stopped. Any other change needs running databases to
+ * verify it.
  */
 const whileStopped = ["state", ...whileMaintained];
 
-/** What is of no account to the guests. */
+/** The inputs that do not affect the members. */
 const besideGuests = ["deletionProtection", "rollout", "resource"];
 
 /**
- * What may change without a look at the guests: in maintenance nothing else. Of a cluster that did not come up, access
- * may be just what was wrong.
+ * Returns whether an update can be applied without connecting to any member. This is always true in maintenance. After
+ * a failed run, a change of `access` or `cloud` does need a run, because it may fix the cause of the failure.
  */
 export function needsNoGuest(olds: Outputs, news: Raw, keys: string[]): boolean {
   if (news.maintenance === true) return true;
@@ -34,7 +34,7 @@ export function needsNoGuest(olds: Outputs, news: Raw, keys: string[]): boolean 
 }
 
 /**
- * Clusters that this run has refreshed; false once the engine has asked for the difference, as it does after each
+ * The clusters that this process has refreshed. A value is true until the engine requests the diff that follows each
  * refresh.
  */
 const refreshed = new Map<string, boolean>();
@@ -42,9 +42,10 @@ export const noteRefresh = (cluster: string): void => void refreshed.set(cluster
 export const wasRefreshed = (cluster: string): boolean => refreshed.has(cluster);
 
 /**
- * Prints the forecast of an update. A refusal fails a preview, but no refresh: there it is what was found. The engine
- * itself compares the inputs, minimally and in detail. Options are refused here and not in `check`, which does not know
- * the status: a setting that kept a cluster from being created must be mendable.
+ * Serves Pulumi's diff and prints the planned steps. The engine computes the detailed diff of the inputs itself.
+ *
+ * A refusal fails a preview, but during a refresh it is only printed as a finding. Immutable options are enforced here
+ * because `check` does not know the status: users must be able to correct an option that made the creation fail.
  */
 export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynamic.DiffResult> {
   const ofRefresh = refreshed.get(id) === true;
@@ -57,52 +58,56 @@ export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynami
   const { lines, refused } = forecast(olds, news as Document);
   const isUntouched = needsNoGuest(olds, news, keys);
   if (refused && !ofRefresh && !isUntouched) refuse(refusedByPlan(cluster, refused));
-  const steps = isUntouched && !refused ? lines.map((line) => `left for the next run: ${line}`) : lines;
+  const steps = isUntouched && !refused ? lines.map((line) => `deferred to the next run: ${line}`) : lines;
   print(olds, [...unfinished(olds, news), ...doubtful(news, olds), ...steps, ...unknownYet(olds, news)]);
-  // The engine reports a refresh as a change only if it is told so. Outputs that differ are not enough.
+  // The engine reports a refresh as a change only if the provider says so. Changed outputs are not enough.
   if (ofRefresh && olds.status !== "ready") return { changes: true };
   return news.maintenance === true ? {} : changesOf(olds, news, { keys, lines });
 }
 
-/** Whether the stored status alone calls for a run. The servers of a stopped cluster may be switched off. */
+/** Returns whether the stored status alone requires a run. A stopped cluster's servers may be powered off. */
 export const needsRun = ({ status, state }: Outputs): boolean =>
   status === "failed" || (status === "unreachable" && state !== "stopped");
 
-/** What the engine is told beside the difference of the inputs, which it finds itself. */
+/** Returns the diff result for the cases in which the engine's own comparison of the inputs is not enough. */
 function changesOf(olds: Outputs, news: Raw, { keys, lines }: { keys: string[]; lines: string[] }): dynamic.DiffResult {
-  // A refresh clears the engine's own memory of a failed run, and knows nothing of a member that it saw down.
+  // A refresh clears the engine's record of a failed run, and the engine does not know that a member was found down.
   const toDo = needsRun(olds) || (lines.length > 0 && keys.length === 0);
   if (toDo) return { changes: true };
-  // Another login is none of the cluster's: the engine, which compares all inputs, would update it for that.
+  // A changed OpenStack login does not affect the cluster, but the engine compares all inputs and would update it.
   return keys.length === 0 && !isDeepStrictEqual(olds.login, news.login) ? { changes: false } : {};
 }
 
-/** Says that the last run failed, and why: that may end the next run too, unless it was mended. */
+/**
+ * Returns a notice if the last run was interrupted or failed, or if the last refresh reached no member. It includes the
+ * cause of a failure, which may fail the next run too.
+ */
 function unfinished(olds: Outputs, news: Raw): string[] {
   if (interruptedRuns(olds, news).length > 0)
-    return ["the last run was interrupted; this one observes the members first, so it may need other steps than these"];
+    return ["the last run was interrupted; this one observes the members first, so its steps may differ from these"];
   const { status, failure = [] } = olds;
-  if (status === "unreachable") return ["warning: the last refresh reached no member"];
+  if (status === "unreachable") return ["warning: the last refresh could not reach any member"];
   if (status !== "failed") return [];
   const why = failure.length === 0 ? "" : `: ${failure.join("; ").replace(/\s*\n\s*/g, " ")}`;
-  return [`the last run did not end${why}; this one goes on from what it then sees`];
+  return [`the last run failed${why}; this run continues from the observed state`];
 }
 
-/** Says which arguments are not known yet, so that their steps are not in the preview. */
+/** Returns a notice that lists the arguments whose values are still unknown, so that the preview omits their steps. */
 function unknownYet(olds: Outputs, news: Raw): string[] {
   const later = unknownArguments(olds, news);
   return later.length === 0
     ? []
     : [
-        `${later.join(", ")}: not known before the resources that tell it are made; what follows from it, a restart of members among it, is not shown here`,
+        `${later.join(", ")}: unknown until other resources are created, ` +
+          "so this preview omits the resulting steps, which may include restarts",
       ];
 }
 
-/** Why a change is refused whatever the members are like: they need not be looked at to know it. */
+/** Returns the reason for refusing a change that is forbidden regardless of the members' state. */
 export const forbiddenChange = (olds: Outputs, news: Raw, keys: string[]): string | undefined =>
   changedForEver(olds, news) ?? changedInMaintenance(olds, news, keys) ?? changedWhileStopped(olds, news, keys);
 
-/** Why a change of options is refused that a cluster which runs keeps for ever. */
+/** Returns the reason for refusing a change to options that are immutable once the cluster has been created. */
 function changedForEver(olds: Outputs, news: Raw): string | undefined {
   if (olds.status === "failed") return undefined;
   const { cluster } = olds.owner;
@@ -114,13 +119,16 @@ function changedForEver(olds: Outputs, news: Raw): string | undefined {
   const changed = differing(olds.options, news.options).filter((key) => immutable.includes(key));
   if (changed.length === 0) return undefined;
   const given = changed.map((key) => argument(olds, `options.${key}`)).join(", ");
-  return `${cluster}: changing ${given} of a cluster that runs cannot be done by this version; set it back`;
+  return `${cluster}: cannot change ${given} on an existing cluster. Revert the change`;
 }
 
 function changedInMaintenance(olds: Outputs, news: Raw, keys: string[]): string | undefined {
   const others = keys.filter((key) => !whileMaintained.includes(key));
   if (news.maintenance !== true || others.length === 0) return undefined;
-  return `${olds.owner.cluster} is in maintenance, so no guest is touched, and ${argumentsOf(olds, news, others).join(", ")} cannot change: set maintenance to false with that change, or take it back`;
+  return (
+    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, others).join(", ")} while the cluster is in maintenance. ` +
+    "Set maintenance to false together with this change, or revert the change"
+  );
 }
 
 function changedWhileStopped(olds: Outputs, news: Raw, keys: string[]): string | undefined {
@@ -128,15 +136,18 @@ function changedWhileStopped(olds: Outputs, news: Raw, keys: string[]): string |
   if (news.state !== "stopped" || others.length === 0) return undefined;
   const [now, instead] =
     olds.state === "stopped"
-      ? ["stopped", "set state to running with that change"]
-      : ["to be stopped", "change it first, in a run of its own"];
-  return `${olds.owner.cluster} is ${now}, and ${argumentsOf(olds, news, others).join(", ")} cannot change with that: ${instead}, or take it back`;
+      ? ["stopped", "Set state to running together with this change"]
+      : ["being stopped", "Apply this change first in a separate run"];
+  return (
+    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, others).join(", ")} while the cluster is ${now}. ` +
+    `${instead}, or revert the change`
+  );
 }
 
 export const refusedByPlan = (cluster: string, { message }: Refused): string =>
-  `${cluster}: ${message} This is what the last look saw: once it is mended, run \`pulumi refresh\`.`;
+  `${cluster}: ${message} This is based on the last observed state. After you fix the problem, run \`pulumi refresh\`.`;
 
-/** Those on which steps depend, and whose values are not known yet. */
+/** Returns the names of the arguments that affect the plan and whose values are still unknown. */
 function unknownArguments(olds: Outputs, news: Raw): string[] {
   const parts = (key: "options" | "servers") =>
     isUnknown(news[key])
@@ -154,7 +165,7 @@ function unknownArguments(olds: Outputs, news: Raw): string[] {
   );
 }
 
-/** What a person is to read: beside what is thrown Pulumi prints its stack, and this has none. */
+/** Throws an error without a stack trace, because Pulumi would print the trace next to the user's message. */
 export function refuse(message: string): never {
   throw Object.assign(new Error(message), { stack: "" });
 }

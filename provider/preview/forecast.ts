@@ -13,31 +13,32 @@ export function forecast(olds: Last, news: Document): Forecast {
 }
 
 /**
- * Plans as if the members that were last seen unresponsive answered again. The run observes them, and refuses if they
- * still do not. Returns undefined if there are none, or if Pulumi would delete a server before that observation.
+ * Plans as if the members that were unresponsive at the last observation had recovered. The run observes them, and
+ * refuses if they are still unresponsive. Returns undefined if there are no such members, or if Pulumi would delete a
+ * server before that observation.
  */
 function assumingAnswers(olds: Last, news: Document): Forecast | undefined {
   const statuses = Object.entries(sightsIn(olds));
   const silent = namesWhere(statuses, ({ is }) => is === "silent");
   if (silent.length === 0 || replacesServer(olds, news)) return undefined;
-  // A member that starts beside a running one counts as healthy, and so does one of which nothing is known.
+  // A starting member counts as healthy if another member is up. A member without a status counts as healthy too.
   const isAnyUp = statuses.some(([, { is }]) => is === "up");
   const assumed = statuses.flatMap(([name, status]) => {
     if (!silent.includes(name)) return [[name, status]];
     return isAnyUp ? [[name, { ...status, is: "starting" }]] : [];
   });
   const plan = planFromState({ ...olds, seen: Object.fromEntries(assumed) as Last["seen"] }, news);
-  const warning = `warning: ${silent.join(", ")} did not answer when last observed; the run checks again and refuses if that is still so`;
+  const warning = `warning: ${silent.join(", ")} did not respond when last observed; the run checks again and is refused if there is still no response`;
   return plan.refused ? plan : { ...plan, lines: [warning, ...plan.lines] };
 }
 
-/** Whether `replace` makes Pulumi delete a server before the cluster is updated. */
+/** Returns whether `replace` makes Pulumi delete a server before the cluster is updated. */
 const replacesServer = ({ known }: Last, news: Document): boolean =>
   madeAgain(known, news).some((name) => news.replace?.includes(name));
 
 /**
- * After an interrupted run the members are somewhere between the stored state and that run's goal, so both are planned
- * from. The preview shows the way back from that goal, or the original plan if the goal is still the same.
+ * Estimates the plan after an interrupted run. The members are somewhere between the stored state and that run's goal,
+ * so this plans from both. The preview shows the steps from that goal, or the original plan if the goal is unchanged.
  *
  * A refusal based on either guess may be wrong, so it is left to the run, which observes the members. The exception is
  * `replace`, because Pulumi deletes that server before the run begins.

@@ -3,7 +3,7 @@ import { sightsIn } from "../member/model";
 import { takesAway } from "../planning/rollout";
 import { planFromState } from "./storedPlan";
 
-/** Returns the `status` of a cluster whose members a refresh has just observed. Only a run ends `failed`. */
+/** Returns the `status` of a cluster whose members a refresh has just observed. Only a run can clear `failed`. */
 export function statusAfterRefresh(state: Outputs): Outputs["status"] {
   if (state.status === "failed") return "failed";
   if (state.members.every(({ name }) => state.unreached.includes(name))) return "unreachable";

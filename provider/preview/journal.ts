@@ -35,7 +35,7 @@ export async function check(
   return { inputs: { cluster, revision, ...secrets }, failures: [] };
 }
 
-/** Creates the wanted authorities that the cluster does not have yet, and keeps those of an interrupted run. */
+/** Creates the desired CAs that the cluster does not have yet, and keeps those that an interrupted run created. */
 async function newAuthorities(
   stored: Journal | undefined,
   document: Raw,
@@ -62,7 +62,7 @@ function nextJournal(stored: Journal | undefined, document: Raw, before: Before)
   };
 }
 
-/** Whether the cluster is updated even though its arguments are the same. That run can be killed too. */
+/** Returns whether the cluster will be updated although its arguments are unchanged. Such a run can be killed too. */
 function hasWorkLeft({ revision, current }: Journal, before: Before): boolean {
   if (before.journal === undefined || current.maintenance === true) return false;
   const cluster = before.cluster as Outputs | undefined;

@@ -3,8 +3,8 @@ import { byName } from "../datastores";
 import type { Memory } from "../guest/machine";
 
 /**
- * The memory that each of these members needs at least, and for a new cluster its `room`, where the database names one.
- * Options that are not known yet need nothing.
+ * Returns the lowest memory requirement among the given members. For a new cluster, the requirement includes headroom
+ * (`room`) if the datastore specifies it. Returns undefined if the options are invalid or still unknown.
  */
 export function memoryOf({ datastore, options: given }: Raw, members: string[], isNew: boolean): Memory | undefined {
   const {

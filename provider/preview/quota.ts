@@ -6,34 +6,36 @@ import { thing, type Asked, type Wrong } from "./asked";
 const groupsOf = ({ cluster = "", members = [], groups }: Partial<Asked>): Record<string, string[]> =>
   groups ?? { [cluster]: members };
 
-/** What the project's quota has no room for. `added` are the members that come. */
+/** Returns a failure for each kind of project quota that the change would exceed. `added` lists the new members. */
 export function exceeded(asked: Asked, added: string[], facts: Facts, olds: Partial<Asked> | undefined): Wrong {
   const property = asked.groups ? "shards" : "members";
   const isNew = added.length > 0;
   const lacks = Object.entries(needsOf(asked, added, facts, olds)).flatMap(([what, need]) => {
     const { limit = -1, used } = facts.quotas[what] ?? {};
     if (limit < 0 || limit - (used ?? 0) >= need) return [];
-    const left = used === undefined ? `it has ${limit}` : `${limit - used} of ${limit} are left`;
-    return [`${need} ${what}, where ${left}`];
+    const left = used === undefined ? `the limit is ${limit}` : `${limit - used} of ${limit} left`;
+    return [`${need} ${what} (${left})`];
   });
   const wrong: Wrong = [];
   if (lacks.length > 0) {
-    const who = isNew ? `${added.length} new members need` : "larger volumes need";
+    const who = isNew ? "the new members need" : "the larger volumes need";
     wrong.push({
       property: isNew ? property : "volume.size",
-      reason: `${who}, of this project's quota, ${lacks.join("; ")}: have the quota raised, or free what is not needed`,
+      reason:
+        `cannot exceed the project's quota: ${who} ${lacks.join(", ")}. ` +
+        "Ask for a higher quota, or delete unused resources",
     });
   }
   const { limit: most = 0 } = facts.quotas["members of a server group"] ?? {};
   if (isNew && most > 0 && Object.values(groupsOf(asked)).some((group) => group.length > most))
     wrong.push({
       property,
-      reason: `a server group of this project may have ${most} members: have its quota, server_group_members, raised`,
+      reason: `cannot put more than ${most} members in a server group. Ask for a higher server_group_members quota`,
     });
   return wrong;
 }
 
-/** How much a change needs of each quota. */
+/** Returns the amount of each quota that a change needs. */
 function needsOf(
   asked: Asked,
   added: string[],

@@ -18,11 +18,11 @@ import { argument, byArgument } from "./words";
 
 type Wrong = dynamic.CheckFailure[];
 
-/** What is wrong with the document of a new cluster, as far as its parts alone tell. */
+/** Validates the inputs of a new cluster, as far as each can be checked on its own. */
 export const wrongArguments = (document: Raw): Wrong =>
   byArgument(document, [...wrongParts(document), ...misspelt(document), ...repeatedPasswords(document)]);
 
-/** What is wrong with a document, or with the change from the one before to it, as far as the documents alone tell. */
+/** Validates a cluster's inputs and their change from the previous inputs, without using the members' state. */
 export async function wrongChange(before: Raw | undefined, news: Raw): Promise<Wrong> {
   const wrong = [
     ...wrongParts(news).filter((each) => !hasAlready(before, news, each)),
@@ -34,14 +34,17 @@ export async function wrongChange(before: Raw | undefined, news: Raw): Promise<W
   return byArgument(news, wrong);
 }
 
-/** What is wrong with a document, and the cluster has it already: a new rule must not fail the `up` of an old cluster. */
+/**
+ * Returns the validation failures of inputs that have not changed. They are only warnings, because a rule added in a
+ * new release must not break `pulumi up` for an existing cluster.
+ */
 export const wrongBefore = (before: Raw | undefined, news: Raw): Wrong =>
   wrongParts(news).filter((each) => hasAlready(before, news, each));
 
 const hasAlready = (before: Raw | undefined, news: Raw, { property }: dynamic.CheckFailure): boolean =>
   before !== undefined && unchanged(before, news, property.split(".")[0]!);
 
-/** What the schemas refuse of a document. What is not known yet is judged later. */
+/** Validates the inputs against their schemas. Values that are still unknown are validated later. */
 function wrongParts(news: Raw): Wrong {
   const schemas = {
     options: byName(news.datastore as string).options.schema,
@@ -50,7 +53,7 @@ function wrongParts(news: Raw): Wrong {
     formerPasswords: inputs.shape.formerPasswords,
   };
   return Object.entries(schemas).flatMap(([part, schema]) => {
-    // A password that is left out is made, or kept.
+    // An omitted password is generated, or kept from the previous run.
     if (hasUnknown(news[part]) || (part === "rootPassword" && news[part] === undefined)) return [];
     return failures(schema, news[part]).map(({ property, reason: why }) => ({
       property: [part, property].filter(Boolean).join("."),
@@ -59,7 +62,7 @@ function wrongParts(news: Raw): Wrong {
   });
 }
 
-/** A password that is named twice. No cluster can have that already: it is refused from the first. */
+/** Rejects a password that is listed twice. The rule has always applied, so existing clusters need no exemption. */
 function repeatedPasswords(document: Raw): Wrong {
   const { rootPassword, formerPasswords: former } = document;
   if (!Array.isArray(former) || hasUnknown([rootPassword, former])) return [];
@@ -69,12 +72,12 @@ function repeatedPasswords(document: Raw): Wrong {
   return [
     {
       property: "formerPasswords",
-      reason: `must name each password once, and not the present one, ${present}: take it out`,
+      reason: `must not repeat a password or include the current ${present}. Remove the duplicate`,
     },
   ];
 }
 
-/** A `maxUnavailable` with which one more fault would cost the cluster its quorum. */
+/** Rejects a `maxUnavailable` so high that one more failure would make the cluster lose its quorum. */
 function tooManyAway(news: Document): Wrong {
   const { maxUnavailable = 1 } = news.rollout ?? {};
   if (maxUnavailable === 1 || unknownMembers(news as unknown as Raw)) return [];
@@ -83,12 +86,12 @@ function tooManyAway(news: Document): Wrong {
   return [
     {
       property: "rollout",
-      reason: `may have a maxUnavailable of ${most} at most, and has ${maxUnavailable}: ${because}`,
+      reason: `maxUnavailable must be at most ${most}, but is ${maxUnavailable}: ${because}`,
     },
   ];
 }
 
-/** Changes that this version cannot make on a cluster that exists. They are refused by name, never ignored. */
+/** Rejects changes that are not supported on an existing cluster. Each is reported by name, never silently ignored. */
 async function impossibleChanges(olds: Raw, news: Raw): Promise<Wrong> {
   const [was, wanted] = [olds, news] as unknown as [Document, Document];
   const staying = names(was).filter((name) => unknownMembers(news) || names(wanted).includes(name));
@@ -96,21 +99,21 @@ async function impossibleChanges(olds: Raw, news: Raw): Promise<Wrong> {
   const wrong: Wrong = [];
   if (wrongAuthorities !== undefined) wrong.push({ property: "authorities", reason: wrongAuthorities });
   for (const { argument: property, why } of changedServers(was.servers as Raw, wanted.servers as Raw, staying))
-    wrong.push({ property, reason: `changing ${property} of a cluster that exists ${why}; set it back` });
+    wrong.push({ property, reason: `changing ${property} on an existing cluster ${why}. Revert the change` });
   wrong.push(...(await unreachableNova(was.servers as Raw, wanted.servers as Raw, staying, news)));
   if (!isDeepStrictEqual(olds.owner, news.owner) && !hasUnknown(news.owner)) {
-    const instead = `give the resource \`aliases: [{ name: "${was.owner.cluster}" }]\``;
+    const instead = `Give the resource \`aliases: [{ name: "${was.owner.cluster}" }]\``;
     wrong.push({
       property: "name",
-      reason: `giving a cluster another name cannot be done by this version; ${instead}`,
+      reason: `cannot rename a cluster. ${instead}`,
     });
   }
   return wrong;
 }
 
 /**
- * Other zones or volume types that would move nobody: members get them when they are made again, which is done to one
- * after another.
+ * Rejects a change of zones or volume types that would move no member. A member moves only when it is replaced, and
+ * members are replaced one at a time.
  */
 export function unmoved(olds: Raw, news: Raw, pending: Record<string, string>): Wrong {
   if (unknownMembers(news)) return [];
@@ -122,11 +125,13 @@ export function unmoved(olds: Raw, news: Raw, pending: Record<string, string>): 
   const list = Object.entries(pending)
     .map(([name, what]) => `${name} (${what})`)
     .join(", ");
-  const reason = `moves no member by itself, for none may be away while another is: ${list} would be made again. With this change, ${oneByOne}; or set it back`;
+  const reason =
+    `cannot move members automatically, because they must be replaced one at a time: ${list}. ` +
+    `Keep this change and ${oneByOne}, or revert the change`;
   return byArgument(news, [{ property, reason }]);
 }
 
-/** Another flavor, image or key needs Nova: whether there is a way to it is known without asking it. */
+/** Rejects a change of flavor, image or SSH key if there are no credentials for Nova. It does not contact Nova. */
 export async function unreachableNova(was: Raw, wanted: Raw, staying: string[], { cloud, login }: Raw): Promise<Wrong> {
   const others = Object.entries({
     flavor: resized(was, wanted, staying),
@@ -137,7 +142,7 @@ export async function unreachableNova(was: Raw, wanted: Raw, staying: string[], 
   const without = (why: string) =>
     others.map(([property, members]) => ({
       property,
-      reason: `another one for ${members.join(", ")} needs Nova: ${why}; or set it back`,
+      reason: `cannot be changed for ${members.join(", ")} without access to Nova: ${why}. Otherwise, revert the change`,
     }));
   try {
     return (await credentials(cloud as string | undefined, login as Settings | undefined)) ? [] : without(noCloud);
@@ -146,8 +151,8 @@ export async function unreachableNova(was: Raw, wanted: Raw, staying: string[], 
   }
 }
 
-/** What is said only of a cluster that is there. */
+/** Rejects the arguments that apply only to an existing cluster. */
 export const tooEarly = (news: Raw): Wrong =>
   Object.entries({ maintenance: true, state: "stopped" })
     .filter(([property, value]) => news[property] === value)
-    .map(([property]) => ({ property, reason: "is of a cluster that is there: leave it out until it is made" }));
+    .map(([property]) => ({ property, reason: "cannot be set on a new cluster. Omit it until the cluster exists" }));

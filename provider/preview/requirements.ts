@@ -20,9 +20,11 @@ interface News extends Asked {
 }
 
 /**
- * Judges what is new: the document of a new cluster, which itself is looked at only when all servers are made; members
- * that come, and those whose server is to be made again. What was accepted stays so, for a cluster goes on when its
- * image is long gone, and what a cut `up` made already is no need any more.
+ * Validates the new parts of a request before any cloud resource is created: added members, replaced members, and the
+ * inputs of a new cluster, which the Cluster resource checks only after all servers exist.
+ *
+ * Accepted parts are not checked again. A cluster keeps working after its image is deleted, and resources that an
+ * interrupted run already created need no further quota.
  */
 export async function check(olds: Partial<Asked> | undefined, news: News): Promise<dynamic.CheckResult> {
   const { document: _, facts: __, late: ___, before, ...asked } = news;
@@ -42,17 +44,17 @@ const refused = (asked: Asked, reason: string): dynamic.CheckResult => ({
   failures: [{ property: "", reason }],
 });
 
-/** Why a component that has a cluster in it may not be renamed: so would the cluster be. */
+/** Refuses to rename a component that contains a cluster, because the cluster would be renamed too. */
 const otherCluster = (olds: Partial<Asked> | undefined, { cluster }: Asked, before: Before): string | undefined =>
   olds?.cluster === undefined || olds.cluster === cluster
     ? undefined
     : keepsItsName(before.resource, olds.cluster, cluster);
 
-/** Why the cluster itself would refuse the change, where all is known that tells. */
+/** Returns the reason why the Cluster resource would refuse the change, if all the values that decide it are known. */
 const changeRefused = async ({ document, late }: News, asked: Asked, before: Before): Promise<string | undefined> =>
   hasUnknown([before, asked, document, late]) ? undefined : refusedChange(before, asked, document);
 
-/** What is wrong with what is asked for: by itself, as a change, and, if that is right, with this cloud. */
+/** Validates a request on its own and as a change. If the change is allowed, also checks it against the cloud. */
 async function wrongWith(olds: Partial<Asked> | undefined, news: News, asked: Asked): Promise<Wrong> {
   const { document, facts, late, before } = news;
   const isNew = olds?.members === undefined;
@@ -77,7 +79,7 @@ async function wrongWith(olds: Partial<Asked> | undefined, news: News, asked: As
   return [...wrong, ...missing(demand), ...exceeded(asked, added, facts, olds)];
 }
 
-/** Members whose servers get another flavor or image. */
+/** Returns the members whose servers get a different flavor or image. */
 const givenAnew = (was: Asked["servers"], wanted: Asked["servers"], members: string[]): string[] => [
   ...resized(was, wanted, members),
   ...rebuilt(was, wanted, members),
@@ -89,31 +91,34 @@ export const update = async (_id: string, _olds: unknown, asked: Asked): Promise
 });
 
 /**
- * Changes that what is there would ignore. A run that was cut has made some of it, and no cluster, or one that does not
- * know the new members yet: neither could refuse a change. Whether a thing is made is not known here, so none may
- * change. `isRunning` says that nothing is to be destroyed to make the change possible.
+ * Rejects changes that the existing servers and volumes would silently ignore. The Cluster resource cannot always do
+ * so: an interrupted run may have created servers before the cluster existed or knew of the new members. This check
+ * does not know which resources exist, so it rejects every such change. If `isRunning` is true, the message does not
+ * suggest destroying anything.
  */
 function ignored(olds: Partial<Asked> | undefined, { servers }: Asked, staying: string[], isRunning: boolean): Wrong {
   if (!olds?.servers) return [];
   return changedServers(olds.servers, servers, staying).map(({ argument, was, why }) => {
-    const sentences = [`what is there was made ${howMade(was)}, and changing it ${why}; set it back`];
-    if (!isRunning) sentences.push(`Or, if no \`pulumi up\` has made the cluster yet, ${makeAnew(argument)}`);
+    const sentences = [
+      `the existing resources were created ${howMade(was)}, and changing it ${why}. Revert the change`,
+    ];
+    if (!isRunning) sentences.push(`If the cluster has never been created successfully, ${makeAnew(argument)}`);
     return { property: argument, reason: sentences.join(". ") };
   });
 }
 
 const makeAnew = (argument: string): string =>
   [
-    "let all be made anew: `pulumi destroy`, then `pulumi up`",
+    "you can instead recreate everything with `pulumi destroy`, then `pulumi up`",
     argument === "memberOverrides" &&
-      "if none has brought the member into it yet, only that member: take it back, `pulumi up`, then ask for it again",
+      "If the member has never joined, you can recreate only that member: remove it, run `pulumi up`, then add it again",
   ]
     .filter(Boolean)
-    .join("; ");
+    .join(". ");
 
 /**
- * Whether the last run has ended well, and with all of these members: then nothing is to be destroyed to make a change
- * possible.
+ * Returns whether the last run succeeded and included all of these members. If so, error messages must not suggest
+ * destroying resources.
  */
 const runs = (before: Before | undefined, members: string[]): boolean => {
   const { status, members: joined = [] } = (before?.cluster ?? {}) as Partial<Outputs>;
@@ -122,7 +127,10 @@ const runs = (before: Before | undefined, members: string[]): boolean => {
   );
 };
 
-/** Of who is named no more anew the server stays: a volume of another type would be taken from under it. */
+/**
+ * Rejects a new volume type for a member that was already in `replace`. Its server is not replaced again, so the volume
+ * would be swapped under a running server.
+ */
 function parted(olds: Partial<Asked> | undefined, { servers, replace = [] }: Asked): Wrong {
   if (!olds?.servers || hasUnknown(servers)) return [];
   const was = olds.servers;
@@ -133,38 +141,44 @@ function parted(olds: Partial<Asked> | undefined, { servers, replace = [] }: Ask
   return [
     {
       property: volumeArgument(servers, stay[0]!, "type"),
-      reason: `comes with a server that is made again, and ${stay.join(", ")} was already: name another member in \`replace\`; or take ${stay.join(", ")} out, \`pulumi up\`, and name it again with this change`,
+      reason:
+        `cannot change without replacing the server, and \`replace\` already listed ${stay.join(", ")} in the last run. ` +
+        "Name a different member in `replace`. " +
+        `Alternatively, remove ${stay.join(", ")} from \`replace\`, run \`pulumi up\`, then restore the entry together with this change`,
     },
   ];
 }
 
-/** Says what something was made with. What is long is not for people. */
+/** Describes the value that a resource was created with, for an error message. Long values are omitted. */
 function howMade(value: unknown): string {
   const text = JSON.stringify(value) as string | undefined;
   if (text === undefined) return "without it";
-  return text.length <= 80 ? `with ${text}` : "with another";
+  return text.length <= 80 ? `with ${text}` : "with a different value";
 }
 
 /**
- * What no user of a cloud can ask, said without the brackets that a step has before it: of a server that found no host
- * its plugin says that it is in ERROR, and nothing of why.
+ * Prints a warning about a strict `locality`, which cannot be checked in advance because users cannot see a cloud's
+ * hosts. If Nova finds no host, the OpenStack provider reports only that the server is in ERROR. The line has no
+ * `[cluster]` prefix, so that it is not mistaken for a plan step.
  */
 function caution({ cluster, members, servers: { locality } }: Asked, isNew: boolean): void {
   const needs = {
-    "anti-affinity": `a host for each of its ${members.length} members`,
-    affinity: `one host with room for all of its ${members.length} members`,
+    "anti-affinity": `a separate host for each of its ${members.length} members`,
+    affinity: `one host with capacity for all of its ${members.length} members`,
   }[locality ?? ""];
   if (needs === undefined) return;
-  const anew = isNew ? `, or \`pulumi destroy\` what was made and begin anew with soft-${locality}` : "";
+  const anew = isNew ? `, or run \`pulumi destroy\` and start over with soft-${locality}` : "";
   console.log(
-    `${cluster}: locality ${locality} needs ${needs}, and only the cloud's administrators see its hosts. If a server ends in ERROR (\`openstack server show\` then says "No valid host was found"), ` +
-      `have hosts added and run \`pulumi refresh\` and \`pulumi up\`, or lower members${anew}`,
+    `${cluster}: locality ${locality} needs ${needs}, which only the cloud's administrators can verify. ` +
+      'If a server ends up in ERROR and `openstack server show` reports "No valid host was found", ' +
+      "ask for more hosts, then run `pulumi refresh` and `pulumi up`. " +
+      `Alternatively, reduce \`members\`${anew}`,
   );
 }
 
 /**
- * A name is taken by a cluster that another state knows, or none: of servers there may be several with a name, of
- * keypairs not.
+ * Rejects a new cluster whose name is already used by a cluster in another state, or in none. The keypair reveals this,
+ * because keypair names are unique and server names are not.
  */
 const taken = ({ cluster }: Asked, { keyPair }: Facts): Wrong =>
   keyPair === undefined
@@ -172,6 +186,9 @@ const taken = ({ cluster }: Asked, { keyPair }: Facts): Wrong =>
     : [
         {
           property: "name",
-          reason: `the keypair ${keyPair}, which is this cluster's to make, is there already, so another cluster ${cluster} may be, of a stack and a project of the same names: give this one another name, or, where nothing uses it any more, \`openstack keypair delete ${keyPair}\``,
+          reason:
+            `cannot create the keypair ${keyPair}, because it already exists. ` +
+            `It may belong to another cluster ${cluster} with the same project and stack names. Choose a different name. ` +
+            `If nothing uses the keypair, delete it with \`openstack keypair delete ${keyPair}\``,
         },
       ];

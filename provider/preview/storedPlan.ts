@@ -18,7 +18,7 @@ import type { MemberStatus, Statuses } from "../member/status";
 import { hasUnknown } from "../document/unknowns";
 import { withSwappedVolume } from "../document/volumes";
 
-/** Members whose server is another than it was, or is not known yet because it is about to be. */
+/** Returns the members whose server ID has changed, or is unknown because the server is about to be replaced. */
 export const madeAgain = (before: Inputs["members"], { members }: Pick<Document, "members">): string[] =>
   members
     .filter(({ name, server }) => before.some((old) => old.name === name && old.server !== server))
@@ -32,7 +32,7 @@ export interface Forecast {
   refused?: Refused;
 }
 
-/** The cluster as the state has it. */
+/** The cluster as stored in Pulumi's state. */
 export type Last = Pick<
   Outputs,
   "datastore" | "members" | "options" | "authorities" | "servers" | "state" | "known" | "seen" | "unreached"
@@ -40,22 +40,22 @@ export type Last = Pick<
   Partial<Pick<Outputs, "flavors" | "images" | "formerKeys" | "revision">> &
   Passwords;
 
-/** From the state to what is wanted, with the names of members that both need. */
+/** A change from the stored state to the desired inputs, with the member names that planning needs. */
 interface Change {
   olds: Last;
   news: Document;
-  /** Members that the cluster had. */
+  /** The members in the stored state. */
   was: string[];
   wanted: string[];
-  /** Members whose server is made again. */
+  /** The members whose servers are recreated. */
   again: string[];
-  /** Of these, the ones that `replace` names. */
+  /** The recreated members that the `replace` argument names. */
   replace: string[];
 }
 
 /**
- * The steps from what was last seen. A server that is another than then, or not known yet, is seen as new, over its
- * volume if that is the same.
+ * Plans a change from the members' last observed state. A server whose ID has changed or is unknown is treated as new,
+ * and keeps its data if its volume is the same.
  */
 export function planFromState(olds: Last, news: Document): Forecast {
   const [was, wanted] = [names({ members: olds.known }), names(news)];
@@ -82,8 +82,9 @@ const knownOptions = ({ datastore, options }: Document): unknown =>
   hasUnknown(options) ? undefined : optionsOf(byName(datastore).options.schema, options);
 
 /**
- * The steps, where members may be forgotten. They are first taken as last seen; if that is refused, as gone. One that the
- * last look did not reach may be either: if its loss takes other steps, those are said, and then what its return takes.
+ * Plans a change in which `forget` may name members. They are first assumed to be as last observed, and assumed to be
+ * gone if that plan is refused. A member that the last observation did not reach may be either. If losing it needs
+ * different steps, those are listed first, followed by the steps that apply if it returns.
  */
 function withForgotten(change: Change): Forecast {
   const { olds, news, was, wanted } = change;
@@ -97,11 +98,11 @@ function withForgotten(change: Change): Forecast {
   const otherwise = asSeen.lines.filter((line) => !lines.includes(line));
   return {
     steps: [...steps, ...asSeen.steps],
-    lines: [...lines, ...otherwise.map((line) => `${line} (only if ${unreached.join(", ")} answers again)`)],
+    lines: [...lines, ...otherwise.map((line) => `${line} (only if ${unreached.join(", ")} can be reached again)`)],
   };
 }
 
-/** The steps, where those of `gone` are never seen again. */
+/** Plans a change, assuming that the members in `gone` are permanently unreachable. */
 function planned(change: Change, gone: string[]): Forecast {
   const last = lastSeen(change, gone);
   const observed = expected(change, gone, last);
@@ -114,7 +115,7 @@ function planned(change: Change, gone: string[]): Forecast {
   }
 }
 
-/** How the members are taken to be by what is remembered of them, but those of `gone`. */
+/** Returns the statuses assumed from the stored state, for all members except those in `gone`. */
 function lastSeen({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberStatus> {
   const { model } = byName(news.datastore);
   const there = was.filter((name) => !gone.includes(name));
@@ -132,16 +133,16 @@ const volumeOf = (members: Inputs["members"], name: string) => members.find((eac
 const keepsVolume = ({ olds, news }: Change, name: string) =>
   volumeOf(olds.known, name) === volumeOf(news.members, name);
 
-/** What the run will see of all members, wanted or leaving, once Pulumi has made their servers and volumes. */
+/** Predicts the status of each desired and leaving member after Pulumi has created the servers and volumes. */
 function expected(change: Change, gone: string[], last: Record<string, MemberStatus>): Statuses<MemberStatus> {
   const { olds, news, was, wanted, again, replace } = change;
   const { newServer, afterServerReplaced } = byName(news.datastore).model;
   const sightOf = (name: string) => {
-    if (gone.includes(name)) return unreachable("it is to be forgotten");
+    if (gone.includes(name)) return unreachable("listed in `forget`");
     if (!was.includes(name)) return newServer;
     if (again.includes(name)) return keepsVolume(change, name) ? afterServerReplaced(last[name]!) : newServer;
-    // A server is taken away only while all others are seen to run: memory is not enough.
-    if (replace.length > 0 && olds.unreached.includes(name)) return unreachable("the last look did not reach it");
+    // A server may be replaced only if all other members were observed running. An older status is not enough.
+    if (replace.length > 0 && olds.unreached.includes(name)) return unreachable("not reached at the last observation");
     return last[name]!;
   };
   const outdated = outdatedBy(olds, news);
@@ -149,28 +150,28 @@ function expected(change: Change, gone: string[], last: Record<string, MemberSta
   return all.map((name) => [name, wanted.includes(name) ? outdated(name, sightOf(name)) : sightOf(name)]);
 }
 
-/** Refuses to take away a volume, or what a member does, that no other member has yet. */
+/** Refuses to replace a volume without its server, or a member whose data or role no other member has. */
 function refuseLostVolumes(change: Change): void {
   const { olds, news, wanted, replace } = change;
   const parted = withSwappedVolume(olds.known, news.members);
   if (parted.length > 0)
     throw new Refused(
-      "a member's volume is made again only together with its server",
-      `${parted.join(", ")} would get another volume under a server that stays`,
-      `name ${parted[0]} in \`replace\`; if it is named already, take it out, \`pulumi up\`, and name it again`,
+      "cannot replace a member's volume without replacing its server",
+      `${parted.join(", ")} would get a new volume on the existing server`,
+      `add ${parted[0]} to \`replace\`. If it is already listed, remove it, run \`pulumi up\`, then add it again`,
     );
   if (wanted.length === 1 && replace.some((name) => !keepsVolume(change, name)))
     throw new Refused(
-      "a volume is made again only while another member has its data",
-      `${wanted.join()} is the only one`,
-      "add members first, or keep its volume type",
+      "cannot replace a volume unless another member has its data",
+      `${wanted.join()} is the only member`,
+      "add members first, or keep the current volume type",
     );
   const reached = replace.filter((name) => !olds.unreached.includes(name));
   const needed = byName(news.datastore).disruption.checkReplaceable?.(reached, sightsIn(olds));
   if (needed) throw needed;
 }
 
-/** What will be seen once the volumes that are made again are gone: the others may take over from their members. */
+/** Predicts the statuses after the replaced volumes are deleted. Other members may take over from the affected ones. */
 function afterLoss(
   change: Change,
   last: Record<string, MemberStatus>,
@@ -194,6 +195,6 @@ function stepsOf({ olds, news, wanted, replace }: Change, observed: Record<strin
   if (deferred.length > 0)
     return { steps, lines: [...describe(steps), `canary: the next run changes ${deferred.join(" ")}`] };
   const isImpossible = desired.canary === true && steps.some(takesAway) && !isWell(wanted, observed);
-  const remark = isImpossible && "canary: none, for members come, go or are not well";
+  const remark = isImpossible && "canary: skipped, because members are joining, leaving or unhealthy";
   return { steps, lines: [...describe(steps), remark].filter((line) => line !== false) };
 }

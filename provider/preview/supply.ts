@@ -6,21 +6,24 @@ import { thing, type Asked, type Wrong } from "./asked";
 
 type Servers = Asked["servers"];
 
-/** What a change asks of the cloud. */
+/** The cloud resources that a change needs. */
 export interface ResourceRequest {
   servers: Servers;
-  /** The servers as they were asked for before; left out for a new cluster. */
+  /** The previous server settings. Undefined for a new cluster. */
   was?: Servers;
-  /** Members whose servers are made. */
+  /** The members whose servers are created. */
   come: string[];
-  /** Members whose servers get another flavor or image. */
+  /** The members whose servers get a different flavor or image. */
   others: string[];
   facts: Facts;
-  /** What a member needs at least. */
+  /** The minimum memory that a member needs. */
   memory?: Memory;
 }
 
-/** What is asked for and the cloud has not, or would refuse. Of each argument only the first fault is said. */
+/**
+ * Checks that the requested image, flavors, networks, zones and volume types exist and are usable. Reports only the
+ * first failure for each argument.
+ */
 export function missing(demand: ResourceRequest): Wrong {
   const { come, others } = demand;
   const members = [...new Set([...come, ...others])];
@@ -33,26 +36,24 @@ export function missing(demand: ResourceRequest): Wrong {
 const wrongImage = ({ servers: { image }, facts }: ResourceRequest): Wrong =>
   notFound("image", { what: "image", name: image }, facts.images[image]);
 
-/** Says that a name stands for nothing in the cloud, or for several things, or that the cloud could not be asked. */
+/** Returns a failure if a name matches no cloud resource or several, or if the lookup failed. */
 function notFound<T extends object>(
   property: string,
   { what, name }: { what: string; name: string },
   found: Named<T> | undefined,
 ): Wrong {
   const quoted = JSON.stringify(name);
-  const list = `\`openstack ${what} list\` shows`;
+  const list = `Run \`openstack ${what} list\` to see`;
   if (found === "none")
-    return [{ property, reason: `the cloud has no ${what} ${quoted} that this project may use; ${list} what it has` }];
+    return [{ property, reason: `cannot find the ${what} ${quoted} in this project. ${list} the available ones` }];
   if (found === "several")
-    return [
-      { property, reason: `the cloud has several ${what}s with the name ${quoted}: it must be one; ${list} them` },
-    ];
+    return [{ property, reason: `must match exactly one ${what}, but several are named ${quoted}. ${list} them` }];
   if (typeof found === "object" && "unasked" in found)
-    return [{ property, reason: `the cloud could not be asked for the ${what} ${quoted}: ${found.unasked}` }];
+    return [{ property, reason: `cannot look up the ${what} ${quoted}: ${found.unasked}` }];
   return [];
 }
 
-/** The argument that gives a member its flavor, a zone or the like: its own, or that of all. */
+/** Returns the name of the argument that sets `key` for a member: its override, or the cluster-wide argument. */
 const argumentOf = ({ memberOverrides }: Servers, member: string, key: string): string =>
   key in (memberOverrides?.[member] ?? {}) ? `memberOverrides.${member}.${key}` : key;
 
@@ -67,34 +68,44 @@ function wrongFlavor(demand: ResourceRequest, member: string): Wrong {
   ];
 }
 
-/** Why a server of this flavor could not be made, or would not hold the database. */
+/** Returns the reason why a flavor cannot boot the image, or is too small for the database. */
 function tooSmall({ servers, facts, memory }: ResourceRequest, name: string): string | undefined {
   const flavor = thing(facts.flavors[name]);
   const image = thing(facts.images[servers.image]);
   if (!flavor) return undefined;
-  // Nova lets administrators alone make servers of these from an image (its policy zero_disk_flavor).
+  // Nova's zero_disk_flavor policy allows only administrators to boot such a flavor from an image.
   if (flavor.disk === 0)
-    return `${name} has no disk of its own, and servers that boot from a volume cannot be made by this version: take a flavor with a disk; \`openstack flavor list\` shows them`;
+    return (
+      `cannot use ${name}, because it has no root disk and booting from a volume is not supported. ` +
+      "Choose a flavor with a disk from `openstack flavor list`"
+    );
   if (image && (flavor.ram < image.minRam || flavor.disk < image.minDisk))
-    return `${name} has ${flavor.ram} MiB of memory and ${flavor.disk} GiB of disk, but the image ${servers.image} needs ${image.minRam} MiB and ${image.minDisk} GiB: take a larger flavor`;
+    return (
+      `cannot use ${name}, because it has ${flavor.ram} MiB of memory and ${flavor.disk} GiB of disk, ` +
+      `and the image ${servers.image} needs ${image.minRam} MiB and ${image.minDisk} GiB. Choose a larger flavor`
+    );
   if (memory && flavor.ram < memory.mib)
-    return `${name} has ${flavor.ram} MiB of memory, but ${memory.by} are ${memory.mib} MiB: take a larger flavor, or ask for less`;
+    return (
+      `cannot use ${name}, because it has ${flavor.ram} MiB of memory and a member needs ${memory.mib} MiB (${memory.by}). ` +
+      "Choose a larger flavor, or lower the memory settings"
+    );
   return undefined;
 }
 
-/** Why a server that is there cannot get this flavor: its disk would have to become smaller. */
+/** Returns the reason why an existing server cannot be resized to this flavor, if its disk would have to shrink. */
 function smallerDisk({ was, come, facts }: ResourceRequest, member: string, name: string): string | undefined {
   const formerName = was && !come.includes(member) ? flavorOf(was, member) : undefined;
   const former = thing(formerName === undefined ? undefined : facts.flavors[formerName]);
   const flavor = thing(facts.flavors[name]);
   if (!flavor || !former || flavor.disk >= former.disk) return undefined;
   return (
-    `${name} has ${flavor.disk} GiB of disk, and ${formerName}, which ${member} has, ${former.disk} GiB: Nova makes no server's disk smaller. Take a flavor with ${former.disk} GiB or more; ` +
-    `or give this one to one member at a time by \`memberOverrides\`, and name it in \`replace\` with that: then its server is made anew`
+    `cannot resize ${member} from ${formerName} (${former.disk} GiB of disk) to ${name} (${flavor.disk} GiB), ` +
+    `because Nova cannot shrink a disk. Choose a flavor with at least ${former.disk} GiB. ` +
+    "Alternatively, replace one member at a time: set its flavor in `memberOverrides` and add it to `replace` in the same run"
   );
 }
 
-/** What is wrong with the networks and the zone of a server, if it is made. */
+/** Checks the networks and the availability zone of a member whose server is to be created. */
 function wrongPlace({ servers, come, facts }: ResourceRequest, member: string): Wrong {
   if (!come.includes(member)) return [];
   const { networks = [], zone } = servers.memberOverrides?.[member] ?? {};
@@ -110,15 +121,20 @@ function wrongNetwork(property: string, name: string, { networks }: Facts): Wron
   const network = thing(networks[name]);
   if (!network || network.subnets.includes(4)) return wrong;
   const missingSubnet = network.subnets.length > 0 ? "IPv4 subnet" : "subnet";
-  return [{ property, reason: `the network ${name} has no ${missingSubnet}: members talk to each other over IPv4` }];
+  return [
+    {
+      property,
+      reason: `cannot use the network ${name}, because it has no ${missingSubnet} and members communicate over IPv4`,
+    },
+  ];
 }
 
 function wrongVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, member: string): Wrong {
   const { type: volumeType } = volumeOf(servers, member);
-  // Cinder takes an id, too.
+  // Cinder also accepts an ID.
   const isId = volumeType !== undefined && /^[0-9a-f-]{32,36}$/.test(volumeType);
   if (volumeType === undefined || isId || !volumeTypes || volumeTypes.includes(volumeType)) return [];
-  const reason = `the cloud has no volume type ${JSON.stringify(volumeType)}; \`openstack volume type list\` shows what it has`;
+  const reason = `cannot find the volume type ${JSON.stringify(volumeType)}. Run \`openstack volume type list\` to see the available ones`;
   return [{ property: volumeArgument(servers, member, "type"), reason }];
 }
 
@@ -128,4 +144,4 @@ function wrongZones({ servers, facts: { zones: there } }: ResourceRequest): Wron
 }
 
 const noZone = (zones: string[], there: string[]): string =>
-  `the cloud has no availability zone ${zones.join(", ")}; it has ${there.join(", ")}`;
+  `cannot find the availability zone ${zones.join(", ")}. The cloud's zones are ${there.join(", ")}`;

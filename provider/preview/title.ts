@@ -14,7 +14,7 @@ interface Change {
   keys: string[];
 }
 
-/** Says what a run changes, as the title of its preview: `members 3 to 5, flavor to m1.large`. */
+/** Returns the title that summarises a change in the preview, such as `members 3 to 5, flavor to m1.large`. */
 export function titleOf(before: Document, after: Document, keys: string[]): string {
   const change = { before, after, keys };
   const clauses = [
@@ -58,7 +58,7 @@ const newImage = (change: Change) =>
   rebuilt(change.before.servers, change.after.servers, staying(change)).length > 0 &&
   `image to ${imageOf(change.after.servers)}`;
 
-/** One clause for each new flavor. It names its members unless all get the same. */
+/** Returns one clause for each new flavor. A clause names its members unless all members get that flavor. */
 function newFlavors(change: Change): string[] {
   const { before, after } = change;
   const stay = staying(change);
@@ -79,7 +79,7 @@ const movedMembers = (change: Change) =>
 
 const newKey = ({ before, after }: Change) => changesKey(before, after) && "new access.privateKey";
 
-/** What no other clause says. */
+/** Returns a clause for the changed arguments that no other clause covers. */
 function otherArguments(change: Change) {
   const { before, after, keys } = change;
   const said = ["members", "servers", "replace", "state"];

@@ -6,13 +6,13 @@ import type { Doubt } from "../member/known";
 interface Asked {
   datastore?: unknown;
   options?: unknown;
-  /** What was seen of members. */
+  /** The members' last observed statuses. */
   seen?: Record<string, unknown>;
 }
 
 /**
- * Settings that a document has and the one before it had not, and that the wanted server may not know. What a cluster
- * has already its servers know best.
+ * Returns the newly added settings that the desired server version may not know. Existing settings are skipped, because
+ * the cluster's servers have already judged them.
  */
 function doubtsAbout({ datastore, options }: Asked, before: Asked | undefined): Doubt[] {
   const had = settingsIn(before?.options);
@@ -22,25 +22,25 @@ function doubtsAbout({ datastore, options }: Asked, before: Asked | undefined): 
   return byName(datastore as string).options.unknownSettings?.(settings, { vendor, version }) ?? [];
 }
 
-/** Names are known where values are not yet. */
+/** Returns the names of the settings in `configuration`. They are known even while their values are not. */
 function settingsIn(options: unknown): string[] {
   const { configuration } = (options ?? {}) as { configuration?: unknown };
   return typeof configuration === "object" && configuration !== null ? Object.keys(configuration) : [];
 }
 
-/** The major version that all members were seen to have. */
+/** Returns the major version that the members last reported, or undefined if they differ. */
 function versionIn(observed: Asked["seen"] = {}): string | undefined {
   const versions = new Set(Object.values(observed).map((status) => (status as Versioned).version));
   return versions.size === 1 ? [...versions][0] : undefined;
 }
 
-/** Settings that are refused, for they can only be others with a typing error. */
+/** Returns a failure for each new setting that can only be a misspelling of a known one. */
 export const misspelt = (document: Asked, before?: Asked): dynamic.CheckFailure[] =>
   doubtsAbout(document, before)
     .filter(({ isMisspelt }) => isMisspelt)
     .map(({ setting, why }) => ({ property: `options.configuration.${setting}`, reason: why }));
 
-/** What is said of settings that only the server itself can judge. */
+/** Returns a warning for each new, unrecognized setting that only the server can validate. */
 export const doubtful = (document: Asked, before?: Asked): string[] =>
   doubtsAbout(document, before)
     .filter(({ isMisspelt }) => !isMisspelt)

@@ -4,8 +4,8 @@ import { differing, isUnknown } from "../document/unknowns";
 import { byName } from "../datastores";
 
 /**
- * The argument that a person gave for a property of the document. A component hands over `options`, which are no
- * argument, and each datastore has its own word for its password.
+ * Returns the name of the user's argument for an input property. The names differ because `options` is internal, and
+ * because each datastore has its own name for the password.
  */
 export function argument({ datastore }: Raw, property: string): string {
   if (property === "rootPassword") return byName(datastore as string).options.passwordArgument;
@@ -13,17 +13,17 @@ export function argument({ datastore }: Raw, property: string): string {
   return property === "resource" ? "name" : property.replace(/^options\./, "");
 }
 
-/** The arguments behind these properties that differ. */
+/** Returns the user's argument names for the changed inputs in `keys`. `options` expands to the changed options. */
 export const argumentsOf = (olds: Pick<Document, "options">, news: Raw, keys: string[]): string[] =>
   keys.flatMap((key) =>
     key === "options" && !isUnknown(news.options) ? differing(olds.options, news.options) : [argument(news, key)],
   );
 
-/** Failures that name arguments in place of properties. */
+/** Returns the failures with each input property replaced by the user's argument name. */
 export const byArgument = (document: Raw, wrong: dynamic.CheckFailure[]): dynamic.CheckFailure[] =>
   wrong.map((each) => ({ ...each, property: argument(document, each.property) }));
 
-/** Prints lines of a preview, with the cluster's name in front. */
+/** Prints preview lines, each prefixed with the cluster's name. */
 export const print = ({ owner }: Pick<Document, "owner">, lines: string[]): void => {
   for (const line of lines) console.log(`[${owner.cluster}] ${line}`);
 };

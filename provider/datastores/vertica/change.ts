@@ -3,7 +3,7 @@ import type { Change } from "../datastore";
 import type { Options } from "./options";
 import type { Status, RunningStatus } from "./status";
 
-/** What is seen of a member once there are to be other settings, another release, or another password. */
+/** Returns the status that a member would report before it receives changed settings, release or password. */
 export function withPendingChange(status: Status, { options, passwords }: Change<Options>): Status {
   if (!("installed" in status)) return status;
   const isTriggered = options !== undefined && options.was.restartTrigger !== options.wanted.restartTrigger;
@@ -21,7 +21,10 @@ export function withPendingChange(status: Status, { options, passwords }: Change
   };
 }
 
-/** What other settings mean to a node that is up. Only Vertica itself knows which parameter waits for a restart. */
+/**
+ * Returns the status fields of a running node that are affected by changed settings. It does not predict restarts,
+ * because only Vertica knows which parameters need one.
+ */
 function settingsOf({ kSafety }: RunningStatus, was: Options, wanted: Options): Partial<RunningStatus> {
   const members = differing(was.memberConfiguration, wanted.memberConfiguration);
   const names = [

@@ -8,13 +8,13 @@ import { dataPath, dba, debFile, enrolledFile, membersOf, type Vertica } from ".
 import type { ActionHandler } from "./prepare";
 import { finish } from "./tools";
 
-/** The key by which the installer logs in to all hosts as root. It lives no longer than one call of it. */
+/** The SSH key with which the installer logs in to all hosts as root. It exists only while the installer runs. */
 const keyFile = "/run/datastores/installer-key";
 const keyName = "datastores-installer";
 const rootKeys = "/root/.ssh/authorized_keys";
 const forgetKey = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootKeys} ] || sed -i '/ ${keyName}$/d' ${rootKeys}`;
 
-/** Makes members hosts of the cluster, or sets hosts up again that got a new server or another release. */
+/** Runs the installer to add members as cluster hosts, or to set up hosts again after a new server or release. */
 export const enrol: ActionHandler = once(async (cluster, members) => {
   const { hosts, guest } = await initiatorOf(cluster);
   const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
@@ -26,11 +26,11 @@ export const enrol: ActionHandler = once(async (cluster, members) => {
   for (const { name } of all) await (await cluster.guest(name)).write(enrolledFile, cluster.spec.options.version);
 });
 
-/** Takes a host out of the cluster, and its key from all others. */
+/** Removes a member's host from the cluster, and its SSH key from all other hosts. */
 export async function strikeOff(cluster: Vertica, member: Member): Promise<void> {
   const { hosts, guest } = await initiatorOf(cluster);
   const all = membersOf(cluster).filter(({ address }) => hosts.includes(address));
-  // The key goes first: once the host is out, no plan comes here again.
+  // Remove the key first: once the host is gone, no later plan would repeat this step.
   await trustEachOther(
     cluster,
     all.filter(({ name }) => name !== member.name),
@@ -38,7 +38,10 @@ export async function strikeOff(cluster: Vertica, member: Member): Promise<void>
   if (hosts.includes(member.address)) await runInstaller(cluster, guest, all, ["--remove-hosts", member.address]);
 }
 
-/** Runs `install_vertica` on the initiator. The checks of the machines are ours: Vertica's own ask for swap. */
+/**
+ * Runs `install_vertica` on the initiator. The installer's system checks are ignored, because they require swap. This
+ * package's preflight checks run instead.
+ */
 async function runInstaller(cluster: Vertica, initiator: Guest, hosts: Member[], change: string[]): Promise<void> {
   const guests = await Promise.all(hosts.map(({ name }) => cluster.guest(name)));
   const license = await writeLicense(cluster, initiator);
@@ -57,12 +60,15 @@ echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" 
       ...["--point-to-point", "--accept-eula", "--failure-threshold", "NONE"],
     ]);
   } finally {
-    // A guest that is out of reach keeps it until it expires.
+    // An unreachable guest keeps the key until it expires.
     await Promise.allSettled(guests.map((guest) => guest.run(forgetKey)));
   }
 }
 
-/** Lets the administrator of each of these hosts log in to the others, and nobody else. They know each other's host keys. */
+/**
+ * Sets up SSH between the hosts for Vertica's administrator account. Each host authorizes only the administrator keys
+ * of these hosts, and knows their host keys.
+ */
 async function trustEachOther(cluster: Vertica, hosts: Member[]): Promise<void> {
   const ssh = `/home/${dba}/.ssh`;
   const keysOf = async ({ name, address }: Member) => {

@@ -4,20 +4,20 @@ import type { Guest } from "../../guest/guest";
 import { membersOf, nameOf, type Vertica } from "./places";
 import { ask } from "./vsql";
 
-/** Seconds for what moves no rows. */
+/** The timeout, in seconds, for waits during which no rows move. */
 const gateSeconds = 300;
 
 export const aboutNodes = "SELECT node_address, node_name, node_state, is_ephemeral FROM nodes";
 export const aboutSafety = "SELECT designed_fault_tolerance FROM system";
 
-/** A node of the database. `id` is Vertica's own name of it. */
+/** A node of the database. `id` is Vertica's name for the node. */
 export interface Node {
   id: string;
   state: string;
   isEphemeral: boolean;
 }
 
-/** The rows of `aboutNodes`, by members' names. */
+/** Parses the rows of `nodesQuery` into nodes, keyed by member name. */
 export const nodesIn = (cluster: Vertica, rows: string[][]): Record<string, Node> =>
   Object.fromEntries(
     rows.map(([address = "", id = "", state = "", ephemeral]) => [
@@ -26,14 +26,14 @@ export const nodesIn = (cluster: Vertica, rows: string[][]): Record<string, Node
     ]),
   );
 
-/** The nodes of the database, as one of them says. */
+/** Returns the nodes of the database, as reported by the node on `guest`. */
 export const nodesBy = async (cluster: Vertica, guest: Guest): Promise<Record<string, Node>> =>
   nodesIn(cluster, (await ask(guest, { nodes: aboutNodes })).nodes);
 
-/** Whether the process of a node runs on a guest, in whatever state. */
+/** Returns whether a Vertica process is running on a guest, in any state. */
 export const runsOn = async (guest: Guest): Promise<boolean> => (await guest.probe("pgrep -x vertica || true")) !== "";
 
-/** The first member whose node answers, and what it says of all nodes. Wanted members are asked first. */
+/** Returns the first member whose node responds, with its view of all nodes. Leaving members are tried last. */
 export async function tellerOf(cluster: Vertica): Promise<{ guest: Guest; nodes: Record<string, Node> }> {
   const reasons: string[] = [];
   for (const { name } of membersOf(cluster))
@@ -43,10 +43,10 @@ export async function tellerOf(cluster: Vertica): Promise<{ guest: Guest; nodes:
     } catch (error) {
       reasons.push(reason(error));
     }
-  throw new Error(`no node of the database answers: ${reasons[0]}. Run \`pulumi refresh\` and \`pulumi up\` again`);
+  throw new Error(`cannot query any database node: ${reasons[0]}. Run \`pulumi refresh\`, then \`pulumi up\``);
 }
 
-/** Waits until each node says, steadily, that all are up. */
+/** Waits until every node reports all nodes as up, in two consecutive checks. */
 export async function gate(cluster: Vertica): Promise<void> {
   const { guest, nodes } = await tellerOf(cluster);
   const complaintsOf = async (name: string): Promise<string[]> => {
@@ -64,7 +64,7 @@ export async function gate(cluster: Vertica): Promise<void> {
   });
 }
 
-/** Refuses to stop a node that the database cannot do without, or in the middle of a rebalance. */
+/** Refuses to stop a node if it is critical to the database, or if a rebalance is running. */
 export async function refuseIfNeeded(cluster: Vertica, guest: Guest): Promise<void> {
   const { nodes, critical, rebalances } = await ask(guest, {
     nodes: aboutNodes,
@@ -73,14 +73,14 @@ export async function refuseIfNeeded(cluster: Vertica, guest: Guest): Promise<vo
   });
   if (rebalances.length > 0)
     throw new Refused(
-      "no node stops while rows move",
-      `a rebalance runs on ${rebalances.flat().join(", ")}`,
-      "run `pulumi up` again once that has ended",
+      "cannot stop a node during a rebalance",
+      `a rebalance is running on ${rebalances.flat().join(", ")}`,
+      "wait for the rebalance to finish, then run `pulumi up` again",
     );
   if (critical.flat().includes(nodesIn(cluster, nodes)[guest.name]!.id))
     throw new Refused(
-      "a node stops only while the database can do without it",
-      `critical_nodes has ${guest.name}`,
-      "give each table a buddy projection, as `admintools -t rebalance_data` does; then run `pulumi up` again",
+      "cannot stop a critical node, because the database would shut down",
+      `critical_nodes lists ${guest.name}`,
+      "create a buddy projection for each table, for example with `admintools -t rebalance_data`. Then run `pulumi up` again",
     );
 }

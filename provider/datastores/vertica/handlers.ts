@@ -24,7 +24,7 @@ const verify: ActionHandler = once(async (cluster, members) => {
   await markAsMembers(cluster, members);
 });
 
-/** What is done on a member, by the word that the plan has for it. */
+/** The handler of each plan step, keyed by the step's name. */
 export const handlers: Record<Action, ActionHandler> = {
   wait,
   fetch,

@@ -4,18 +4,23 @@ import { sh } from "../../guest/shell";
 import { lookAtVolume, mountPoint } from "../../guest/volume";
 import { database, dataPath, membersOf, type Vertica } from "./places";
 
-/** Where Vertica's tools find the hosts and nodes. Each host has one, and a tool sends that of its own host to all. */
+/**
+ * The file in which Vertica's tools look up hosts and nodes. Each host has a copy, and a tool overwrites all copies
+ * with the one from the host on which it runs.
+ */
 const confFile = "/opt/vertica/config/admintools.conf";
-/** Its copy on the volume: a database whose servers were all made again is found by it. */
+/**
+ * The backup of admintools.conf on the data volume. It is needed to find the database after all servers were replaced.
+ */
 const keptFile = `${dataPath}/admintools.conf`;
 
-/** Addresses: the hosts of the cluster, and those of them with a node of the database. */
+/** The addresses in admintools.conf: `hosts` has all cluster hosts, and `listed` has the hosts with a database node. */
 export interface Hosts {
   hosts: string[];
   listed: string[];
 }
 
-/** What a member's admintools.conf says. */
+/** Reads the host and node addresses from a member's admintools.conf. */
 export async function hostsOn(guest: Guest): Promise<Hosts> {
   const text = await guest.probe(sh`cat ${confFile} 2>/dev/null || true`);
   const nodes = text.matchAll(new RegExp(`^v_${database}_node\\d+ *= *([^,\\s]+),`, "gm"));
@@ -25,7 +30,7 @@ export async function hostsOn(guest: Guest): Promise<Hosts> {
   };
 }
 
-/** The guests of all members that are not forgotten, the wanted ones first. */
+/** Returns the guests of all members that are not named in `forget`. Leaving members come last. */
 export const guestsOf = (cluster: Vertica): Promise<Guest[]> =>
   Promise.all(
     membersOf(cluster)
@@ -34,8 +39,9 @@ export const guestsOf = (cluster: Vertica): Promise<Guest[]> =>
   );
 
 /**
- * The member on which Vertica's tools run, and what it knows. It has to know the database, where there is one: a tool on
- * a new host would make all others forget it. Else any member will do, so that any may leave.
+ * Returns the member on which to run Vertica's tools, with the addresses in its admintools.conf. If a database exists,
+ * that file must list it, because a tool that runs on a new host would erase the database from every other host's copy.
+ * No particular member is required otherwise, so any member can leave.
  */
 export async function initiatorOf(cluster: Vertica): Promise<Hosts & { guest: Guest }> {
   const guests = await thoseThatStayed(cluster);
@@ -44,7 +50,7 @@ export async function initiatorOf(cluster: Vertica): Promise<Hosts & { guest: Gu
   return knowing ?? (await restored(guests)) ?? all.find(({ hosts }) => hosts.length > 0) ?? all[0]!;
 }
 
-/** The guests of members that have not left: what one that did knows is as it was then. */
+/** Returns the guests of the members that have not left. A member that has left has a stale admintools.conf. */
 async function thoseThatStayed(cluster: Vertica): Promise<Guest[]> {
   const guests = await guestsOf(cluster);
   const hasLeft = async (guest: Guest) => {
@@ -55,10 +61,10 @@ async function thoseThatStayed(cluster: Vertica): Promise<Guest[]> {
   return guests.filter((_, index) => !answers[index]);
 }
 
-/** Has a member forget the cluster that it left. */
+/** Deletes the stale admintools.conf of a member that has left the cluster. */
 export const forgetHosts = (guest: Guest): Promise<string> => guest.run(sh`rm -f ${confFile}`);
 
-/** Gives the member with the newest copy its admintools.conf back. Undefined where no volume has one. */
+/** Restores admintools.conf on the member that has the newest backup. Returns undefined if no volume has a backup. */
 async function restored(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | undefined> {
   const timeOn = async (guest: Guest) => Number(await guest.probe(sh`stat -c %Y ${keptFile} 2>/dev/null || echo 0`));
   const times = await Promise.all(guests.map(timeOn));
@@ -69,7 +75,7 @@ async function restored(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | u
   return { guest, ...(await hostsOn(guest)) };
 }
 
-/** Copies each wanted member's admintools.conf to its volume. */
+/** Copies each desired member's admintools.conf to its data volume. */
 export async function keepHosts({ spec, guest }: Vertica): Promise<void> {
   const copy = sh`mountpoint -q ${mountPoint}; cp ${confFile} ${keptFile}.new; sync ${keptFile}.new; mv ${keptFile}.new ${keptFile}; sync -f ${keptFile}`;
   await Promise.all(spec.members.map(async ({ name }) => (await guest(name)).run(copy)));

@@ -16,10 +16,10 @@ export const model: Model<Status> = {
   settle,
 };
 
-/** What is known of the host of a member that lacks nothing. */
+/** Returns the host status of a fully prepared member of a cluster with the given members. */
 const enrolledWith = (names: string[]) => ({ ...prepared, enrolled: true as const, hosts: names, listed: names });
 
-/** A member of a database on these that lacks nothing. */
+/** Returns the status of a healthy, up-to-date member of a database with the given members. */
 const well = (names: string[]): RunningStatus => ({
   is: "up",
   nodes: Object.fromEntries(names.map((name) => [name, "UP"])),

@@ -19,7 +19,10 @@ import { beforeStart, startDatabase, startNode, stopDatabase } from "./start";
 import { admintools, finish, patiently } from "./tools";
 import { ask, execute, vsql } from "./vsql";
 
-/** From now on members start at boots, and never with an empty data folder. Their unit stops them at a shutdown. */
+/**
+ * Marks the members' volumes as initialized, so that their nodes start at boot, but never with an empty data directory.
+ * Also starts the systemd unit, which stops the node when the server shuts down.
+ */
 export async function markAsMembers(cluster: Vertica, members: Member[]): Promise<void> {
   await keepHosts(cluster);
   for (const member of members) {
@@ -29,27 +32,27 @@ export async function markAsMembers(cluster: Vertica, members: Member[]): Promis
   }
 }
 
-/** Sets aside what Vertica has made on a volume: it begins a node only where there is nothing. */
+/** Kills Vertica and moves its database directory aside, because Vertica creates a node only where no files exist. */
 const clearFor = (guest: Guest): Promise<string> =>
   guest.run(
     sh`pkill -KILL -x vertica || true; [ ! -e ${databasePath} ] || mv -T ${databasePath} ${databasePath}.unfinished-$(date +%s)`,
   );
 
-/** Creates the database. Its nodes encrypt what they tell each other only from its second start on. */
+/** Creates the database and restarts it once, because encryption between nodes takes effect only after a restart. */
 export const bootstrap: ActionHandler = once(async (cluster, members) => {
   for (const member of membersOf(cluster)) {
     const guest = await cluster.guest(member.name);
     const [{ hasHadData, left }] = await lookAtVolume(guest, cluster.spec.owner, member, ":");
     if (!left && (hasHadData || (await noteOn(guest, "password")) !== ""))
       throw new Refused(
-        "no database is created while a member has data of one",
-        `${member.name} has data, or had some`,
-        "run `pulumi up` again: it plans from what it then sees",
+        "cannot create a database while a member has data from an existing one",
+        `${member.name} has data, or had data before`,
+        "run `pulumi up` again to plan from the current state",
       );
   }
   await Promise.all((await guestsOf(cluster)).map(clearFor));
   const { guest, listed } = await initiatorOf(cluster);
-  if (listed.length > 0) await finish(guest, "forget an unfinished database", admintools("drop_db", "-d", database));
+  if (listed.length > 0) await finish(guest, "drop the partly created database", admintools("drop_db", "-d", database));
   await beforeStart(cluster, members);
   const places = ["-s", members.map(({ address }) => address).join(), "-c", dataPath, "-D", dataPath];
   await finish(
@@ -62,7 +65,7 @@ export const bootstrap: ActionHandler = once(async (cluster, members) => {
   await execute(guest, ["ALTER DATABASE DEFAULT SET EncryptSpreadComm = 'vertica'"]);
   await stopDatabase(cluster);
   if (!(await startDatabase(cluster, members)))
-    throw new Error("the new database did not start again: run `pulumi up` again");
+    throw new Error("cannot restart the new database. Run `pulumi up` again");
   await markAsMembers(cluster, members);
 });
 
@@ -78,7 +81,10 @@ export const join: ActionHandler = async (cluster, member) => {
   await keepHosts(cluster);
 };
 
-/** Refuses to deal the rows to the wanted members while one lacks room. With a higher K-safety there are `factor` as many. */
+/**
+ * Refuses to redistribute rows if a desired member has too little free space. `factor` is the growth of the data when
+ * K-safety is raised.
+ */
 async function refuseWithoutRoom(cluster: Vertica, guest: Guest, factor = 1): Promise<void> {
   const { tables } = await ask(guest, {
     tables: "SELECT sum(used_bytes) FROM projection_storage GROUP BY anchor_table_schema, anchor_table_name",
@@ -94,15 +100,15 @@ async function refuseWithoutRoom(cluster: Vertica, guest: Guest, factor = 1): Pr
   if (refusal) throw refusal;
 }
 
-/** How far a rebalance has come. */
+/** Returns a function that measures the progress of a rebalance. */
 const progressOn = (guest: Guest) => async (): Promise<Progress> => {
   const query = "SELECT sum(transferred_bytes), sum(to_transfer_bytes) FROM rebalance_table_status WHERE is_latest";
   const { rows } = await ask(guest, { rows: query }).catch(() => ({ rows: [] }));
   const [moved = 0, left = 0] = (rows[0] ?? []).map((bytes) => Number(bytes) / 2 ** 20);
-  return { "MiB moved": Math.floor(moved), "MiB to move in all": Math.ceil(moved + left), ...(await traffic(guest)) };
+  return { "MiB moved": Math.floor(moved), "MiB to move in total": Math.ceil(moved + left), ...(await traffic(guest)) };
 };
 
-/** Deals all rows to the nodes that are not ephemeral, once these members are of that `type`. */
+/** Sets the node type of the given members, then rebalances all rows across the nodes that are not ephemeral. */
 async function deal(cluster: Vertica, members: Member[], type: "PERMANENT" | "EPHEMERAL"): Promise<void> {
   await gate(cluster);
   const { guest, nodes } = await tellerOf(cluster);
@@ -126,11 +132,14 @@ export const drain: ActionHandler = once((cluster, members) => deal(cluster, mem
 
 const kSafetyBy = async (guest: Guest): Promise<number> => Number((await ask(guest, { k: aboutSafety })).k[0]![0]);
 
-/** Marks the design with the wanted K-safety. Vertica answers with a text, and no error, where tables lack buddies. */
+/**
+ * Marks the design with the desired K-safety and verifies the result. If tables lack buddy projections, Vertica only
+ * prints a message and raises no error.
+ */
 async function markDesign({ spec }: Vertica, guest: Guest): Promise<void> {
   const answer = await execute(guest, [`SELECT mark_design_ksafe(${spec.options.kSafety})`]);
   if ((await kSafetyBy(guest)) !== spec.options.kSafety)
-    throw new Error(`the database did not take a \`kSafety\` of ${spec.options.kSafety}: ${answer.trim()}`);
+    throw new Error(`cannot set \`kSafety\` to ${spec.options.kSafety}: ${answer.trim()}`);
 }
 
 export async function protect(cluster: Vertica): Promise<void> {
@@ -141,12 +150,12 @@ export async function protect(cluster: Vertica): Promise<void> {
   if (kSafety > present) {
     await refuseWithoutRoom(cluster, guest, (kSafety + 1) / (present + 1));
     const words = admintools("rebalance_data", "-d", database, "-k", String(kSafety));
-    await finish(guest, "make more copies of all rows", words, progressOn(guest));
+    await finish(guest, "replicate all rows for the higher K-safety", words, progressOn(guest));
   }
   await markDesign(cluster, guest);
 }
 
-/** Takes a member's node out of the database, and its host out of the cluster. Its folders stay on its volume. */
+/** Removes a member's node from the database and its host from the cluster. The files on its volume are kept. */
 export const leave: ActionHandler = async (cluster, member) => {
   const { guest } = await tellerOf(cluster);
   if ((await hostsOn(guest)).listed.includes(member.address)) {
@@ -164,7 +173,8 @@ export const leave: ActionHandler = async (cluster, member) => {
   }
   if (member.name in (await tellerOf(cluster)).nodes)
     throw new Error(
-      `the database still has a node on ${member.name}: want it as a member again, and let it leave after that`,
+      `cannot remove ${member.name}, because the database still has a node on it. ` +
+        "Add the member back and run `pulumi up`, then remove it again",
     );
   await mark(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
   await strikeOff(cluster, member);

@@ -24,18 +24,18 @@ import type { Prepared, Status, View } from "./status";
 import { isBusy } from "./tools";
 import { ask } from "./vsql";
 
-/** Prints something if a catalog lies below the volume's root. */
+/** A shell command that prints `data` if the volume mounted at `$root` contains a Vertica catalog. */
 const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}/${database}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
 
-/** Looks at one member: its package, its volume and data, its node. Changes nothing. */
+/** Observes a member's package, volume, data and node. Changes nothing. */
 export async function observe(cluster: Vertica, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  // Asked first: what follows counts only if no tool was at work by then.
+  // Check this first: the later observations are valid only if no tool was running when they began.
   const busy = await isBusy(guest);
   const runs = await runsOn(guest);
   const volume = await lookAtOwnVolume(guest, cluster, member, {
     below: lookAtData,
-    ...(runs && { server: "Vertica runs" }),
+    ...(runs && { server: "Vertica is running" }),
   });
   if ("is" in volume) return volume;
   const { isStartedAnew, ...host } = await hostOf(cluster, guest);
@@ -52,13 +52,13 @@ export async function observe(cluster: Vertica, member: Member): Promise<Status>
       ...prepared,
     };
   } catch (error) {
-    // A node that is not up yet takes no client. One that refuses the login, or a query, will not by itself.
+    // A starting node accepts no connections yet. A rejected login or query, however, will not resolve by itself.
     const refuses = error instanceof CommandFailed && /password|authenticat|^ERROR/im.test(error.stderr);
     return refuses ? { is: "silent", why: reason(error), ...prepared } : { is: "starting", ...prepared };
   }
 }
 
-/** What a node says of its database. Throws where it takes no client. */
+/** Queries a node for its view of the database. Throws if the node does not accept connections. */
 async function viewOf(cluster: Vertica, guest: Guest): Promise<View> {
   const told = await ask(guest, {
     nodes: aboutNodes,
@@ -77,7 +77,7 @@ async function viewOf(cluster: Vertica, guest: Guest): Promise<View> {
   };
 }
 
-/** Looks at a member's package and files. */
+/** Observes a member's installed package and configuration files. */
 async function hostOf(cluster: Vertica, guest: Guest) {
   const missing = await missingPackages(guest, ["vertica", "xfsprogs"]);
   const { release, guarded, unheld, enrolled, options, running } = assignments(

@@ -1,15 +1,15 @@
 import { z } from "zod";
 import { must, restartTrigger } from "../options";
 
-/** Why the package refuses a configuration parameter. */
+/** Patterns of the configuration parameters that users may not set, each with its error message. */
 const refused: [RegExp, string][] = [
   [
     /^(AWS|GCS|Azure|S3|Communal|Depot|UseDepot|EnableDepot|CatalogSync|Subcluster)/i,
-    "is for Eon mode or its object storage: leave it out; the package runs Enterprise mode only",
+    "cannot be set, because it is for Eon mode or object storage and this package supports only Enterprise mode. Remove it",
   ],
   [
     /^(EncryptSpreadComm|DataSSLParams|EnableSSL|SSL.*)$/i,
-    "is set by the package itself: leave it out; the cluster has an authority and certificates of its own",
+    "cannot be set, because this package manages TLS with the cluster's own CA and certificates. Remove it",
   ],
 ];
 
@@ -18,14 +18,17 @@ const whyRefused = (name: string): string | undefined => refused.find(([pattern]
 const parameters = z.record(
   z
     .string()
-    .regex(/^[A-Za-z]\w{0,79}$/, { error: "is not the name of a configuration parameter, such as MaxClientSessions" })
+    .regex(/^[A-Za-z]\w{0,79}$/, { error: "must be the name of a configuration parameter, such as MaxClientSessions" })
     .refine((name) => whyRefused(name) === undefined, { error: ({ input }) => whyRefused(String(input)) }),
-  z.union([z.string().regex(/^[^\n\t]*$/), z.number().int()], must("a whole number or a line of text; 1 is true")),
-  must("an object with the names of configuration parameters for keys"),
+  z.union(
+    [z.string().regex(/^[^\n\t]*$/), z.number().int()],
+    must("an integer or a single-line string (use 1 for true)"),
+  ),
+  must("an object keyed by configuration parameter name"),
 );
 
-const release = must('the release of the package, such as "24.4.0-0": `dpkg-deb --field FILE Version` prints it');
-const place = must("the path of a .deb on the image, or its http(s) address");
+const release = must('the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"');
+const place = must("the path of a .deb on the image, or its http(s) URL");
 
 export const options = z.strictObject({
   restartTrigger,
@@ -33,11 +36,11 @@ export const options = z.strictObject({
   deb: z.string(place).regex(/^(\/|https?:\/\/)[^\s$%]\S*$/, place),
   sha256: z
     .string()
-    .regex(/^[0-9a-f]{64}$/, must("the 64 hex digits that `sha256sum` prints of the .deb"))
+    .regex(/^[0-9a-f]{64}$/, must("the 64 hex digits that `sha256sum` prints for the .deb"))
     .optional(),
   license: z.string(must("the text of a licence file")).min(1, must("the text of a licence file")).optional(),
   kSafety: z.literal([0, 1, 2], must("0, 1 or 2")),
   configuration: parameters.default({}),
-  memberConfiguration: z.record(z.string(), parameters, must("an object with members' names for keys")).default({}),
+  memberConfiguration: z.record(z.string(), parameters, must("an object keyed by member name")).default({}),
 });
 export type Options = z.infer<typeof options>;

@@ -7,15 +7,21 @@ import { database, dba, folder, type Vertica } from "./places";
 import { admintools, finish } from "./tools";
 import { ask, execute, quoted } from "./vsql";
 
-/** Of the node that is asked: each parameter, its value from the next start on, and whether it has another now. */
+/**
+ * The query for the connected node's parameters. Each row has a name, the value after the next restart, and whether the
+ * current value differs from that.
+ */
 export const aboutParameters =
   "SELECT lower(parameter_name), restart_value, is_mismatch FROM configuration_parameters WHERE node_name IN ('ALL', local_node_name())";
 
-/** Whether a parameter waits for a node's restart. That of Spread's encryption waits for one of all nodes together. */
+/**
+ * Returns whether a parameter needs a restart of this node. EncryptSpreadComm is ignored, because it takes effect only
+ * when all nodes restart together.
+ */
 export const waitsForRestart = (rows: string[][]): boolean =>
   rows.some(([name, , isMismatch]) => isMismatch === "t" && name !== "encryptspreadcomm");
 
-/** A parameter that the arguments set: for a member's node, or for the database where `member` is empty. */
+/** A parameter set by the arguments. It applies to one member's node, or to the database if `member` is empty. */
 type Setting = [member: string, name: string, value: string | number];
 
 const settingsOf = ({ configuration, memberConfiguration }: Options): Setting[] =>
@@ -23,21 +29,24 @@ const settingsOf = ({ configuration, memberConfiguration }: Options): Setting[] 
     Object.entries(parameters).map(([name, value]): Setting => [member, name, value]),
   );
 
-/** The lines of the note: which parameters we have set, and for whom. Others are people's own, and stay. */
+/**
+ * Returns one `member:name` line for each parameter that this package sets, to be stored in the `parameters` note.
+ * Parameters that are not in the note were set by users and are never cleared.
+ */
 const linesOf = (options: Options): string[] =>
   settingsOf(options)
     .map(([member, name]) => `${member}:${name}`)
     .sort();
 
-/** The wanted parameters of a member that its node shows with another value, in words. */
+/** Describes each parameter whose value on a member's node differs from the desired value. */
 function differencesOn({ configuration, memberConfiguration }: Options, member: string, rows: string[][]): string[] {
   const shown = new Map(rows.map(([name, value]) => [name, value]));
   return Object.entries({ ...configuration, ...memberConfiguration[member] })
     .filter(([name, value]) => shown.get(name.toLowerCase()) !== String(value))
-    .map(([name]) => `${member} shows ${name} as ${shown.get(name.toLowerCase())}`);
+    .map(([name]) => `${member} reports ${name} as ${shown.get(name.toLowerCase())}`);
 }
 
-/** Whether a member has the wanted licence and parameters. `rows` are those of `aboutParameters`. */
+/** Returns whether a member has the desired licence and parameters. `rows` is the result of `parametersQuery`. */
 export async function isTuned(cluster: Vertica, guest: Guest, rows: string[][]): Promise<boolean> {
   const { options } = cluster.spec;
   if (differencesOn(options, guest.name, rows).length > 0) return false;
@@ -49,7 +58,10 @@ async function isLicensed(cluster: Vertica, guest: Guest): Promise<boolean> {
   return license === undefined || (await noteOn(guest, "license")) === digestOf(cluster, license);
 }
 
-/** Writes the licence on a member. Returns what Vertica's tools are told of it: its path, or the Community Edition. */
+/**
+ * Writes the licence file on a member. Returns the licence argument for Vertica's tools: the file's path, or `CE` for
+ * the Community Edition.
+ */
 export async function writeLicense({ spec }: Vertica, guest: Guest): Promise<string> {
   if (spec.options.license === undefined) return "CE";
   await guest.run(sh`mkdir -p ${folder}`);
@@ -57,14 +69,14 @@ export async function writeLicense({ spec }: Vertica, guest: Guest): Promise<str
   return `${folder}/license.key`;
 }
 
-/** Gives the database its licence and its parameters. Nodes that it has not yet get theirs by a later call. */
+/** Applies the licence and the parameters. Parameters of nodes that have not joined yet are left for a later call. */
 export async function tune(cluster: Vertica): Promise<void> {
   const { options } = cluster.spec;
   const { guest, nodes } = await tellerOf(cluster);
   if (!(await isLicensed(cluster, guest))) {
     await noteOnAll(cluster, "license", "");
     const words = admintools("upgrade_license_key", "-d", database, "-l", await writeLicense(cluster, guest));
-    await finish(guest, "install `license`", words);
+    await finish(guest, "install the licence", words);
   }
   if (options.license !== undefined) await noteOnAll(cluster, "license", digestOf(cluster, options.license));
 
@@ -78,7 +90,7 @@ export async function tune(cluster: Vertica): Promise<void> {
     if (member === "") return [`ALTER DATABASE DEFAULT ${change}`];
     return member in nodes ? [`ALTER NODE ${nodes[member]!.id} ${change}`] : [];
   };
-  // Noted before they are set: a run that is cut leaves none that the next one does not know of.
+  // Record the parameters before setting them, so that an interrupted run leaves none untracked.
   await noteOnAll(cluster, "parameters", [...former, ...lines].join("\n"));
   await execute(guest, [
     ...former
@@ -95,13 +107,15 @@ export async function tune(cluster: Vertica): Promise<void> {
   );
 }
 
-/** Throws where a node shows another value than it was given: each later run would set it again. */
+/** Throws if a node reports a different value than the one that was set. Every later run would set it again. */
 async function refuseOtherValues(options: Options, guests: Guest[]): Promise<void> {
   const of = async (guest: Guest) =>
     differencesOn(options, guest.name, (await ask(guest, { rows: aboutParameters })).rows);
   const differences = (await Promise.all(guests.map(of))).flat();
   if (differences.length === 0) return;
   throw new Error(
-    `${differences.join("; ")}. Write it so in \`configuration\`, or clear what a person has set for that node: ALTER NODE … CLEAR …`,
+    `cannot apply the configuration: ${differences.join("; ")}. ` +
+      "Write the value in `configuration` exactly as Vertica reports it. " +
+      "If it was set manually on that node, clear it with ALTER NODE … CLEAR …",
   );
 }

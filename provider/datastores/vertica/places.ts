@@ -5,31 +5,33 @@ import type { Options } from "./options";
 
 export type Vertica = RunContext<Options>;
 
-/** The one database of a cluster, and its superuser, who is a user of the guests too. */
+/** The name of the cluster's only database. */
 export const database = "db";
+/** The database superuser, which is also an operating system account on each member. */
 export const dba = "dbadmin";
 export const unit = "verticad.service";
 export const port = 5433;
 
-/** The folder on the volume with all that a node has, and the one below it that Vertica makes. */
+/** The directory on the volume that holds all of a node's files. Vertica creates `databasePath` inside it. */
 export const dataDirectory = "vertica";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 export const databasePath = `${dataPath}/${database}`;
 
 export const folder = "/etc/datastores/vertica";
-/** What only a restart makes count, and the copy that is made at each start of the node. */
+/** The file with the options that take effect only after a restart. */
 export const optionsFile = `${folder}/options`;
+/** The copy of `optionsFile` that is made each time the node starts. */
 export const runningFile = "/run/datastores/vertica-options";
 export const optionsText = ({ restartTrigger = "" }: Options): string => `${JSON.stringify(restartTrigger)}\n`;
-/** A shell command that makes that copy. */
+/** A shell command that copies `optionsFile` to `runningOptionsFile`, unless the node is already running. */
 export const noteOptions = `pgrep -x vertica >/dev/null || install -D ${optionsFile} ${runningFile}`;
-/** Has the release for which Vertica's installer last set the host up. */
+/** The file that records the release for which Vertica's installer last set up the host. */
 export const enrolledFile = `${folder}/enrolled`;
 export const debFile = "/var/cache/datastores/vertica.deb";
 
-/** All members, the wanted ones first. */
+/** Returns the desired members, followed by the leaving members. */
 export const membersOf = ({ spec, leaving }: Vertica): Member[] => [...spec.members, ...leaving];
 
-/** The name of the member at an address; the address where there is none. */
+/** Returns the name of the member with this address, or the address itself if no member has it. */
 export const nameOf = (cluster: Vertica, address: string): string =>
   membersOf(cluster).find((member) => member.address === address)?.name ?? address;

@@ -18,46 +18,46 @@ import {
 } from "./status";
 
 export type Action =
-  /** Waits until what an earlier run or a boot has begun there has ended. */
+  /** Waits for a tool or a node startup that an earlier run or a boot began. */
   | "wait"
-  /** Brings the package to a member and checks it, while the database still runs. */
+  /** Downloads and verifies the package on a member while the database is still running. */
   | "fetch"
   | "install"
   | "mount"
   | "configure"
   | "clean"
-  /** Has Vertica's installer make these members hosts of the cluster. */
+  /** Runs Vertica's installer to make these members hosts of the cluster. */
   | "enrol"
-  /** Creates the database, and marks its volumes. */
+  /** Creates the database and marks its volumes as initialized. */
   | "bootstrap"
-  /** Starts nodes on what they have: the whole database if `what` is `all`. */
+  /** Starts nodes on their existing data. Starts the whole database if the step's `argument` is `all`. */
   | "start"
-  /** Starts the database from its last good epoch, as a person has decided. */
+  /** Starts the database from its last good epoch, as approved by the `recovery` argument. */
   | "recover"
-  /** Gives the database its licence and its parameters. */
+  /** Applies the licence and the configuration parameters. */
   | "tune"
-  /** Adds a node to the database. One that it has already gets its rows from its buddies. */
+  /** Adds a node to the database. A node that is already registered recovers its rows from its buddies instead. */
   | "join"
-  /** Deals all rows anew, so that these members hold their share, and marks their volumes. */
+  /** Redistributes all rows so that these members hold their share, and marks their volumes as initialized. */
   | "rebalance"
-  /** Gives the database the wanted K-safety. */
+  /** Sets the desired K-safety. */
   | "protect"
-  /** Gives the database its certificate, its rules for logins and its password. */
+  /** Sets the database's certificate, authentication records and password. */
   | "secure"
   | "restart"
   | "resize"
   | "rebuild"
-  /** Moves all rows of these members to the others. */
+  /** Moves all rows from these members to the other members. */
   | "drain"
   | "leave"
   | "hold"
   | "verify";
 
-/** Pure: the steps from what is seen to a database on the wanted members. */
+/** Returns the steps from the observed state to a database on the desired members. This function is pure. */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = { ...membershipOf(desired, observed, model.afterServerReplaced), wanted: desired };
   const { counted } = membership;
-  // What a tool has done so far, or a node that starts, is no state to plan from.
+  // While a tool is running or a node is starting, the observed state is too unstable to plan from.
   const unsettled = namesWhere(answering(counted), ({ is, busy }) => busy === true || is === "starting");
   if (unsettled.length > 0) return [...together("wait", unsettled), ...lookAgain(membership)];
   if (desired.state === "stopped") {
@@ -77,7 +77,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   return up ? change(membership, up) : startAll(membership);
 }
 
-/** Announces a look at the cluster, and what is due after that. */
+/** Returns placeholder steps, without members, for the work that can be planned only after the next observation. */
 function lookAgain(membership: Case): Step<Action>[] {
   const { wanted: desired, staying, leaving, counted } = membership;
   const { pending = noServerChanges } = desired;
@@ -95,8 +95,9 @@ function lookAgain(membership: Case): Step<Action>[] {
 }
 
 /**
- * Gives servers of members that are down what is due, and all hosts their packages, volumes and files. `upgraded` get the
- * wanted release in place of another. The installer needs all hosts, also those that are to leave.
+ * Plans the host preparation: pending resizes and rebuilds of members that are down, then packages, volumes and files.
+ * `upgraded` lists the members that get a different release, and `toClean` those whose old data is moved aside. Leaving
+ * members are included, because the installer needs all hosts.
  */
 function prepare(membership: Case, upgraded: string[], out: string[]): Step<Action>[] {
   const { wanted: desired, counted, idle: down } = membership;
@@ -128,10 +129,13 @@ function prepare(membership: Case, upgraded: string[], out: string[]): Step<Acti
   ];
 }
 
-/** Wanted members whose volumes say that they left. */
+/** Returns the desired members whose volumes are marked as having left the cluster. */
 const returned = ({ staying }: Case): string[] => namesWhere(answering(staying), ({ left }) => left);
 
-/** Creates the database. What a run that was cut has made of one is set aside: no client could log in to it. */
+/**
+ * Plans the creation of the database. A partial database from an interrupted run is moved aside, which is safe because
+ * no client could have logged in to it.
+ */
 function create(membership: Case): Step<Action>[] {
   const { members } = membership.wanted;
   const hosts = hostsOf(membership.counted);
@@ -147,7 +151,7 @@ function create(membership: Case): Step<Action>[] {
   ];
 }
 
-/** Starts a database that is down, with all nodes that have data. What else it needs is seen once it runs. */
+/** Plans the start of a database that is down, on all nodes that have data. Other changes are planned once it runs. */
 function startAll(membership: Case): Step<Action>[] {
   const { wanted: desired, counted } = membership;
   const nodes = nodesOf(counted);
@@ -155,14 +159,17 @@ function startAll(membership: Case): Step<Action>[] {
   const outdated = outdatedOf(membership);
   const start: Step<Action> =
     desired.recovery && !isHeld(counted)
-      ? { do: "recover", on, note: "only if it starts no other way: commits after the last good epoch are given up" }
+      ? { do: "recover", on, note: "only if a normal start fails; discards commits after the last good epoch" }
       : { do: "start", on, argument: "all" };
-  // Only a database that was stopped in order gets another release, and new hosts would bring that.
+  // An upgrade needs a clean shutdown first. Skip host preparation here, because it would install the new release.
   if (outdated.length > 0 && !isHeld(counted)) return [start, ...lookAgain(membership)];
   return [...prepare(membership, outdated, returned(membership)), start, ...lookAgain(membership)];
 }
 
-/** Brings a database that runs to what is wanted. Vertica adds and removes nodes only while all are up: that comes first. */
+/**
+ * Plans the changes to a running database. Nodes that are down are started first, because Vertica adds and removes
+ * nodes only while all nodes are up.
+ */
 function change(membership: Case, [teller, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, staying, counted } = membership;
   const nodes = Object.keys(view.nodes);
@@ -170,7 +177,7 @@ function change(membership: Case, [teller, view]: [string, RunningStatus]): Step
   const halfOut = joining.filter((name) => view.listed?.includes(name));
   if (halfOut.length > 0)
     return [
-      ...oneByOne("leave", halfOut).map((step) => ({ ...step, note: "it joins anew" })),
+      ...oneByOne("leave", halfOut).map((step) => ({ ...step, note: "rejoins afterwards" })),
       ...announced({ clean: true, verify: true }),
     ];
 
@@ -180,7 +187,8 @@ function change(membership: Case, [teller, view]: [string, RunningStatus]): Step
   );
   const lost = namesWhere(counted, (status, name) => nodes.includes(name) && !holdsData(status));
   const kSafety = view.kSafety?.is ?? (nodes.length < 3 ? 0 : 1);
-  // New nodes need a certificate with their addresses at once. Those that leave keep theirs as long as they serve.
+  // New nodes immediately need a certificate that covers their addresses. Leaving nodes must stay in the certificate
+  // for as long as they serve clients.
   const isAnyNew = joining.length + lost.length > 0;
   const isAnyLeaving = nodes.some((name) => !desired.members.includes(name));
   const secure = together("secure", desired.members.slice(0, 1)).map((step) => ({
@@ -189,7 +197,7 @@ function change(membership: Case, [teller, view]: [string, RunningStatus]): Step
   }));
   const steps = [
     ...bringUp(membership, nodes, out),
-    ...oneByOne("join", lost).map((step) => ({ ...step, note: "gets all rows from its buddies" })),
+    ...oneByOne("join", lost).map((step) => ({ ...step, note: "recovers all rows from its buddies" })),
     ...grow(membership, [teller, view], { joining, lost }),
     ...secure.filter(() => isAnyNew || (!isAnyLeaving && isUnsecured(membership))),
     ...changeInTurn(membership, [...nodes, ...joining], kSafety),
@@ -206,7 +214,7 @@ const isUnsecured = ({ wanted: desired, staying }: Case): boolean =>
       !secured || authorities.join() !== (desired.authorities ?? defaultAuthorities).join(),
   );
 
-/** Prepares all hosts, and starts the nodes that are down. Another release comes to all at once. */
+/** Plans host preparation and the start of nodes that are down. A new release is installed on all nodes at once. */
 function bringUp(membership: Case, nodes: string[], out: string[]): Step<Action>[] {
   const { wanted: desired, counted } = membership;
   const down = namesWhere(counted, (status, name) => nodes.includes(name) && status.is === "down" && holdsData(status));
@@ -216,13 +224,13 @@ function bringUp(membership: Case, nodes: string[], out: string[]): Step<Action>
   return [
     ...together("start", down),
     ...together("fetch", outdated),
-    ...outage(nodes, `all have ${desired.version}`),
+    ...outage(nodes, `all nodes have ${desired.version}`),
     ...prepare(membership, outdated, out),
     { do: "start", on: nodes, argument: "all" },
   ];
 }
 
-/** Adds the wanted nodes, and gives them their share of the rows. The licence comes first: it limits their number. */
+/** Plans the addition of new nodes and a rebalance. The licence is applied first, because it limits the node count. */
 function grow(
   { staying, counted }: Case,
   [teller, view]: [string, RunningStatus],
@@ -244,7 +252,7 @@ function grow(
   ].filter((step) => step !== false);
 }
 
-/** Members that are no longer wanted hand over their rows, and leave. K-safety falls before that, and rises after it. */
+/** Plans the draining and removal of leaving members. K-safety is lowered before that, or raised after it. */
 function shrink(membership: Case, [teller, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, leaving } = membership;
   const hosts = hostsOf(membership.counted);
@@ -257,14 +265,14 @@ function shrink(membership: Case, [teller, view]: [string, RunningStatus]): Step
     ...together(
       "drain",
       leavers.filter((name) => name in view.nodes),
-    ).map((step) => ({ ...step, note: "their rows go to the others" })),
+    ).map((step) => ({ ...step, note: "moves rows to the remaining members" })),
     ...oneByOne("leave", leavers),
     ...protect(to > is, desired.members[0]!),
   ];
 }
 
-/** How many members may be away at a time, and why no more. */
+/** Returns the maximum number of members that may be unavailable at once, and the reason for that limit. */
 export const disruptionLimit = (): { most: number; because: string } => ({
   most: 1,
-  because: "with a node and its buddy away the database stops",
+  because: "the database stops if a node and its buddy are both down",
 });

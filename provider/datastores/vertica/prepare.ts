@@ -23,24 +23,24 @@ import {
 } from "./places";
 import type { Action } from "./plan";
 
-/** What is done on one member. */
+/** A function that performs one plan step on one member. */
 export type ActionHandler = (cluster: Vertica, member: Member, step: Planned<Action>) => Promise<void>;
 
 const aptSeconds = 1800;
 
-/** Why the file on a guest is not the wanted package; undefined where it is. */
+/** Returns the reason why the .deb on a guest is not the desired package, or undefined if it is. */
 async function wrongPackage(guest: Guest, { version, sha256 }: Options): Promise<string | undefined> {
   const answer = await guest.run(
     sh`[ -s ${debFile} ] || exit 0; sha256sum <${debFile} | cut -d ' ' -f 1; dpkg-deb --show ${debFile} 2>/dev/null || true`,
   );
   const [sum, name, release] = answer.split(/\s+/);
-  if (!sum) return "there is no such file, or it could not be fetched";
+  if (!sum) return "the file does not exist or could not be downloaded";
   if (sha256 !== undefined && sum !== sha256) return `its SHA-256 is ${sum}`;
-  if (!name) return "it is no Debian package";
-  return name === "vertica" && release === version ? undefined : `it is ${name} ${release}`;
+  if (!name) return "the file is not a Debian package";
+  return name === "vertica" && release === version ? undefined : `the file contains ${name} ${release}`;
 }
 
-/** Brings the user's package to a member, and refuses another than the one that the arguments describe. */
+/** Downloads or copies the user's .deb on a member. Refuses a file that does not match the arguments. */
 export const fetch: ActionHandler = async (cluster, { name }) => {
   const { options } = cluster.spec;
   const guest = await cluster.guest(name);
@@ -52,9 +52,9 @@ export const fetch: ActionHandler = async (cluster, { name }) => {
   const wrong = await wrongPackage(guest, options);
   if (wrong === undefined) return;
   throw new Refused(
-    "only the package that `version` and `packages` describe is installed",
+    "cannot install a package that does not match `version` and `packages`",
     `\`packages.deb\` on ${name}: ${wrong}`,
-    "mend `packages.deb`, `packages.sha256` or `version`; `sudo journalctl -u datastores-install` there shows how it was fetched",
+    "correct `packages.deb`, `packages.sha256` or `version`. For the download log, run `sudo journalctl -u datastores-install` on that member",
   );
 };
 
@@ -85,7 +85,7 @@ export const install: ActionHandler = async (cluster, member, step) => {
   await holdPackages(guest, ["vertica"]);
 };
 
-/** Makes the folder of a member's node, if need be. */
+/** Creates the data directory of a member's node, unless it exists. */
 export const makeRoom = (guest: Guest): Promise<string> =>
   guest.run(sh`[ -d ${dataPath} ] || install -d -o ${dba} -g ${dba} -m 750 ${dataPath}`);
 

@@ -11,7 +11,7 @@ import { vsql } from "./vsql";
 
 const shownBy = `sh -c 'tail -n 50 ${databasePath}/*_catalog/vertica.log'`;
 
-/** How one member is at this moment, as it says itself. */
+/** Returns a member's row for the `status` command, as reported by its own node. */
 export async function report(cluster: Vertica, { name }: Member): Promise<Report> {
   const guest = await cluster.guest(name);
   const version = (await versionOn(guest, "vertica")).trim() || undefined;
@@ -33,16 +33,16 @@ export async function report(cluster: Vertica, { name }: Member): Promise<Report
     const wrong = away.length > 0 ? { what: `${name} sees ${away.join(", ")}`, shownBy } : undefined;
     return { role: nodes[name]?.isEphemeral ? "ephemeral" : "node", state: "UP", version, wrong };
   } catch (error) {
-    const wrong = { what: `Vertica on ${name} takes no client: ${reason(error)}`, shownBy };
+    const wrong = { what: `Vertica on ${name} does not accept connections: ${reason(error)}`, shownBy };
     return { role: "starting", state: "not UP", version, wrong };
   }
 }
 
 const client = sh`cd /; ${vsql}`;
 
-/** What a node answers its superuser to statements. They count only with a COMMIT among them. */
+/** Runs SQL statements as the superuser and returns their output. Changes persist only if they include a COMMIT. */
 export const command = (_: Vertica, guest: Guest, words: string[]): Promise<string> =>
   guest.run(client, `${words.join(" ").replace(/;?\s*$/, "")};\n`);
 
-/** What does the statements of a file, up to the first that fails. */
+/** Returns the client command that runs SQL from standard input and stops at the first error. */
 export const reads = (): Promise<Reading> => Promise.resolve({ command: client });

@@ -6,18 +6,18 @@ import { runningMembers } from "./status";
 
 type Act = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "enrol" | "start" | "hold";
 
-/** Stops all nodes together. `until` says in words what is done meanwhile. */
+/** Returns the step that stops all nodes together. `until` describes the end of the outage, for the step's note. */
 export const outage = (nodes: string[], until: string): Step<"hold">[] => [
-  { do: "hold", on: nodes, note: `an outage: the database is down until ${until}` },
+  { do: "hold", on: nodes, note: `outage: the database is down until ${until}` },
 ];
 
-/** What the servers of members need after they got another image. */
+/** Returns the steps that set up members again after their servers were rebuilt from a new image. */
 const setUpAgain = (names: string[]): Step<Act>[] =>
   (["install", "mount", "configure", "enrol"] as const).flatMap((act) => together(act, names));
 
 /**
- * Restarts nodes that wait for it, or gives their servers what is due: one at a time, or all together where the database
- * cannot do without one. `nodes` are all that it has by then.
+ * Plans the pending restarts, resizes and rebuilds of running members. They happen one node at a time, or in a full
+ * outage if K-safety is 0. `nodes` lists all nodes that the database has at that point in the plan.
  */
 export function changeInTurn({ wanted: desired, staying }: Case, nodes: string[], kSafety: number): Step<Act>[] {
   const { pending = noServerChanges } = desired;
@@ -28,14 +28,14 @@ export function changeInTurn({ wanted: desired, staying }: Case, nodes: string[]
   );
   const waiting = namesWhere(running, ({ settings }, name) => sure.includes(name) || settings !== undefined);
   if (waiting.length === 0) return [];
-  const perhaps = "only if a parameter waits for a restart";
+  const perhaps = "only if a parameter needs a restart";
   if (kSafety > 0)
     return waiting.flatMap((name) =>
       sure.includes(name) ? roundOf(name, pending) : [{ do: "restart", on: [name], note: perhaps }],
     );
   const [resized, rebuilt] = [pending.resize, pending.rebuild].map((given) => waiting.filter((name) => name in given));
   return [
-    ...outage(nodes, sure.length > 0 ? "all have started again" : `all have started again, ${perhaps}`),
+    ...outage(nodes, sure.length > 0 ? "all nodes have restarted" : `all nodes have restarted, ${perhaps}`),
     ...offlineServerSteps("rebuild", rebuilt!, pending.rebuild),
     ...offlineServerSteps("resize", resized!, pending.resize),
     ...setUpAgain(rebuilt!),
@@ -43,7 +43,7 @@ export function changeInTurn({ wanted: desired, staying }: Case, nodes: string[]
   ];
 }
 
-/** The steps by which one node goes and comes back. */
+/** Returns the steps that restart, resize or rebuild one node and bring it back. */
 function roundOf(name: string, { resize, rebuild }: PendingServerChanges): Step<Act>[] {
   const on = [name];
   if (!(name in rebuild)) return [name in resize ? { do: "resize", on, note: resize[name] } : { do: "restart", on }];

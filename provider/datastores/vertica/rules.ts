@@ -25,13 +25,16 @@ import {
 
 export type Case = Membership<Status> & { wanted: Desired };
 
-/** What admintools.conf says on each member. That of one which left is as it was then. */
+/** Returns the statuses whose admintools.conf can be trusted. A member that has left has a stale copy. */
 const confsOf = (statuses: Statuses): Prepared[] =>
   answering(statuses).flatMap(([, status]) => (status.left ? [] : [status]));
 
 export const hostsOf = (statuses: Statuses): string[] => confsOf(statuses).flatMap(({ hosts = [] }) => hosts);
 
-/** The members that have a node of the database: as a node that is up says, else as admintools.conf or the volumes do. */
+/**
+ * Returns the members that have a database node. The source is a running node if there is one, otherwise
+ * admintools.conf, otherwise the data on the volumes.
+ */
 export function nodesOf(statuses: Statuses): string[] {
   const [up] = runningMembers(statuses);
   if (up) return Object.keys(up[1].nodes);
@@ -39,14 +42,14 @@ export function nodesOf(statuses: Statuses): string[] {
   return listed.length > 0 ? [...new Set(listed)] : namesWhere(statuses, holdsData);
 }
 
-/** The members that have another release installed than the wanted one. */
+/** Returns the members whose installed release differs from the desired one. */
 export const outdatedOf = ({ wanted: { version }, counted }: Case): string[] =>
   namesWhere(
     answering(counted),
     ({ release }) => version !== undefined && release !== undefined && release !== version,
   );
 
-/** Whether the database was stopped in order, and is kept so. */
+/** Returns whether the database was shut down cleanly and is being kept stopped. */
 export const isHeld = (statuses: Statuses): boolean =>
   runningMembers(statuses).length === 0 && answering(statuses).some(([, { held }]) => held);
 
@@ -56,9 +59,10 @@ const nobodyIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
   return (
     names !== "" &&
     new Refused(
-      "Vertica lets a node go only while all nodes are up, that one among them",
-      `${names} cannot be seen, and is a host of the cluster`,
-      `take ${names} out of \`forget\` and want it as a member again: after \`pulumi refresh\` and \`pulumi up\` it is back with its rows. Then let it leave`,
+      "cannot forget a host, because Vertica removes a node only while all nodes are up, including that one",
+      `${names} cannot be reached, but the cluster still lists it as a host`,
+      `remove ${names} from \`forget\` and make it a member again. ` +
+        "Run `pulumi refresh` and `pulumi up` to restore it with its rows. Then remove the member",
     )
   );
 };
@@ -68,9 +72,9 @@ const noStrangers: Rule<Case> = ({ counted }) => {
   return (
     strangers.length > 0 &&
     new Refused(
-      "all nodes of the database are members of the cluster",
+      "cannot manage a database that has nodes outside this cluster",
       `the database has a node on ${strangers.join(", ")}`,
-      "take that out with `admintools -t db_remove_node`, then run `pulumi up` again",
+      "remove each such node with `admintools -t db_remove_node`, then run `pulumi up` again",
     )
   );
 };
@@ -83,9 +87,9 @@ const mostHaveData: Rule<Case> = ({ counted }) => {
     runningMembers(counted).length === 0 &&
     holders.length <= nodes.length / 2 &&
     new Refused(
-      "a database starts only with more than half of its nodes",
+      "cannot start the database unless more than half of its nodes have their data",
       describeMembers(counted),
-      "attach the volumes that hold the data of the others. If they are lost, restore a backup in a new cluster",
+      "attach the data volumes of the other nodes. If they are lost, restore a backup into a new cluster",
     )
   );
 };
@@ -98,9 +102,9 @@ const replacedHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted }) => 
   return (
     (nodes.length < 3 || runningMembers(counted).some(([, { kSafety }]) => kSafety?.is === 0)) &&
     new Refused(
-      "a member's server is taken away only while other nodes have copies of its rows",
+      "cannot replace a member's server unless other nodes have copies of its rows",
       `the database has ${nodes.length} nodes and a K-safety of 0`,
-      "give it three members and a `kSafety` of 1 first, without `replace`",
+      "first run `pulumi up` without `replace`, with at least three members and a `kSafety` of 1",
     )
   );
 };
@@ -113,15 +117,18 @@ const versionFollows: Rule<Case> = ({ wanted: { version }, counted }) => {
   const from = to && opened.find((series) => series !== to && nextAfter(series) !== to);
   if (!to || !from) return undefined;
   return new Refused(
-    "data are opened by their own major version, or by the next one",
-    `they were opened by ${from}, and \`version\` is ${version}`,
+    "cannot skip a major version or return to an older one",
+    `the data was last opened by ${from}, and \`version\` is ${version}`,
     isOlder(to, from)
-      ? `set \`version\` and \`packages\` to a release of ${from}. What was there before comes back only from a backup, in a new cluster`
+      ? `set \`version\` and \`packages\` to a release of ${from}. To return to an older version, restore a backup into a new cluster`
       : `set \`version\` and \`packages\` to a release of ${nextAfter(from)} first`,
   );
 };
 
-/** Only the package of the wanted release is at hand, and all nodes have to run one. */
+/**
+ * Refuses an upgrade while a node needs repair. The repair would need the previous release, because all nodes must run
+ * the same one, but only the desired release's package is available.
+ */
 const upgradedWhole: Rule<Case> = (membership) => {
   const { counted } = membership;
   if (outdatedOf(membership).length === 0 || isHeld(counted) || !isBegun(counted)) return undefined;
@@ -133,9 +140,9 @@ const upgradedWhole: Rule<Case> = (membership) => {
   return (
     unready.length > 0 &&
     new Refused(
-      "a database gets another release only after all its nodes have stopped together",
-      `${unready.join(", ")} would first need the former release`,
-      "set `version` and `packages` back, run `pulumi up`, and change them after that",
+      "cannot change the release until all nodes can be shut down cleanly together",
+      `${unready.join(", ")} must first be set up with the previous release`,
+      "revert `version` and `packages` and run `pulumi up`. Then change them again",
     )
   );
 };
@@ -152,29 +159,33 @@ const rules: Rule<Case>[] = [
   upgradedWhole,
 ];
 
-/** What forbids any plan. */
+/** Checks the safety rules in order and returns the first refusal, if any. */
 export const checkSafety = (membership: Case): Refused | undefined => firstRefusal(rules, membership);
 
-/** Bytes, before rows move. */
+/** The sizes, in bytes, that decide whether a rebalance fits on the members' volumes. */
 export interface Room {
-  /** Of all tables with all their copies, and of the largest one, once they have moved. */
+  /** The size of all tables after the rebalance, including all copies. */
   total: number;
+  /** The size of the largest table after the rebalance, including all copies. */
   largest: number;
-  /** Of each member that is to hold rows. */
+  /** The used and free space of each member that will hold rows, measured before the rebalance. */
   members: Record<string, { held: number; free: number }>;
 }
 
 const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(2)} GiB`;
 
-/** Refuses to move rows to a member that lacks room: for what it gains, and twice its part of the largest table. */
+/**
+ * Returns a refusal if a member has too little free space for a rebalance. Each member needs space for the rows that it
+ * gains, plus twice its share of the largest table.
+ */
 export function lackOfRoom({ total, largest, members }: Room): Refused | undefined {
   const count = Object.keys(members).length;
   const needOf = (held: number) => Math.max(0, total / count - held) + (2 * largest) / count;
   const short = Object.entries(members).filter(([, { held, free }]) => free < needOf(held));
   if (short.length === 0) return undefined;
   return new Refused(
-    "rows move only while each member has room for them",
-    short.map(([name, { held, free }]) => `${name} needs ${gib(needOf(held))}, and has ${gib(free)} free`).join("; "),
-    "give `volume.size` more, or keep more members",
+    "cannot rebalance unless every member has enough free space",
+    short.map(([name, { held, free }]) => `${name} needs ${gib(needOf(held))} but has ${gib(free)} free`).join("; "),
+    "increase `volume.size`, or keep more members",
   );
 }

@@ -15,7 +15,10 @@ export const aboutSecurity = {
 };
 type Told = Record<keyof typeof aboutSecurity, string[][]>;
 
-/** How logins are judged, by the names of the records. Vertica's tools take a password only as an argument. */
+/**
+ * The client authentication records, by name. Local logins are trusted, because Vertica's tools accept a password only
+ * as a command-line argument.
+ */
 const records = {
   datastores_local: { method: "'trust' LOCAL", to: dba },
   datastores_tls: { method: "'hash' HOST TLS '0.0.0.0/0'", to: "public" },
@@ -24,15 +27,15 @@ const records = {
   datastores_plain6: { method: "'reject' HOST NO TLS '::/0'", to: "public" },
 };
 
-/** Where TLS is used: with clients, and between nodes. */
+/** The TLS mode for client connections (`server`) and for connections between nodes (`data_channel`). */
 const modes = { server: "ENABLE", data_channel: "VERIFY_CA" };
 const year = 365 * 24 * 60 * 60 * 1000;
 
-/** How the name of the wanted certificate begins. It is another with other authorities or members. */
+/** Returns the name prefix of the desired certificate. It changes when the CAs or the members' addresses change. */
 const prefixOf = ({ authority, spec }: Vertica): string =>
   `datastores_${sumOf(bundle(authority) + spec.members.map(({ address }) => address).join()).slice(0, 12)}_`;
 
-/** Whether both ends of TLS have the wanted certificate, and it stays valid for a year. */
+/** Returns whether both TLS configurations use the desired certificate, and it is valid for at least another year. */
 function isCertified(cluster: Vertica, { tls, certificates }: Told): boolean {
   const lasts = (name: string) =>
     certificates.some(([other, end = ""]) => other === name && Date.parse(end.slice(0, 10)) > Date.now() + year);
@@ -44,7 +47,7 @@ function isCertified(cluster: Vertica, { tls, certificates }: Told): boolean {
   );
 }
 
-/** Whether the password, the rules for logins and the certificate are as wanted. */
+/** Returns whether the password, the authentication records and the certificate are up to date. */
 export async function isSecured(cluster: Vertica, guest: Guest, told: Told): Promise<boolean> {
   const hasRecords = Object.keys(records).every((name) => told.records.flat().includes(name));
   return (
@@ -54,7 +57,7 @@ export async function isSecured(cluster: Vertica, guest: Guest, told: Told): Pro
   );
 }
 
-/** Gives the database its certificate, then its rules for logins, and last its password. */
+/** Sets the database's certificate, then its authentication records, and finally its password. */
 export async function secure(cluster: Vertica): Promise<void> {
   const { guest } = await tellerOf(cluster);
   const told = await ask(guest, aboutSecurity);
@@ -62,7 +65,7 @@ export async function secure(cluster: Vertica): Promise<void> {
   const [password] = cluster.passwords;
   const digest = digestOf(cluster, password);
   const isSet = (await noteOn(guest, "password")) === digest;
-  // A run that is cut leaves no note of a password that may have ended.
+  // Clear the note first, so that an interrupted run does not leave the digest of a password that was replaced.
   if (!isSet) await noteOnAll(cluster, "password", "");
   const missing = Object.entries(records).filter(([name]) => !told.records.flat().includes(name));
   await execute(guest, [
@@ -74,7 +77,10 @@ export async function secure(cluster: Vertica): Promise<void> {
   await noteOnAll(cluster, "password", digest);
 }
 
-/** The statements by which all nodes change over to a new certificate. Vertica has one for all, and takes RSA keys only. */
+/**
+ * Returns the SQL statements that switch all nodes to a new certificate. Vertica uses one certificate for all nodes and
+ * accepts only RSA keys.
+ */
 async function certifying(cluster: Vertica, { tls, certificates, keys }: Told): Promise<string[]> {
   const { authority, spec } = cluster;
   const leaf = await newSharedLeaf(authority, spec.owner.cluster, spec.members);

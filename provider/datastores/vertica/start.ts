@@ -12,7 +12,7 @@ import { database, noteOptions, type Vertica } from "./places";
 import type { ActionHandler } from "./prepare";
 import { admintools, finish, patiently, stillSeconds, ToolFailed, toRest } from "./tools";
 
-/** Readies members for a start by Vertica's tools, as their unit does at a boot. */
+/** Prepares members to be started by Vertica's tools, as their systemd unit does at boot. */
 export async function beforeStart(cluster: Vertica, members: Member[]): Promise<void> {
   for (const member of members) {
     const guest = await cluster.guest(member.name);
@@ -21,30 +21,33 @@ export async function beforeStart(cluster: Vertica, members: Member[]): Promise<
   }
 }
 
-/** Waits until a node is up, or has ended, for as long as its disk works. */
+/** Waits until a node is up or has exited. The wait continues for as long as the member shows I/O activity. */
 const settled = (cluster: Vertica, guest: Guest): Promise<void> =>
   eventually(
-    `the node on ${guest.name} to be up, or down`,
+    `the node on ${guest.name} to finish starting or exit`,
     { seconds: stillSeconds, log: guest.log, progress: () => traffic(guest) },
     async () =>
       !(await runsOn(guest)) ||
       nodesBy(cluster, guest).then(
         () => true as const,
-        () => "it starts, or recovers its rows; vertica.log in its catalog says which",
+        () => "it is starting or recovering its rows; see vertica.log in its catalog directory",
       ),
   );
 
 export const wait: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
-  await toRest(guest, "end what an earlier run began");
+  await toRest(guest, "finish a command from an earlier run");
   await settled(cluster, guest);
 };
 
-/** Starts a node of a database that runs, unless its boot has. `--force` among `more` lets it start without data. */
+/**
+ * Starts one node of a running database, unless it already started at boot. Pass `--force` in `extraFlags` to start a
+ * node that has no data.
+ */
 export async function startNode(cluster: Vertica, member: Member, more: string[] = []): Promise<void> {
   const own = await cluster.guest(member.name);
   await beforeStart(cluster, [member]);
-  // Its boot may be about to start it.
+  // The boot sequence may be about to start the node.
   await own.probe("timeout 50 systemctl is-system-running --wait >/dev/null || true");
   await settled(cluster, own);
   if (await runsOn(own)) return;
@@ -52,7 +55,10 @@ export async function startNode(cluster: Vertica, member: Member, more: string[]
   await finish((await tellerOf(cluster)).guest, `start ${member.name}`, words, () => traffic(own));
 }
 
-/** Starts all nodes together, and gives up no commit. False where Vertica wants to go back to its last good epoch. */
+/**
+ * Starts all nodes together without discarding any commit. Returns false if Vertica can start only by rolling back to
+ * its last good epoch.
+ */
 export async function startDatabase(cluster: Vertica, members: Member[]): Promise<boolean> {
   await beforeStart(cluster, members);
   try {
@@ -81,13 +87,13 @@ export const recover: ActionHandler = once(async (cluster, members) => {
   await finish((await initiatorOf(cluster)).guest, `start the database from epoch ${observed.epoch}`, words);
 });
 
-/** Stops all nodes together. It ends the sessions of clients; what they have committed stays. */
+/** Stops all nodes together. Client sessions are closed, and committed data is kept. */
 export async function stopDatabase(cluster: Vertica): Promise<void> {
   const words = admintools("stop_db", "-d", database, "--force", "--noprompts");
   await finish((await tellerOf(cluster)).guest, "stop the database", words);
 }
 
-/** Stops the database, and then marks its members: no boot starts a node while all others are down. */
+/** Stops the database, then marks its members as held, so that no node starts at boot while the others are down. */
 export const hold: ActionHandler = once(async (cluster, members) => {
   const guests = await Promise.all(members.map(({ name }) => cluster.guest(name)));
   if ((await Promise.all(guests.map(runsOn))).includes(true)) {
@@ -97,20 +103,20 @@ export const hold: ActionHandler = once(async (cluster, members) => {
   for (const [index, member] of members.entries()) await holdVolume(guests[index]!, cluster.spec.owner, member);
 });
 
-/** Stops a node once all are up, and the database can do without it. */
+/** Waits until all nodes are up, then stops one node if the database can run without it. */
 async function stopInTurn(cluster: Vertica, { name, address }: Member): Promise<void> {
   const guest = await cluster.guest(name);
   await gate(cluster);
   await refuseIfNeeded(cluster, guest);
-  await finish(guest, "stop its node", admintools("stop_node", "-s", address));
+  await finish(guest, "stop the node", admintools("stop_node", "-s", address));
   await eventually(
-    `the node on ${name} to end`,
+    `the node on ${name} to exit`,
     { seconds: stillSeconds, log: guest.log },
-    async () => !(await runsOn(guest)) || "it still runs",
+    async () => !(await runsOn(guest)) || "it is still running",
   );
 }
 
-/** Stops a node and starts it again: it then has its new parameters, or its new flavor. */
+/** Restarts a node to apply new parameters. For a `resize` step, resizes the server while the node is stopped. */
 export const restart: ActionHandler = async (cluster, member, step) => {
   await stopInTurn(cluster, member);
   if (step.do === "resize") await cluster.resize!(member);

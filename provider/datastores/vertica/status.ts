@@ -9,30 +9,31 @@ import {
 
 export interface Prepared extends PreparedMember {
   held?: true;
-  /** The release of the package that is installed, such as `24.4.0-0`. */
+  /** The installed package release, such as `24.4.0-0`. */
   release?: string;
-  /** Vertica's installer has set this host up, for that release. */
+  /** Whether Vertica's installer has set up this host for the installed release. */
   enrolled?: true;
-  /** As its admintools.conf has them: the hosts of the cluster, and those of them with a node of the database. */
+  /** The cluster's hosts, according to this member's admintools.conf. */
   hosts?: string[];
+  /** The hosts that have a database node, according to the same file. */
   listed?: string[];
-  /** A tool that an earlier run began still works there. */
+  /** Whether a tool started by an earlier run is still running on this member. */
   busy?: true;
 }
 
-/** What a node says of its database. Members stand by their names, strangers by their addresses. */
+/** A node's view of its database. Members are identified by name, and unmanaged nodes by address. */
 export interface View {
   /** The state of each node, such as `UP`, `DOWN` or `RECOVERING`. */
   nodes: Record<string, string>;
-  /** Nodes that a rebalance empties. */
+  /** The ephemeral nodes. A rebalance moves all rows off them. */
   ephemeral: string[];
-  /** How many nodes may fail by the database's design, and by the arguments. A preview may know neither. */
+  /** The current and the desired K-safety: the number of nodes that may fail. A preview may not know them. */
   kSafety?: { is: number; wanted: number };
-  /** The licence and all parameters are as wanted. */
+  /** Whether the licence and all parameters are up to date. */
   tuned: boolean;
-  /** The password, the rules for logins and the certificate are as wanted. */
+  /** Whether the password, the authentication records and the certificate are up to date. */
   secured: boolean;
-  /** Runs with all that is wanted: no parameter waits for a restart. */
+  /** Whether the node runs with the desired settings, so that no restart is pending. */
   current: boolean;
 }
 
@@ -43,19 +44,22 @@ export type Statuses = SightsOf<Status>;
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
-/** The members whose guests answer. */
+/** Returns the members whose hosts could be observed. */
 export const answering = (statuses: Statuses): SightsOf<Status & Prepared> =>
   statuses.filter((each): each is [string, Status & Prepared] => "installed" in each[1]);
 
-/** Has a catalog and rows of the database on its volume. */
+/** Returns whether a member's volume holds the database's catalog and rows. */
 export const holdsData = (status: Status): boolean =>
   "installed" in status && !status.left && (status.is !== "down" || status.data);
 
-/** Whether clients may ever have written: the database gets its password only once the volumes are marked. */
+/**
+ * Returns whether clients may have written to the database. The volumes' markers show this, because the password is set
+ * only after they are marked.
+ */
 export const isBegun = (statuses: Statuses): boolean =>
   answering(statuses).some(([, { hasHadData, left }]) => hasHadData && !left);
 
-/** Says in words what was seen, a clause for each member. */
+/** Summarises the members' statuses for a message. */
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {

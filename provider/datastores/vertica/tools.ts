@@ -8,12 +8,12 @@ import { asDba } from "./vsql";
 const job = "datastores-vertica.service";
 const log = "/run/datastores/vertica-tool.log";
 
-/** Seconds in which nothing moves of what may take hours, such as a rebalance. */
+/** The number of seconds without progress after which a long operation, such as a rebalance, times out. */
 export const stillSeconds = 1800;
 
 export const isBusy = async (guest: Guest): Promise<boolean> => (await stateOf(guest, job)) === "activating";
 
-/** A tool of Vertica's has failed. `output` is all that it printed. */
+/** The error for a failed Vertica tool. `output` holds the tool's complete output. */
 export class ToolFailed extends Error {
   constructor(
     what: string,
@@ -21,21 +21,22 @@ export class ToolFailed extends Error {
     readonly output: string,
   ) {
     const last = output.trim().split("\n").slice(-3).join(" | ");
-    super(`could not ${what}: ${last}. See ${log} on ${guest.name}, mend it, and run \`pulumi up\` again`);
+    super(`cannot ${what}: ${last}. See ${log} on ${guest.name}, fix the cause, and run \`pulumi up\` again`);
   }
 }
 
-/** Waits until no tool of ours works on a member, for as long as something moves. */
+/** Waits until no tool started by this package is running on a member. Times out only if progress stalls. */
 export const toRest = (guest: Guest, what: string, progress = (): Promise<Progress> => traffic(guest)): Promise<void> =>
   eventually(`${guest.name} to ${what}`, { seconds: stillSeconds, log: guest.log, progress }, async () =>
     (await isBusy(guest))
-      ? (await guest.probe(sh`tail -n 1 ${log} 2>/dev/null || true`)).trim() || "it has begun"
+      ? (await guest.probe(sh`tail -n 1 ${log} 2>/dev/null || true`)).trim() || "no output yet"
       : true,
   );
 
 /**
- * Has a member run a tool to its end, in a unit that a lost connection does not cut: none of them takes back what it has
- * half done. Nodes that it starts outlive the unit.
+ * Runs a Vertica tool on a member and waits for it to finish. The tool runs in a transient systemd unit, so that a lost
+ * connection cannot interrupt it: Vertica's tools do not roll back partial work. Nodes that the tool starts outlive the
+ * unit.
  */
 export async function finish(
   guest: Guest,
@@ -43,7 +44,7 @@ export async function finish(
   words: string[],
   progress?: () => Promise<Progress>,
 ): Promise<void> {
-  await toRest(guest, "end what an earlier run began");
+  await toRest(guest, "finish a command from an earlier run");
   const properties = ["KillMode=process", `StandardOutput=truncate:${log}`].map((each) => `--property=${each}`);
   await guest.run(sh`systemctl reset-failed ${job} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${job} --service-type=oneshot ${properties} ${words}`);
@@ -51,7 +52,7 @@ systemd-run --quiet --no-block --unit=${job} --service-type=oneshot ${properties
   if ((await stateOf(guest, job)) === "failed") throw new ToolFailed(what, guest, await guest.probe(sh`cat ${log}`));
 }
 
-/** The words that call a tool of `admintools`. */
+/** Returns the command line that runs an `admintools` tool as Vertica's administrator. */
 export const admintools = (tool: string, ...words: string[]): string[] => [
   ...asDba,
   "/opt/vertica/bin/admintools",
@@ -60,5 +61,5 @@ export const admintools = (tool: string, ...words: string[]): string[] => [
   ...words,
 ];
 
-/** Options for tools that start nodes: they ask nothing, and wait as long as a recovery takes. */
+/** The flags for tools that start nodes: never prompt, and wait for as long as recovery takes. */
 export const patiently = ["--noprompts", "--timeout", "never"];

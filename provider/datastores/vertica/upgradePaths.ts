@@ -1,9 +1,9 @@
-/** The major version of a release: `24.4` of `24.4.0-0`. */
+/** Returns the major version of a release, such as `24.4` for `24.4.0-0`. */
 export const seriesOf = (release: string): string => release.split(".").slice(0, 2).join(".");
 
 /**
- * The one major version that may open the data of another. Vertica is upgraded through each of them, and from 23.3 on
- * they are named by year and quarter.
+ * Returns the major version that follows the given one. Vertica upgrades cannot skip a major version. Since 23.3,
+ * versions are named by year and quarter.
  */
 export function nextAfter(series: string): string {
   const [year = 0, quarter = 0] = series.split(".").map(Number);

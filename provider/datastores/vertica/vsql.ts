@@ -2,19 +2,22 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { database, dba } from "./places";
 
-/** The words before a command that make it run as Vertica's administrator. */
+/** The prefix that runs a command as Vertica's administrator. */
 export const asDba = ["runuser", "-u", dba, "--"];
 
-/** Vertica's client, logged in to the node of this guest. Local logins need no password: `vsql` takes none by its input. */
+/**
+ * The command line of Vertica's client for the local node. Local logins are set up without a password, because `vsql`
+ * cannot read one from standard input.
+ */
 export const vsql = [...asDba, "/opt/vertica/bin/vsql", "-X", "-d", database, "-v", "ON_ERROR_STOP=on"];
 
 const terse = sh`cd /; ${vsql} -q -A -t -F ${"\t"}`;
 const scriptOf = (statements: string[]): string => statements.map((statement) => `${statement};\n`).join("");
 
-/** A text as SQL has it. */
+/** Quotes a string as an SQL literal. */
 export const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
-/** The rows of each query, by the key that it was given under. One login serves all. */
+/** Runs several queries in one session. Returns the rows of each query under that query's key. */
 export async function ask<Key extends string>(
   guest: Guest,
   queries: Record<Key, string>,
@@ -26,5 +29,5 @@ export async function ask<Key extends string>(
   return Object.fromEntries(keys.map((key) => [key, rowsOf(key)])) as Record<Key, string[][]>;
 }
 
-/** Has a node do statements, up to the first that fails. Returns what they print. */
+/** Runs SQL statements on a node, stopping at the first error. Returns their output. */
 export const execute = (guest: Guest, statements: string[]): Promise<string> => guest.run(terse, scriptOf(statements));
