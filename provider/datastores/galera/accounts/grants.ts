@@ -12,9 +12,9 @@ import { vendorOf } from "../vendors/vendor";
  * statements, which would leave the account without a working password or without privileges.
  */
 export function ownAccounts(passwords: Passwords): string[] {
-  const ways = passwords.map((password) => `mysql_native_password USING '${storedAs(password)}'`).join(" OR ");
+  const authMethods = passwords.map((password) => `mysql_native_password USING '${storedAs(password)}'`).join(" OR ");
   return [
-    `GRANT ALL PRIVILEGES ON *.* TO root@'%' IDENTIFIED VIA ${ways} REQUIRE SSL WITH GRANT OPTION`,
+    `GRANT ALL PRIVILEGES ON *.* TO root@'%' IDENTIFIED VIA ${authMethods} REQUIRE SSL WITH GRANT OPTION`,
     "GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, REPLICA MONITOR, CONNECTION ADMIN ON *.* TO mysql@localhost IDENTIFIED VIA unix_socket",
     // `GRANT` does not unlock an account. Only the stack changes the administrator's password, so it must not expire,
     // regardless of `default_password_lifetime`.
@@ -48,7 +48,7 @@ export const proxyForAll = "GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT O
 export const tellStatements = (guest: Guest): string =>
   `answer=$(${clientOn(guest)} --connect-timeout=5 2>&1) || { sed -n "s/ near '.*//; /^ERROR/p" <<<"$answer" >&2; exit 1; }; printf %s "$answer"`;
 
-const linesOf = (statements: string[]): string => statements.map((statement) => `  ${statement};\n`).join("");
+const formatStatements = (statements: string[]): string => statements.map((statement) => `  ${statement};\n`).join("");
 
 /**
  * Runs account statements in one call. Returns the error messages of the `optional` statements that failed.
@@ -57,19 +57,19 @@ const linesOf = (statements: string[]): string => statements.map((statement) => 
  * that receives the statements checks this, so the check is turned off there while they run.
  */
 export async function changeAccounts(guest: Guest, statements: string[], optional: string[] = []): Promise<string[]> {
-  const answer = await guest.run(
+  const output = await guest.run(
     tellStatements(guest),
     `DELIMITER //
 BEGIN NOT ATOMIC
   DECLARE was BOOLEAN DEFAULT @@GLOBAL.strict_password_validation;
   DECLARE EXIT HANDLER FOR SQLEXCEPTION BEGIN SET GLOBAL strict_password_validation = was; RESIGNAL; END;
   SET GLOBAL strict_password_validation = OFF;
-${linesOf(statements)}  BEGIN
+${formatStatements(statements)}  BEGIN
   DECLARE CONTINUE HANDLER FOR SQLEXCEPTION BEGIN GET DIAGNOSTICS CONDITION 1 @why = MESSAGE_TEXT; SELECT @why; END;
-${linesOf(optional)}  END;
+${formatStatements(optional)}  END;
   SET GLOBAL strict_password_validation = was;
 END//
 `,
   );
-  return [...new Set(answer.split("\n").filter(Boolean))];
+  return [...new Set(output.split("\n").filter(Boolean))];
 }

@@ -20,34 +20,34 @@ import {
  * restart was interrupted, it is started instead. Any remaining work is planned afterwards.
  */
 export function letIn(statuses: Statuses, locked: string[], unit: string): Step<"secure" | "restart">[] {
-  const [inside] = namesWhere(statuses, runs);
-  if (inside !== undefined)
-    return [secure(inside), ...locked.map((name) => restart(name, "if it still rejects logins"))];
+  const [runningMember] = namesWhere(statuses, runs);
+  if (runningMember !== undefined)
+    return [secureStep(runningMember), ...locked.map((name) => restartStep(name, "if it still rejects logins"))];
 
-  const others = namesWhere(statuses, (status) => mayRun(status) && !isLockedOut(status));
-  if (others.length === 0) return [restart(locked[0]!, "if it still rejects logins"), secure(locked[0]!)];
+  const notRunning = namesWhere(statuses, (status) => mayRun(status) && !isLockedOut(status));
+  if (notRunning.length === 0) return [restartStep(locked[0]!, "if it still rejects logins"), secureStep(locked[0]!)];
 
   const [startable] = historiesOf(statuses).size > 1 ? [] : namesWhere(statuses, isStartable);
   if (startable !== undefined)
-    return [restart(startable, "it is down, and the other members reject logins"), secure(startable)];
+    return [restartStep(startable, "it is down, and the other members reject logins"), secureStep(startable)];
   throw new Refused(
     "cannot restart a member that rejects logins unless all other members are running",
     describeMembers(statuses),
-    `run \`sudo systemctl restart ${unit}\` on ${others.join(", ")}, then \`pulumi refresh\` and \`pulumi up\``,
+    `run \`sudo systemctl restart ${unit}\` on ${notRunning.join(", ")}, then \`pulumi refresh\` and \`pulumi up\``,
   );
 }
 
-const secure = (name: string): Step<"secure"> => ({
+const secureStep = (name: string): Step<"secure"> => ({
   do: "secure",
   on: [name],
   note: "recreates the accounts that a restored dump replaced",
 });
 
-const restart = (name: string, words: string): Step<"restart"> => ({
+const restartStep = (name: string, note: string): Step<"restart"> => ({
   do: "restart",
   on: [name],
   argument: "locked",
-  note: words,
+  note,
 });
 
 const isStartable = (status: Status): boolean =>

@@ -31,13 +31,13 @@ export interface Accounts {
  * TABLES, BINLOG MONITOR and CONNECTION ADMIN. Without CONNECTION ADMIN, the account would have to run `init_connect`
  * like any client. If it lacked the privileges for that, every full state transfer would fail.
  */
-const toCopy = 2 ** 6 + 2 ** 8 + 2 ** 17 + 2 ** 20 + 2 ** 32;
+const donorPrivileges = 2 ** 6 + 2 ** 8 + 2 ** 17 + 2 ** 20 + 2 ** 32;
 
 /**
  * A query for all users that the server allows to log in, and all roles except `PUBLIC`, which cannot be created with a
  * statement.
  */
-const everybody =
+const allAccountsQuery =
   "SELECT DISTINCT GRANTEE AS who FROM information_schema.USER_PRIVILEGES UNION SELECT User FROM mysql.global_priv WHERE JSON_VALUE(Priv, '$.is_role') = 1 AND User <> 'PUBLIC'";
 
 /**
@@ -47,13 +47,13 @@ const everybody =
 export const apartFile = `${certificates}/accounts-apart`;
 
 /** The queries that inspect the accounts. Outside the cluster, a member can read its tables only with dirty reads. */
-const lookAtAccounts = `SET SESSION wsrep_dirty_reads = ON;
+const accountQueries = `SET SESSION wsrep_dirty_reads = ON;
 SELECT 'administrator', Priv FROM mysql.global_priv WHERE User = 'root' AND Host = '%';
-SELECT 'copies', 1 FROM mysql.global_priv WHERE User = 'mysql' AND Host = 'localhost' AND JSON_VALUE(Priv, '$.plugin') = 'unix_socket' AND IFNULL(JSON_VALUE(Priv, '$.account_locked'), 0) = 0 AND CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & ${toCopy} = ${toCopy};
-SELECT 'accounts', who FROM (${everybody}) AS everybody`;
+SELECT 'copies', 1 FROM mysql.global_priv WHERE User = 'mysql' AND Host = 'localhost' AND JSON_VALUE(Priv, '$.plugin') = 'unix_socket' AND IFNULL(JSON_VALUE(Priv, '$.account_locked'), 0) = 0 AND CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & ${donorPrivileges} = ${donorPrivileges};
+SELECT 'accounts', who FROM (${allAccountsQuery}) AS everybody`;
 
-const statements = sh`-e ${lookAtAccounts}`;
-const lookOn = (
+const statements = sh`-e ${accountQueries}`;
+const observeAccountsScript = (
   guest: Guest,
 ): string => `${clientOn(guest)} --connect-timeout=5 --raw ${statements} 2>&1 </dev/null || true
 echo ---
@@ -63,18 +63,18 @@ cat ${apartFile} 2>/dev/null || true`;
 
 /** Observes the accounts of a running member, and tests whether the administrator can log in. */
 export async function accountsOf(guest: Guest, passwords: Passwords): Promise<Accounts> {
-  const answer = await guest.probe(lookOn(guest), asAdministrator(guest, passwords[0]));
-  const [rows = "", loggedIn = "", apart = ""] = answer.split(/^---\n/m);
+  const output = await guest.probe(observeAccountsScript(guest), asAdministrator(guest, passwords[0]));
+  const [rows = "", loggedIn = "", ignored = ""] = output.split(/^---\n/m);
   const valuesOf = (key: string) =>
     [...rows.matchAll(new RegExp(`^${key}\t(.*)$`, "gm"))].map(([, value = ""]) => value);
   const [administrator = ""] = valuesOf("administrator");
-  const [mayCopy] = valuesOf("copies");
+  const [hasDonorPrivileges] = valuesOf("copies");
   const accounts = valuesOf("accounts");
-  const isAsWanted = isDeepStrictEqual(waysIn(administrator).sort(), passwords.map(storedAs).sort());
-  const onAllMembers = accounts.filter((who) => !apart.split("\n").includes(who)).sort();
+  const hasDesiredPasswords = isDeepStrictEqual(parseAuthMethods(administrator).sort(), passwords.map(storedAs).sort());
+  const onAllMembers = accounts.filter((account) => !ignored.split("\n").includes(account)).sort();
   const error = /^ERROR .*/m.exec(rows)?.[0] ?? "";
   return {
-    secured: loggedIn.trim() === "1" && mayCopy === "1" && isAsWanted,
+    secured: loggedIn.trim() === "1" && hasDonorPrivileges === "1" && hasDesiredPasswords,
     ...(saysLockedOut(error) && { keptOut: error }),
     ...(accounts.length > 0 && { accounts: sha256(onAllMembers.join("\n")).slice(0, 12) }),
   };
@@ -94,7 +94,7 @@ export const asAdministrator = (guest: Guest, password: string): string =>
   ].join("\n");
 
 /** One of a user's authentication methods, as the server stores it. */
-interface Way {
+interface AuthMethod {
   plugin?: string;
   authentication_string?: string;
 }
@@ -104,10 +104,10 @@ interface Way {
  * several methods, an empty entry in `auth_or` stands for the primary one. That entry remains after the other methods
  * are removed.
  */
-function waysIn(priv: string): string[] {
-  if (priv.trim() === "") return [];
-  const { auth_or: others = [], ...own }: Way & { auth_or?: Way[] } = JSON.parse(priv);
-  return [own, ...others].flatMap(({ plugin, authentication_string: hash }) => {
+function parseAuthMethods(privilegesJson: string): string[] {
+  if (privilegesJson.trim() === "") return [];
+  const { auth_or: others = [], ...primary }: AuthMethod & { auth_or?: AuthMethod[] } = JSON.parse(privilegesJson);
+  return [primary, ...others].flatMap(({ plugin, authentication_string: hash }) => {
     if (plugin === undefined) return [];
     return [plugin === "mysql_native_password" ? String(hash) : plugin];
   });
@@ -127,7 +127,8 @@ export function storedAs(password: string): string {
  * when a full dump is restored, which replaces all accounts. The check uses error numbers, because the messages can be
  * in any language (`lc_messages`).
  */
-export const saysLockedOut = (why: string): boolean => /ERROR (1044|1045|1130|1142|1227|1524|1698|4151)\b/.test(why);
+export const saysLockedOut = (errorText: string): boolean =>
+  /ERROR (1044|1045|1130|1142|1227|1524|1698|4151)\b/.test(errorText);
 
 /**
  * Checks whether root@localhost is locked out, by reading the table of accounts. Reading the cluster status would prove
@@ -142,8 +143,8 @@ export async function keepsRootOut(guest: Guest): Promise<boolean> {
  * Returns the names of the accounts on a member. With `waitForReplication`, it first waits until the member has applied
  * all earlier writes, which can take long if the member lags.
  */
-export async function accountsIn(guest: Guest, latest = false): Promise<string[]> {
-  const wait = latest ? "SET SESSION wsrep_sync_wait = 1; " : "";
-  const answer = await guest.probe(`${clientOn(guest)} --connect-timeout=5 --raw`, `${wait}${everybody}`);
-  return answer.split("\n").filter(Boolean);
+export async function accountsIn(guest: Guest, waitForReplication = false): Promise<string[]> {
+  const wait = waitForReplication ? "SET SESSION wsrep_sync_wait = 1; " : "";
+  const output = await guest.probe(`${clientOn(guest)} --connect-timeout=5 --raw`, `${wait}${allAccountsQuery}`);
+  return output.split("\n").filter(Boolean);
 }

@@ -12,7 +12,7 @@ import { ask } from "../sql";
  * Accounts from old installations that prevent the administrator from logging in locally, because MariaDB picks the
  * account with the most specific host.
  */
-const inTheWay = ["'root'@'127.0.0.1'", "'root'@'::1'"];
+const conflictingAccounts = ["'root'@'127.0.0.1'", "'root'@'::1'"];
 
 /** Seconds to wait for an account change to reach the other members. */
 const replicationSeconds = 60;
@@ -23,26 +23,26 @@ const replicationSeconds = 60;
  * Finally, copies the accounts that exist on only some members, as after a restored dump, to all members.
  */
 export async function secureAccounts(guest: Guest, others: Guest[], passwords: Passwords): Promise<void> {
-  const locked = await guestsWhere(others, keepsRootOut);
-  const open = [guest, ...others.filter((other) => !locked.includes(other))];
-  const accounts = (await Promise.all(open.map((each) => accountsIn(each)))).flat();
-  const toDrop = [...new Set(accounts)].filter((who) => inTheWay.includes(who));
-  const statements = [...ownAccounts(passwords), ...toDrop.map((who) => `DROP USER IF EXISTS ${who}`)];
+  const locked = await filterGuests(others, keepsRootOut);
+  const accessible = [guest, ...others.filter((other) => !locked.includes(other))];
+  const accounts = (await Promise.all(accessible.map((each) => accountsIn(each)))).flat();
+  const toDrop = [...new Set(accounts)].filter((account) => conflictingAccounts.includes(account));
+  const statements = [...ownAccounts(passwords), ...toDrop.map((account) => `DROP USER IF EXISTS ${account}`)];
   await changeAccounts(guest, locked.length > 0 ? [...rootOn(guest), ...statements] : statements);
-  const away = await guestsWhere(locked, async (other) => !(await comesToLetRootIn(other)));
-  const present = [guest, ...others.filter((other) => !away.includes(other))];
-  await Promise.all(present.map((each) => each.run(sh`rm -f ${apartFile} ${wayInFiles(each)}`)));
-  await spreadAccounts(present);
+  const stillLocked = await filterGuests(locked, async (other) => !(await waitForRootAccess(other)));
+  const unlocked = [guest, ...others.filter((other) => !stillLocked.includes(other))];
+  await Promise.all(unlocked.map((each) => each.run(sh`rm -f ${apartFile} ${wayInFiles(each)}`)));
+  await spreadAccounts(unlocked);
 }
 
 /** Returns the guests that pass an asynchronous check. The checks run in parallel. */
-async function guestsWhere(guests: Guest[], look: (guest: Guest) => Promise<boolean>): Promise<Guest[]> {
-  const answers = await Promise.all(guests.map(look));
-  return guests.filter((_, index) => answers[index]);
+async function filterGuests(guests: Guest[], check: (guest: Guest) => Promise<boolean>): Promise<Guest[]> {
+  const results = await Promise.all(guests.map(check));
+  return guests.filter((_, index) => results[index]);
 }
 
 /** Waits until a member has applied the statements that restore root's access. Logs and returns false on timeout. */
-async function comesToLetRootIn(guest: Guest): Promise<boolean> {
+async function waitForRootAccess(guest: Guest): Promise<boolean> {
   try {
     await eventually(
       `${guest.name} to accept logins from root`,

@@ -25,12 +25,12 @@ export async function letsRootIn(guest: Guest, passwords: Passwords): Promise<bo
 }
 
 /** The SQL file that the server runs at startup, before it joins the cluster. */
-const statementsFile = `${certificates}/accounts.sql`;
+const initFile = `${certificates}/accounts.sql`;
 /** Returns the path of the options file that sets `init_file` to that SQL file. */
-const optionFileOn = (guest: Guest): string => vendorOf(guest).optionsFile.replace(".cnf", "-accounts.cnf");
+const initOptionsFile = (guest: Guest): string => vendorOf(guest).optionsFile.replace(".cnf", "-accounts.cnf");
 
 /** Returns the paths of the files that restore root's access at startup. */
-export const wayInFiles = (guest: Guest): string[] => [optionFileOn(guest), statementsFile];
+export const wayInFiles = (guest: Guest): string[] => [initOptionsFile(guest), initFile];
 
 /**
  * Restores root's access by restarting the server with `init_file`. This is MariaDB's documented way to reset a lost
@@ -40,10 +40,10 @@ export const wayInFiles = (guest: Guest): string[] => [optionFileOn(guest), stat
  * An interrupted run leaves the files behind. They change nothing at later starts, and the next account change removes
  * them.
  */
-export async function withWayIn(guest: Guest, startAnew: () => Promise<void>): Promise<void> {
-  await guest.write(statementsFile, `${[...rootOn(guest), proxyForAll].join(";\n")};\n`);
-  await guest.write(optionFileOn(guest), `[mysqld]\ninit_file = ${statementsFile}\n`);
-  await ((await isStopped(guest)) ? startStopped(guest) : startAnew());
+export async function withWayIn(guest: Guest, restart: () => Promise<void>): Promise<void> {
+  await guest.write(initFile, `${[...rootOn(guest), proxyForAll].join(";\n")};\n`);
+  await guest.write(initOptionsFile(guest), `[mysqld]\ninit_file = ${initFile}\n`);
+  await ((await isStopped(guest)) ? startStoppedServer(guest) : restart());
   await guest.run(sh`rm -f ${wayInFiles(guest)}`);
 }
 
@@ -52,7 +52,7 @@ const isStopped = async (guest: Guest): Promise<boolean> =>
   /ERROR 2002/.test((await ask(guest)).why) && (await unitState(guest)) !== "active";
 
 /** Starts a stopped server, and waits until it has joined the cluster or rejects root's login. */
-async function startStopped(guest: Guest): Promise<void> {
+async function startStoppedServer(guest: Guest): Promise<void> {
   await guest.run(startAsAtBoot(guest));
   const waitOptions = { ...whileItMoves(guest), seconds: startSeconds };
   await eventually(`${vendorOf(guest).title} on ${guest.name} to find the cluster`, waitOptions, async () => {

@@ -10,33 +10,33 @@ import { clientOn, quote } from "../sql";
  */
 export async function spreadAccounts(guests: Guest[]): Promise<void> {
   const lists = await Promise.all(guests.map((guest) => accountsIn(guest)));
-  const onSome = onSomeOnly(lists);
-  if (onSome.length === 0) return;
+  const partialAccounts = missingFromSome(lists);
+  if (partialAccounts.length === 0) return;
   for (const [index, guest] of guests.entries()) {
-    const isFirstOf = (who: string) => lists.findIndex((list) => list.includes(who)) === index;
-    await spreadFrom(guest, onSome.filter(isFirstOf));
+    const isFirstHolder = (account: string) => lists.findIndex((list) => list.includes(account)) === index;
+    await replicateAccountsFrom(guest, partialAccounts.filter(isFirstHolder));
   }
-  const apart = onSomeOnly(await Promise.all(guests.map((guest) => accountsIn(guest, true))));
-  if (apart.length === 0) return;
+  const unreplicated = missingFromSome(await Promise.all(guests.map((guest) => accountsIn(guest, true))));
+  if (unreplicated.length === 0) return;
   guests[0]!.log(
-    `cannot create these accounts on all members: ${apart.join(", ")}. If they use an authentication plugin, load it on all members with \`plugin_load_add\` in \`configuration\`. Then run CREATE OR REPLACE USER for them on one member`,
+    `cannot create these accounts on all members: ${unreplicated.join(", ")}. If they use an authentication plugin, load it on all members with \`plugin_load_add\` in \`configuration\`. Then run CREATE OR REPLACE USER for them on one member`,
   );
-  await Promise.all(guests.map((guest) => guest.write(apartFile, `${apart.join("\n")}\n`)));
+  await Promise.all(guests.map((guest) => guest.write(apartFile, `${unreplicated.join("\n")}\n`)));
 }
 
 /** Copies accounts from one member to all others. Skips accounts that have been dropped in the meantime. */
-async function spreadFrom(guest: Guest, onSome: string[]): Promise<void> {
-  const present = onSome.length === 0 ? [] : await accountsIn(guest, true);
-  const accounts = onSome.filter((who) => present.includes(who));
+async function replicateAccountsFrom(guest: Guest, partialAccounts: string[]): Promise<void> {
+  const existing = partialAccounts.length === 0 ? [] : await accountsIn(guest, true);
+  const accounts = partialAccounts.filter((account) => existing.includes(account));
   if (accounts.length === 0) return;
   guest.log(`copying accounts from this member to the members that lack them: ${accounts.join(", ")}`);
-  for (const why of await changeAccounts(guest, [], await statementsOf(guest, accounts)))
-    guest.log(`cannot copy some privileges of these accounts: ${why}. Grant them again`);
+  for (const error of await changeAccounts(guest, [], await dumpAccounts(guest, accounts)))
+    guest.log(`cannot copy some privileges of these accounts: ${error}. Grant them again`);
 }
 
 /** Returns the accounts that are in at least one list, but not in all of them. */
-const onSomeOnly = (lists: string[][]): string[] =>
-  [...new Set(lists.flat())].filter((who) => lists.some((list) => !list.includes(who)));
+const missingFromSome = (lists: string[][]): string[] =>
+  [...new Set(lists.flat())].filter((account) => lists.some((list) => !list.includes(account)));
 
 /** A user or a role, with its name quoted for SQL. */
 interface Account {
@@ -48,7 +48,7 @@ interface Account {
  * Parses one line of the server's account list, which shows users as `'name'@'host'` without escaping. Returns an empty
  * array if the line is only a fragment of a name that contains a line break.
  */
-function accountIn(line: string): Account[] {
+function parseAccount(line: string): Account[] {
   const [, user, host] = /^'(.*)'@'([^']*)'$/.exec(line) ?? [];
   if (user !== undefined && host !== undefined) return [{ isUser: true, name: `${quote(user)}@${quote(host)}` }];
   if (line.includes("'")) return [];
@@ -57,23 +57,23 @@ function accountIn(line: string): Account[] {
 }
 
 /** Returns the statements that recreate accounts and their privileges, as the server prints them. */
-async function statementsOf(guest: Guest, lines: string[]): Promise<string[]> {
-  const accounts = lines.flatMap(accountIn);
+async function dumpAccounts(guest: Guest, lines: string[]): Promise<string[]> {
+  const accounts = lines.flatMap(parseAccount);
   const users = accounts.filter(({ isUser }) => isUser);
   const roles = accounts.filter(({ isUser }) => !isUser);
-  const questions = [
+  const queries = [
     ...users.map(({ name }) => `SHOW CREATE USER ${name}`),
     ...accounts.map(({ name }) => `SHOW GRANTS FOR ${name}`),
   ];
-  const answer = await guest.probe(
+  const output = await guest.probe(
     `${clientOn(guest)} --connect-timeout=5 --raw --force 2>/dev/null || true`,
-    questions.join(";\n"),
+    queries.join(";\n"),
   );
-  const statements = answer.split("\n").filter(Boolean);
-  const makesUser = (statement: string) => statement.startsWith("CREATE USER");
+  const statements = output.split("\n").filter(Boolean);
+  const createsUser = (statement: string) => statement.startsWith("CREATE USER");
   return [
     ...roles.map(({ name }) => `CREATE ROLE IF NOT EXISTS ${name}`),
-    ...statements.filter(makesUser).map((line) => line.replace("CREATE USER", "CREATE USER IF NOT EXISTS")),
-    ...statements.filter((line) => !makesUser(line)),
+    ...statements.filter(createsUser).map((line) => line.replace("CREATE USER", "CREATE USER IF NOT EXISTS")),
+    ...statements.filter((line) => !createsUser(line)),
   ];
 }

@@ -10,10 +10,10 @@ import { vendorOf } from "../vendors/vendor";
 /**
  * Returns a timestamped directory name for data that is taken out of use. It stays on the volume and is never deleted.
  */
-const asideOf = (why: "left" | "given-up" | "differs" | "cut"): string =>
-  `${data}.${why}-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
+const asideDirectoryFor = (cause: "left" | "given-up" | "differs" | "cut"): string =>
+  `${data}.${cause}-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
 
-const words = {
+const causeDescriptions = {
   left: "had when it left the cluster",
   "given-up": "had when a recovery chose another member's data",
   differs: "had when it was evicted as inconsistent",
@@ -24,12 +24,17 @@ const words = {
  * operator chose another member's data in a recovery, or when the cluster evicted the member as inconsistent. No data
  * is lost if this is interrupted.
  */
-export async function setAside(guest: Guest, { spec }: Galera, member: Member, why: keyof typeof words): Promise<void> {
-  const aside = asideOf(why);
+export async function setAside(
+  guest: Guest,
+  { spec }: Galera,
+  member: Member,
+  cause: keyof typeof causeDescriptions,
+): Promise<void> {
+  const directory = asideDirectoryFor(cause);
   await mark(guest, spec.owner, member, { hasHadData: false, left: true });
-  const moved = await guest.run(sh`[ ! -e ${data} ] || { mv -T ${data} ${aside}; echo moved; }`);
+  const moved = await guest.run(sh`[ ! -e ${data} ] || { mv -T ${data} ${directory}; echo moved; }`);
   await mark(guest, spec.owner, member, { hasHadData: false, left: false });
-  if (moved !== "") guest.log(`the data that ${member.name} ${words[why]} is kept in ${aside}`);
+  if (moved !== "") guest.log(`the data that ${member.name} ${causeDescriptions[cause]} is kept in ${directory}`);
 }
 
 /**
@@ -48,10 +53,10 @@ export async function isUnreadable(guest: Guest): Promise<boolean> {
  * received its data.
  */
 export async function setUnreadableAside(guest: Guest, { spec }: Galera, member: Member): Promise<void> {
-  const aside = asideOf("cut");
+  const directory = asideDirectoryFor("cut");
   await mark(guest, spec.owner, member, { hasHadData: false, left: false });
-  await guest.run(sh`mv -T ${data} ${aside}`);
+  await guest.run(sh`mv -T ${data} ${directory}`);
   guest.log(
-    `a power loss interrupted a state transfer to ${member.name}, and ${vendorOf(guest).title} cannot open the incomplete data. It is kept in ${aside}, which you can delete to free space`,
+    `a power loss interrupted a state transfer to ${member.name}, and ${vendorOf(guest).title} cannot open the incomplete data. It is kept in ${directory}, which you can delete to free space`,
   );
 }

@@ -6,33 +6,33 @@ import { dataPath as data } from "../settings/configuration";
 import { vendorOf } from "../vendors/vendor";
 
 /** The largest data size, in MiB, that can be copied quickly between members over the provider's SSH connections. */
-const mostMiB = 128;
+const maxCopyMiB = 128;
 
 /** A shell command that prints `yes` if the member has no data and never had any. */
-const tellEmpty = `if [ -z "$(ls -A ${data} 2>/dev/null)" ] && ! ${hasMarkedData}; then echo yes; fi`;
+const printIfEmptyScript = `if [ -z "$(ls -A ${data} 2>/dev/null)" ] && ! ${hasMarkedData}; then echo yes; fi`;
 
 /**
  * A shell command that appends the file with the tables' version to the backup. Without that file, Debian would upgrade
  * the tables at startup.
  */
-const streamVersion = `find ${data} -maxdepth 1 -name '*_upgrade_info' -printf '%f ' | xargs -r mbstream -c -C ${data}`;
+const streamVersionFile = `find ${data} -maxdepth 1 -name '*_upgrade_info' -printf '%f ' | xargs -r mbstream -c -C ${data}`;
 
 /**
  * A shell script that prints a backup of a running server. It prints nothing if the data is large, or if the cluster
  * has already been verified. It also prints nothing if the binary log is on, because the backup lacks its GTID state.
  */
-const copyOut = `! ${hasMarkedData} || exit 0
+const backupScript = `! ${hasMarkedData} || exit 0
 size=$(du -sm --apparent-size --exclude='ib_logfile*' --exclude='ibtmp*' --exclude='galera.cache' --exclude='gcache.page.*' ${data} | cut -f 1)
-[ "$size" -le ${mostMiB} ] || exit 0
+[ "$size" -le ${maxCopyMiB} ] || exit 0
 [ "$(mariadb --batch --skip-column-names -e 'SELECT @@log_bin + @@wsrep_gtid_mode')" = 0 ] || exit 0
 folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
-{ mariadb-backup --backup --galera-info --stream=xbstream --user=root --target-dir="$folder" && ${streamVersion}; } 2>"$folder/log" | gzip -1 | base64 -w 0 || { tail -n 3 "$folder/log" >&2; exit 1; }`;
+{ mariadb-backup --backup --galera-info --stream=xbstream --user=root --target-dir="$folder" && ${streamVersionFile}; } 2>"$folder/log" | gzip -1 | base64 -w 0 || { tail -n 3 "$folder/log" >&2; exit 1; }`;
 
 /**
  * A shell script that restores such a backup, along with its Galera position. It prepares the data in a temporary
  * directory and renames that atomically, so the data is either complete or absent, and never replaces existing data.
  */
-const copyIn = `new=${data}.new; trap 'rm -rf "$new"' EXIT; rm -rf "$new"; mkdir -m 700 "$new"
+const restoreScript = `new=${data}.new; trap 'rm -rf "$new"' EXIT; rm -rf "$new"; mkdir -m 700 "$new"
 base64 -d | gunzip | mbstream -x -C "$new"
 mariadb-backup --prepare --target-dir="$new" >"$new/log" 2>&1 || { tail -n 3 "$new/log" >&2; exit 1; }
 set -- "$new"/*_galera_info; position=$(cut -d ' ' -f 1 "$1")
@@ -50,10 +50,10 @@ ${settle}`;
  */
 export async function copyNewData(from: Guest, to: Guest): Promise<void> {
   if (vendorOf(to).upgradesItself) return;
-  if ((await to.probe(tellEmpty)).trim() !== "yes") return;
+  if ((await to.probe(printIfEmptyScript)).trim() !== "yes") return;
   try {
-    const copy = await from.run(copyOut);
-    if (copy !== "") await to.run(copyIn, copy);
+    const backup = await from.run(backupScript);
+    if (backup !== "") await to.run(restoreScript, backup);
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error;
     to.log(`cannot copy the data from ${from.name}, so MariaDB will use its own state transfer: ${reason(error)}`);

@@ -11,20 +11,20 @@ import { wsrep } from "../sql";
 export async function donorsFor(
   cluster: Galera,
   joining: Member,
-  givers: string[],
+  eligible: string[],
   running: string[],
 ): Promise<string> {
-  const candidates = givers.filter((name) => !isBeginningOf(name, [...running, joining.name]));
-  const mayBeAny = givers.length === running.length;
-  if (candidates.length === 0 && !mayBeAny)
+  const candidates = eligible.filter((name) => !isPrefixOfAnother(name, [...running, joining.name]));
+  const allowsAnyDonor = eligible.length === running.length;
+  if (candidates.length === 0 && !allowsAnyDonor)
     throw new Refused(
       "cannot use a donor whose name is a prefix of another member's name",
-      `only ${givers.join(", ")} can be the donor for ${joining.name}, and Galera matches donor names by prefix`,
+      `only ${eligible.join(", ")} can be the donor for ${joining.name}, and Galera matches donor names by prefix`,
       "revert `version` and `image`, and run `pulumi up` to rejoin the member with its previous version",
     );
   const byWrites = await sortedByWrites(cluster, candidates);
   const donors = byWrites.slice(0, Math.max(1, byWrites.length - 1));
-  return `${donors.join(",")}${mayBeAny ? "," : ""}`;
+  return `${donors.join(",")}${allowsAnyDonor ? "," : ""}`;
 }
 
 /**
@@ -32,7 +32,7 @@ export async function donorsFor(
  * matches `orders-10` (`group_find_node_by_name` in gcs_group.cpp). If the other member is the joiner itself, the state
  * transfer fails.
  */
-const isBeginningOf = (name: string, names: string[]): boolean =>
+const isPrefixOfAnother = (name: string, names: string[]): boolean =>
   names.some((other) => other !== name && other.startsWith(name));
 
 /** Sorts members by client writes, fewest first: by the bytes written between two samples, then by the total. */

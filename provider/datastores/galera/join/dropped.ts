@@ -4,7 +4,7 @@ import { optionOf, plainName } from "../settings/spelling";
  * The removed options that keep each major version from starting, found by comparing `--help --verbose` between
  * versions. Removed options that MariaDB merely ignores, such as `innodb_defragment`, are not listed.
  */
-const dropped: Record<string, string[]> = {
+const removedOptions: Record<string, string[]> = {
   "11.4": ["innodb_change_buffer_max_size", "old_alter_table"],
   "11.8": ["debug_no_thread_alarm", "innodb_change_buffer_max_size", "max_tmp_tables", "old_alter_table"],
 };
@@ -14,4 +14,4 @@ const dropped: Record<string, string[]> = {
  * prefix never do, because the server ignores them if they are unknown.
  */
 export const isDropped = (option: string, version: string | undefined): boolean =>
-  !plainName(option).startsWith("loose_") && (dropped[version ?? ""] ?? []).includes(optionOf(option));
+  !plainName(option).startsWith("loose_") && (removedOptions[version ?? ""] ?? []).includes(optionOf(option));

@@ -3,20 +3,20 @@ import { sh } from "../../../guest/shell";
 import { dataPath, differs } from "../settings/configuration";
 import { vendorOf } from "../vendors/vendor";
 
-const file = `${dataPath}/${differs}`;
-const noteProgram = "/usr/local/lib/datastores/note-exclusion";
+const markerFile = `${dataPath}/${differs}`;
+const scriptPath = "/usr/local/lib/datastores/note-exclusion";
 
 /** Shell commands that record that the cluster evicted this member because its data is inconsistent. */
-export const noteExclusion = sh`touch ${file}; sync -f ${dataPath}`;
+export const noteExclusion = sh`touch ${markerFile}; sync -f ${dataPath}`;
 /** A shell command that prints `differs` if an eviction is recorded. */
-export const tellExclusion = sh`[ ! -e ${file} ] || echo differs`;
+export const tellExclusion = sh`[ ! -e ${markerFile} ] || echo differs`;
 
 /**
  * Returns the script that records an eviction. The member's unit runs it before stopping the server, because only a
  * running server reports that it was evicted. The script has a timeout, because a hung server never responds.
  */
 export const exclusionNote = (guest: Guest): { path: string; text: string } => ({
-  path: noteProgram,
+  path: scriptPath,
   text: `#!/bin/sh
 timeout 10 ${vendorOf(guest).client} --connect-timeout=2 --batch --execute="SHOW GLOBAL STATUS LIKE 'wsrep_local_state_comment'" | grep -q Inconsistent || exit 0
 ${noteExclusion}
@@ -29,6 +29,6 @@ ${noteExclusion}
  * starts the member.
  */
 export const exclusionGuard = [
-  `ExecCondition=+/bin/sh -c '[ ! -e ${file} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,
-  `ExecStop=-+${noteProgram}`,
+  `ExecCondition=+/bin/sh -c '[ ! -e ${markerFile} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,
+  `ExecStop=-+${scriptPath}`,
 ];

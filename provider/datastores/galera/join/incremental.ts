@@ -12,15 +12,15 @@ import { vendorOf } from "../vendors/vendor";
 /**
  * The expected downtime, in seconds, of a member whose server is rebuilt: the time to rebuild it and install packages.
  */
-const awaySeconds = 900;
+const rebuildSeconds = 900;
 /**
  * The first version whose upgrade copies every system-versioned table before the member joins, and the number of bytes
  * that a busy machine copies per second.
  */
-const [copiesSince, copiedBytes] = ["11.5", 10 * 2 ** 20];
+const [firstVersionThatCopiesTables, copyBytesPerSecond] = ["11.5", 10 * 2 ** 20];
 
 /** Returns the size in bytes of a member's write-set cache (Galera parameters: gcache.size). */
-async function roomOf(guest: Guest): Promise<number> {
+async function cacheSizeBytes(guest: Guest): Promise<number> {
   const options = await query(guest, "SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_options'");
   const [, size = "0", unit = ""] = /gcache\.size = (\d+)([KMGT]?)/.exec(options) ?? [];
   return Number(size) * 1024 ** ["", ..."KMGT"].indexOf(unit);
@@ -30,17 +30,17 @@ async function roomOf(guest: Guest): Promise<number> {
  * The oldest part of the cache, as a fraction and as a maximum number of writes. Galera does not use it for incremental
  * transfers, because it may be purged before it is sent (`group_find_ist_donor` in gcs_group.cpp).
  */
-const [reservedShare, mostReserved] = [1 / 128, 2 ** 20];
+const [reservedFraction, maxReservedWrites] = [1 / 128, 2 ** 20];
 
 /** Returns the oldest position that still allows an incremental transfer, given the running members' wsrep status. */
-function oldestIn(views: (Wsrep | undefined)[]): number {
+function oldestUsablePosition(views: (Wsrep | undefined)[]): number {
   const lowest = Math.min(...views.map((view) => Number(view?.local_cached_downto ?? Infinity)));
   const last = Math.max(...views.map((view) => Number(view?.last_committed ?? 0)));
-  return lowest + Math.min(Math.max(0, Math.floor((last - lowest) * reservedShare)), mostReserved);
+  return lowest + Math.min(Math.max(0, Math.floor((last - lowest) * reservedFraction)), maxReservedWrites);
 }
 
 /** The capacity of the other members' caches to hold the writes that a stopped member misses. */
-interface Backlog {
+interface CacheCapacity {
   /** The number of recent writes that are cached now. */
   writes: number;
   /**
@@ -52,25 +52,25 @@ interface Backlog {
 }
 
 /** Measures how many missed writes the other members can cache for a member. Returns undefined if none responds. */
-async function backlogFor(cluster: Galera, name: string): Promise<Backlog | undefined> {
+async function measureCacheCapacity(cluster: Galera, name: string): Promise<CacheCapacity | undefined> {
   const guests = await Promise.all(otherGuests(cluster, name));
-  const began = Date.now();
+  const startTime = Date.now();
   const views = await Promise.all(guests.map(wsrep));
-  const answering = guests.filter((_, index) => views[index] !== undefined);
+  const responding = guests.filter((_, index) => views[index] !== undefined);
   const before = views.filter((view) => view !== undefined);
-  if (answering.length === 0) return undefined;
-  const room = Math.max(...(await Promise.all(answering.map(roomOf))));
-  const now = await Promise.all(answering.map(wsrep));
+  if (responding.length === 0) return undefined;
+  const cacheSize = Math.max(...(await Promise.all(responding.map(cacheSizeBytes))));
+  const now = await Promise.all(responding.map(wsrep));
   const last = Math.max(...now.map((view) => Number(view?.last_committed ?? 0)));
-  const writes = last - oldestIn(now);
-  const bytes = Math.max(...now.map((view, index) => bytesSeen(view) - bytesSeen(before[index])));
-  const pace = (bytes / Math.max(Date.now() - began, 1)) * 1000;
+  const writes = last - oldestUsablePosition(now);
+  const bytes = Math.max(...now.map((view, index) => totalWriteBytes(view) - totalWriteBytes(before[index])));
+  const pace = (bytes / Math.max(Date.now() - startTime, 1)) * 1000;
   if (writes <= 0) return { writes, pace, seconds: 0 };
-  return { writes, pace, seconds: pace > 0 ? (room * (1 - reservedShare)) / pace : Infinity };
+  return { writes, pace, seconds: pace > 0 ? (cacheSize * (1 - reservedFraction)) / pace : Infinity };
 }
 
 /** Returns the total bytes of writes that a member has processed, from its own clients and from other members. */
-const bytesSeen = (view: Wsrep | undefined): number =>
+const totalWriteBytes = (view: Wsrep | undefined): number =>
   Number(view?.replicated_bytes ?? 0) + Number(view?.received_bytes ?? 0);
 
 /**
@@ -80,40 +80,41 @@ const bytesSeen = (view: Wsrep | undefined): number =>
 export async function tellWhatItMayMiss(cluster: Galera, { name }: Member): Promise<void> {
   const { log } = await cluster.guest(name);
   try {
-    const backlog = await backlogFor(cluster, name);
-    if (backlog) log(wordsOf(backlog));
+    const capacity = await measureCacheCapacity(cluster, name);
+    if (capacity) log(describeCapacity(capacity));
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error;
     log(`cannot check whether the other members cache the writes that this member will miss: ${reason(error)}`);
   }
 }
 
-function wordsOf({ writes, seconds }: Backlog): string {
+function describeCapacity({ writes, seconds }: CacheCapacity): string {
   if (writes <= 0) return "the other members have no cached writes, so this member will need a full state transfer";
-  const room = seconds < Infinity ? `, and can hold ${Math.round(seconds)} s of writes at the current rate` : "";
-  return `the other members cache the last ${writes} writes${room}. Within that limit, this member needs no full state transfer`;
+  const duration = seconds < Infinity ? `, and can hold ${Math.round(seconds)} s of writes at the current rate` : "";
+  return `the other members cache the last ${writes} writes${duration}. Within that limit, this member needs no full state transfer`;
 }
 
-const versionOf = async (guest: Guest): Promise<string | undefined> =>
+const installedMajorVersion = async (guest: Guest): Promise<string | undefined> =>
   majorOf(await versionOn(guest, vendorOf(guest).server));
 
 /** Checks whether a member has a major version installed that differs from the desired one. */
-export async function changesVersion({ guest: reach, spec }: Galera, { name }: Member): Promise<boolean> {
+export async function changesVersion({ guest: connect, spec }: Galera, { name }: Member): Promise<boolean> {
   const { version } = spec.options;
-  const installed = version === undefined ? undefined : await versionOf(await reach(name));
+  const installed = version === undefined ? undefined : await installedMajorVersion(await connect(name));
   return installed !== undefined && installed !== version;
 }
 
 /** Estimates the seconds that a member needs to copy its system-versioned tables during a major upgrade. */
-async function copySeconds(guest: Guest, to: string): Promise<number> {
-  const from = await versionOf(guest);
-  if (from === undefined || !isOlder(from, copiesSince) || isOlder(to, copiesSince)) return 0;
+async function estimateTableCopySeconds(guest: Guest, to: string): Promise<number> {
+  const from = await installedMajorVersion(guest);
+  if (from === undefined || !isOlder(from, firstVersionThatCopiesTables) || isOlder(to, firstVersionThatCopiesTables))
+    return 0;
   // This query opens every table, which can exceed the timeout of a probe.
   const bytes = await execute(
     guest,
     "SELECT COALESCE(SUM(DATA_LENGTH + INDEX_LENGTH), 0) FROM information_schema.TABLES WHERE TABLE_TYPE = 'SYSTEM VERSIONED'",
   );
-  return Math.ceil(Number(bytes) / copiedBytes);
+  return Math.ceil(Number(bytes) / copyBytesPerSecond);
 }
 
 /**
@@ -121,32 +122,32 @@ async function copySeconds(guest: Guest, to: string): Promise<number> {
  * miss. It would then need a full state transfer from another major version, which the vendor does not support.
  */
 export async function refuseToMissMore(cluster: Galera, { name }: Member): Promise<void> {
-  const copying = await copySeconds(await cluster.guest(name), cluster.spec.options.version!);
-  const away = awaySeconds + copying;
-  const backlog = await backlogFor(cluster, name);
-  if (!backlog || backlog.seconds >= away) return;
+  const copySeconds = await estimateTableCopySeconds(await cluster.guest(name), cluster.spec.options.version!);
+  const downtimeSeconds = rebuildSeconds + copySeconds;
+  const capacity = await measureCacheCapacity(cluster, name);
+  if (!capacity || capacity.seconds >= downtimeSeconds) return;
   const rule = "cannot upgrade a member to a new major version unless the others can cache the writes it will miss";
-  if (backlog.writes <= 0)
+  if (capacity.writes <= 0)
     throw new Refused(
       rule,
       "the other members have no cached writes",
       "write to the database, then run `pulumi up` again. To cancel the upgrade, revert `version` and `image`",
     );
-  const forTables = copying > 0 ? `, including ${copying} s to copy its system-versioned tables` : "";
-  const enough = Math.ceil((backlog.pace * away) / 2 ** 20);
+  const copyNote = copySeconds > 0 ? `, including ${copySeconds} s to copy its system-versioned tables` : "";
+  const requiredMiB = Math.ceil((capacity.pace * downtimeSeconds) / 2 ** 20);
   throw new Refused(
     rule,
-    `their caches hold ${Math.round(backlog.seconds)} s of writes at the current rate, but the member may be down for ${away} s${forTables}`,
-    `retry at a time with fewer writes. Or revert \`version\` and \`image\`, set \`gcacheSize\` to at least ${enough}M, and run \`pulumi up\`, which restarts the members one at a time. Then retry the upgrade`,
+    `their caches hold ${Math.round(capacity.seconds)} s of writes at the current rate, but the member may be down for ${downtimeSeconds} s${copyNote}`,
+    `retry at a time with fewer writes. Or revert \`version\` and \`image\`, set \`gcacheSize\` to at least ${requiredMiB}M, and run \`pulumi up\`, which restarts the members one at a time. Then retry the upgrade`,
   );
 }
 
 /** Returns the oldest position from which these members can still serve an incremental transfer. */
-const oldest = async (cluster: Galera, among: string[]): Promise<number> =>
-  oldestIn(await Promise.all(among.map(async (name) => wsrep(await cluster.guest(name)))));
+const fetchOldestUsablePosition = async (cluster: Galera, members: string[]): Promise<number> =>
+  oldestUsablePosition(await Promise.all(members.map(async (name) => wsrep(await cluster.guest(name)))));
 
 /** Checks whether a stopped member can catch up incrementally from caches that start at the given position. */
-const missesOnly = (status: Status, from: number): boolean =>
+const canCatchUpIncrementally = (status: Status, from: number): boolean =>
   status.is === "down" &&
   status.data.is === "whole" &&
   isKnown(status.data.uuid) &&
@@ -164,17 +165,21 @@ export async function giversOf(
   status: Status,
   running: string[],
 ): Promise<string[]> {
-  const own = await versionOf(await cluster.guest(name));
-  const versions = await Promise.all(running.map(async (other) => versionOf(await cluster.guest(other))));
-  const alike = running.filter((_, index) => versions[index] === own);
-  if (alike.length === running.length || missesOnly(status, await oldest(cluster, running))) return running;
-  if (alike.length === 0)
+  const joinerVersion = await installedMajorVersion(await cluster.guest(name));
+  const versions = await Promise.all(running.map(async (other) => installedMajorVersion(await cluster.guest(other))));
+  const sameVersion = running.filter((_, index) => versions[index] === joinerVersion);
+  if (
+    sameVersion.length === running.length ||
+    canCatchUpIncrementally(status, await fetchOldestUsablePosition(cluster, running))
+  )
+    return running;
+  if (sameVersion.length === 0)
     throw new Refused(
       "cannot do a full state transfer between different major versions",
-      `${name} has version ${own}, the other members have ${[...new Set(versions)].join(", ")}, and their caches lack the writes that it missed`,
-      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run reports that ${own} has already opened the data, ${madeAnew}`,
+      `${name} has version ${joinerVersion}, the other members have ${[...new Set(versions)].join(", ")}, and their caches lack the writes that it missed`,
+      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run reports that ${joinerVersion} has already opened the data, ${madeAnew}`,
     );
-  return alike;
+  return sameVersion;
 }
 
 /**
@@ -187,11 +192,11 @@ export async function refuseToHaveMissed(
   status: Status,
   running: string[],
 ): Promise<void> {
-  const versions = await Promise.all(running.map(async (other) => versionOf(await cluster.guest(other))));
+  const versions = await Promise.all(running.map(async (other) => installedMajorVersion(await cluster.guest(other))));
   if (
     running.length === 0 ||
     versions.some((version) => version === cluster.spec.options.version) ||
-    missesOnly(status, await oldest(cluster, running))
+    canCatchUpIncrementally(status, await fetchOldestUsablePosition(cluster, running))
   )
     return;
   throw new Refused(

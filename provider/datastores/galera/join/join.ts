@@ -33,26 +33,26 @@ import { vendorOf } from "../vendors/vendor";
 export const join: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await refuseOtherThanOthers(cluster, member, ownPackages(guest).server);
-  const others = await runningOthers(cluster, member);
+  const others = await requireRunningPeers(cluster, member);
   await openGroup(cluster, others);
   const isDown = hasEnded(await unitState(guest));
   // A member that is already starting has requested its state transfer, so any member may be its donor.
-  const givers = isDown ? await readyData(cluster, member, others) : others;
-  const isToMark = await clearForJoin(cluster, member, isDown);
-  await Promise.all(givers.map(async (name) => openMoreFiles(await cluster.guest(name))));
-  const donors = await donorsFor(cluster, member, givers, others);
-  if (isDown && givers[0] !== undefined) await copyNewData(await cluster.guest(givers[0]), guest);
+  const eligibleDonors = isDown ? await prepareData(cluster, member, others) : others;
+  const mustRestoreMarker = await prepareVolumeForJoin(cluster, member, isDown);
+  await Promise.all(eligibleDonors.map(async (name) => openMoreFiles(await cluster.guest(name))));
+  const donors = await donorsFor(cluster, member, eligibleDonors, others);
+  if (isDown && eligibleDonors[0] !== undefined) await copyNewData(await cluster.guest(eligibleDonors[0]), guest);
   const addresses = addressesOf(cluster, others);
-  await guest.run(startWith(guest, `--wsrep-sst-donor=${donors} --wsrep-cluster-address=gcomm://${addresses}`));
+  await guest.run(startScript(guest, `--wsrep-sst-donor=${donors} --wsrep-cluster-address=gcomm://${addresses}`));
   await gate(cluster, [...others, member.name], guest);
   await onDisk(guest);
   await settleSystemTables(guest);
-  if (isToMark) await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+  if (mustRestoreMarker) await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await guest.run("systemctl unset-environment MYSQLD_OPTS");
 };
 
 /** Returns the other running members. Refuses if there are none, because this member would form a separate cluster. */
-async function runningOthers(cluster: Galera, { name }: Member): Promise<string[]> {
+async function requireRunningPeers(cluster: Galera, { name }: Member): Promise<string[]> {
   const others = await running(
     cluster,
     allMemberNames(cluster).filter((other) => other !== name),
@@ -66,21 +66,21 @@ async function runningOthers(cluster: Galera, { name }: Member): Promise<string[
 }
 
 /** Upgrades the tables of a stopped member before it joins the cluster. Returns the members that can be its donor. */
-async function readyData(cluster: Galera, member: Member, others: string[]): Promise<string[]> {
-  const status = await refuseNewer(cluster, member, others);
-  let givers = await giversOf(cluster, member, status, others);
-  const hasWholeData = status.is === "down" && status.data.is === "whole";
+async function prepareData(cluster: Galera, member: Member, others: string[]): Promise<string[]> {
+  const status = await refuseIfMemberIsAhead(cluster, member, others);
+  let eligibleDonors = await giversOf(cluster, member, status, others);
+  const hasConsistentData = status.is === "down" && status.data.is === "whole";
   // An upgrade can take long, and the donors' caches may no longer hold the writes that the member missed.
-  if (hasWholeData && (await upgradeTables(await cluster.guest(member.name))))
-    givers = await giversOf(cluster, member, status, others);
-  return givers;
+  if (hasConsistentData && (await upgradeTables(await cluster.guest(member.name))))
+    eligibleDonors = await giversOf(cluster, member, status, others);
+  return eligibleDonors;
 }
 
 /**
  * Returns the member's status, or refuses if it has newer writes than the running members, because joining would erase
  * them. After a server is replaced, the data on its volume can be inspected only now that MariaDB is installed.
  */
-async function refuseNewer(cluster: Galera, member: Member, others: string[]): Promise<Status> {
+async function refuseIfMemberIsAhead(cluster: Galera, member: Member, others: string[]): Promise<Status> {
   const statuses = await Promise.all(
     [...cluster.spec.members, ...cluster.leaving]
       .filter(({ name }) => name === member.name || others.includes(name))
@@ -94,7 +94,7 @@ async function refuseNewer(cluster: Galera, member: Member, others: string[]): P
 /**
  * A shell command, run at a volume's root, that prints `cut` if a power loss left the last state transfer incomplete.
  */
-const lookForCut = `${isTransferred} || echo cut`;
+const printIfTransferInterrupted = `${isTransferred} || echo cut`;
 
 /**
  * Prepares a member's volume for a join. Moves aside the data of an evicted member, which the join would erase, and an
@@ -102,14 +102,19 @@ const lookForCut = `${isTransferred} || echo cut`;
  *
  * Moving data aside also clears `hasHadData`. Returns true if that marker must be set again after the join.
  */
-async function clearForJoin(cluster: Galera, member: Member, isDown: boolean): Promise<boolean> {
+async function prepareVolumeForJoin(cluster: Galera, member: Member, isDown: boolean): Promise<boolean> {
   const guest = await cluster.guest(member.name);
-  const [{ hasHadData, left, held }, answer] = await lookAtVolume(guest, cluster.spec.owner, member, lookForCut);
+  const [{ hasHadData, left, held }, output] = await lookAtVolume(
+    guest,
+    cluster.spec.owner,
+    member,
+    printIfTransferInterrupted,
+  );
   if (isDown && (await guest.probe(tellExclusion)) !== "") {
     await setAside(guest, cluster, member, "differs");
     return hasHadData;
   }
-  if (isDown && answer.trim() === "cut" && (await isUnreadable(guest))) {
+  if (isDown && output.trim() === "cut" && (await isUnreadable(guest))) {
     await setUnreadableAside(guest, cluster, member);
     return hasHadData;
   }
@@ -117,20 +122,20 @@ async function clearForJoin(cluster: Galera, member: Member, isDown: boolean): P
   return false;
 }
 
-const isTransferWhole = transferred(`${mountPoint}/${transferFile}`, mountPoint);
+const transferIsComplete = transferred(`${mountPoint}/${transferFile}`, mountPoint);
 /**
  * Returns a shell command that deletes a stopped member's `grastate.dat` if a power loss interrupted its last state
  * transfer. Without that file the member requests a full state transfer, however complete its data looks.
  */
-const forgetHalfTransfer = (unit: string): string =>
-  `case "$(systemctl is-active ${unit} || true)" in inactive|failed) ${isTransferWhole} || rm -f ${data}/grastate.dat;; esac`;
+const discardIncompleteTransferScript = (unit: string): string =>
+  `case "$(systemctl is-active ${unit} || true)" in inactive|failed) ${transferIsComplete} || rm -f ${data}/grastate.dat;; esac`;
 
 /**
  * Returns shell commands that start the server with extra options, which apply until the next start. They first remove
  * the flag that a killed bootstrap leaves in /run until the next boot, because it would make this start bootstrap a new
  * cluster.
  */
-function startWith(guest: Guest, options: string): string {
+function startScript(guest: Guest, options: string): string {
   const { unit } = vendorOf(guest);
   const setting = `MYSQLD_OPTS=${options}`;
   return [
@@ -138,7 +143,7 @@ function startWith(guest: Guest, options: string): string {
     closePromise,
     forgetBootstrap,
     sh`[ -d ${data} ] || install -d -o mysql -g mysql -m 700 ${data}`,
-    forgetHalfTransfer(unit),
+    discardIncompleteTransferScript(unit),
     sh`systemctl set-environment ${setting}`,
     startedAtBoots(unit),
     `systemctl reset-failed ${unit} 2>/dev/null || true`,

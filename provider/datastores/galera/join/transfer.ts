@@ -25,13 +25,13 @@ export const openMoreFiles = (guest: Guest): Promise<string> =>
  * joiner's own log says only that the data did not arrive.
  */
 export async function whyNotGiven(guest: Guest, minutes: number): Promise<string> {
-  const said =
+  const output =
     await guest.probe(sh`{ find ${data}/${vendorOf(guest).donorLog} -mmin -${minutes} -exec grep -hE ${"ERROR|FATAL"} {} + 2>/dev/null || true; } | sed -E ${"s/^(\\[[0-9]+\\] )?//; s/^(FATAL ERROR: )?[0-9-]+ +[0-9:]+ +([0-9]+ \\[ERROR\\] )?/\\1/"} | awk ${"!seen[$0]++"} | sed -n 1,3p
 journalctl -q -o cat -u ${vendorOf(guest).unit} --since=-${minutes}min 2>/dev/null | grep -E ${"WSREP_SST: \\[ERROR\\]|\\[ERROR\\].*\\[WSREP-SST\\] [^*]"} | head -n 1 || true`);
-  const lines = said.split("\n").filter(Boolean);
+  const lines = output.split("\n").filter(Boolean);
   if (lines.length === 0) return "";
-  const more = said.includes("Too many open files")
+  const remedy = output.includes("Too many open files")
     ? `. Way forward: change \`restartTrigger\` and run \`pulumi up\`. After a restart, a member can open ${mostFiles} files`
     : "";
-  return `. The donor ${guest.name} logged: ${lines.join(" | ")}${more}`;
+  return `. The donor ${guest.name} logged: ${lines.join(" | ")}${remedy}`;
 }

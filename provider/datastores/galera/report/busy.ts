@@ -11,17 +11,17 @@ export interface BusyWrite {
 }
 
 /** The duration, in seconds, from which a write is reported. Shorter writes are normal. */
-const longSeconds = 10;
+const slowWriteSeconds = 10;
 
 /**
  * Returns the replicated write that a member has been applying the longest, if it has taken at least `minSeconds`. The
  * usual cause is a table without a primary key, where every changed row needs a full table scan.
  */
-export async function busyWrite(guest: Guest, least = longSeconds): Promise<BusyWrite | undefined> {
+export async function busyWrite(guest: Guest, minSeconds = slowWriteSeconds): Promise<BusyWrite | undefined> {
   const rows = await query(
     guest,
     `SELECT TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS seconds, trx_rows_modified, REPLACE(LEFT(IFNULL(INFO, ''), 200), '\\n', ' ')
-FROM information_schema.INNODB_TRX JOIN information_schema.PROCESSLIST ON ID = trx_mysql_thread_id WHERE USER = 'system user' HAVING seconds >= ${least} ORDER BY seconds DESC LIMIT 1`,
+FROM information_schema.INNODB_TRX JOIN information_schema.PROCESSLIST ON ID = trx_mysql_thread_id WHERE USER = 'system user' HAVING seconds >= ${minSeconds} ORDER BY seconds DESC LIMIT 1`,
   );
   const [seconds = "", changed, info = ""] = rows.trimEnd().split("\t");
   return seconds === "" ? undefined : { seconds: Number(seconds), rows: Number(changed), statement: firstWords(info) };
@@ -29,9 +29,9 @@ FROM information_schema.INNODB_TRX JOIN information_schema.PROCESSLIST ON ID = t
 
 /** Returns the start of a statement, up to where its first value could appear, because values may be secret. */
 export function firstWords(statement: string): string {
-  const [words = ""] = /^(?:[A-Za-z_][\w.$]*|`[^`]*`|[\s.,])*/.exec(statement.replace(/\/\*.*?\*\//g, " ")) ?? [];
+  const [prefix = ""] = /^(?:[A-Za-z_][\w.$]*|`[^`]*`|[\s.,])*/.exec(statement.replace(/\/\*.*?\*\//g, " ")) ?? [];
   return (
-    words
+    prefix
       .replace(/\s+/g, " ")
       .replace(/ (SET|VALUES|WHERE) .*$/i, "")
       .trim()

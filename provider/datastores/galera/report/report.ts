@@ -15,7 +15,7 @@ import { clientOn, receives, unitState, viewIn, type Wsrep } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /** The wsrep status of a server, plus the extra values that the status report needs. */
-interface Vitals extends Wsrep {
+interface ServerStatus extends Wsrep {
   /** The number of replicated writes that are waiting to be applied. */
   local_recv_queue: string;
   /** The nanoseconds for which flow control has paused the cluster's writes since the server started. */
@@ -26,37 +26,37 @@ interface Vitals extends Wsrep {
   version: string;
 }
 
-const showOn = (guest: Guest): string =>
+const showStatusCommand = (guest: Guest): string =>
   `${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
 
 /**
  * Returns a shell script that takes two samples a second apart. Totals since startup say nothing about the present, and
  * a queue that drains within a second is not a problem.
  */
-const twice = (guest: Guest): string => `${showOn(guest)} || exit 0
-sleep 1; echo ---; ${showOn(guest)} || true`;
+const sampleTwiceScript = (guest: Guest): string => `${showStatusCommand(guest)} || exit 0
+sleep 1; echo ---; ${showStatusCommand(guest)} || true`;
 
 /** Returns the command with which an operator can run a statement on the member. */
-const asks = (guest: Guest, statement: string): string => `${vendorOf(guest).client} -e "${statement}"`;
-const processes = "SHOW FULL PROCESSLIST";
+const clientCommand = (guest: Guest, statement: string): string => `${vendorOf(guest).client} -e "${statement}"`;
+const showProcessList = "SHOW FULL PROCESSLIST";
 
 /** The fraction of time paused by flow control from which clients notice delayed writes. */
-const feltPause = 0.1;
+const noticeablePauseFraction = 0.1;
 
 /** Returns a member's current status report, based on what the member itself reports. */
 export async function report(
-  { guest: reach, spec, passwords }: RunContext<Options>,
+  { guest: connect, spec, passwords }: RunContext<Options>,
   { name }: Member,
 ): Promise<Report> {
-  const guest = await reach(name);
+  const guest = await connect(name);
   const state = await unitState(guest);
-  const [before = "", after = ""] = isDown(state) ? [] : (await guest.probe(twice(guest))).split("---\n");
-  const { view: was, why } = viewIn<Vitals>(before);
-  const { view: is = was } = viewIn<Vitals>(after);
-  if (was && is)
-    return withOwnRows(
-      await withAccounts(
-        withBusyWrite(ofServer(guest, was, is), guest, await busyWrite(guest).catch(() => undefined)),
+  const [before = "", after = ""] = isDown(state) ? [] : (await guest.probe(sampleTwiceScript(guest))).split("---\n");
+  const { view: first, why } = viewIn<ServerStatus>(before);
+  const { view: second = first } = viewIn<ServerStatus>(after);
+  if (first && second)
+    return withUnreplicatedTables(
+      await withAccountProblem(
+        withSlowWrite(reportFromSamples(guest, first, second), guest, await busyWrite(guest).catch(() => undefined)),
         guest,
         passwords,
       ),
@@ -64,25 +64,25 @@ export async function report(
     );
   const held = await reportIfHeld(guest, { unit: state, server: vendorOf(guest).title, wanted: spec.state });
   return {
-    ...(held ?? (await withoutServer(guest, state, why))),
+    ...(held ?? (await reportUnresponsiveServer(guest, state, why))),
     version: releaseOf(await versionOn(guest, vendorOf(guest).server)),
   };
 }
 
 /** Adds a slow write to the report. It is appended to any existing problem, because it may be the cause. */
-function withBusyWrite(report: Report, guest: Guest, busy: BusyWrite | undefined): Report {
-  if (!busy) return report;
-  const what = wordsOf(guest.name, busy);
+function withSlowWrite(report: Report, guest: Guest, slowWrite: BusyWrite | undefined): Report {
+  if (!slowWrite) return report;
+  const description = wordsOf(guest.name, slowWrite);
   return {
     ...report,
     wrong: report.wrong
-      ? { ...report.wrong, what: `${report.wrong.what}; ${what}` }
-      : { what, shownBy: asks(guest, processes) },
+      ? { ...report.wrong, what: `${report.wrong.what}; ${description}` }
+      : { what: description, shownBy: clientCommand(guest, showProcessList) },
   };
 }
 
 /** Adds a problem with the managed accounts to the report, unless the report already has a problem. */
-async function withAccounts(
+async function withAccountProblem(
   report: Report,
   guest: Guest,
   passwords: RunContext<unknown>["passwords"],
@@ -92,13 +92,13 @@ async function withAccounts(
     ...report,
     wrong: {
       what: `${guest.name} lacks the accounts that the package created, so \`rootPassword\` may not work there. Restoring a dump that includes the system tables replaces these accounts. Run \`pulumi refresh\` and \`pulumi up\` to recreate them`,
-      shownBy: asks(guest, `SELECT User, Host FROM ${vendorOf(guest).users}`),
+      shownBy: clientCommand(guest, `SELECT User, Host FROM ${vendorOf(guest).users}`),
     },
   };
 }
 
 /** Adds the unreplicated tables, which would be lost with this member, unless the report already has a problem. */
-async function withOwnRows(report: Report, guest: Guest): Promise<Report> {
+async function withUnreplicatedTables(report: Report, guest: Guest): Promise<Report> {
   if (report.wrong || report.role !== "in cluster") return report;
   const tables = await ownRows(guest).catch(() => []);
   if (tables.length === 0) return report;
@@ -107,7 +107,7 @@ async function withOwnRows(report: Report, guest: Guest): Promise<Report> {
     ...report,
     wrong: {
       what: `${guest.name} has unreplicated rows that would be lost with this member, in ${tables.join(", ")}. Galera replicates only InnoDB tables. Copy the rows into InnoDB tables. Do not change the engine of the existing tables`,
-      shownBy: asks(
+      shownBy: clientCommand(
         guest,
         `SELECT TABLE_SCHEMA, TABLE_NAME, ENGINE FROM information_schema.TABLES WHERE ENGINE IN ('${engines}')`,
       ),
@@ -116,39 +116,47 @@ async function withOwnRows(report: Report, guest: Guest): Promise<Report> {
 }
 
 /** Builds the report for a responding server from two samples. */
-function ofServer(guest: Guest, was: Vitals, is: Vitals): Report {
-  const { role, wrong } = ofView(guest, is);
-  const waiting = Math.min(Number(was.local_recv_queue), Number(is.local_recv_queue));
-  const paused = Math.min(1, Math.max(0, Number(is.flow_control_paused_ns) - Number(was.flow_control_paused_ns)) / 1e9);
-  const holdsUp =
-    waiting > flowControlLimit(is) ||
-    (paused >= feltPause && Number(is.flow_control_sent) > Number(was.flow_control_sent));
-  const share = paused < 0.01 ? undefined : `${Math.round(paused * 100)} %`;
+function reportFromSamples(guest: Guest, first: ServerStatus, second: ServerStatus): Report {
+  const { role, wrong } = roleFromStatus(guest, second);
+  const waiting = Math.min(Number(first.local_recv_queue), Number(second.local_recv_queue));
+  const paused = Math.min(
+    1,
+    Math.max(0, Number(second.flow_control_paused_ns) - Number(first.flow_control_paused_ns)) / 1e9,
+  );
+  const throttlesCluster =
+    waiting > flowControlLimit(second) ||
+    (paused >= noticeablePauseFraction && Number(second.flow_control_sent) > Number(first.flow_control_sent));
+  const pausedPercent = paused < 0.01 ? undefined : `${Math.round(paused * 100)} %`;
   const writes = `${waiting} ${waiting === 1 ? "write" : "writes"}`;
   // Lag is expected on a donor, and on a joiner that is catching up.
-  const isSlow = role === "in cluster" && holdsUp;
+  const isSlow = role === "in cluster" && throttlesCluster;
   return {
     role,
-    state: is.cluster_status === "Primary" ? is.local_state_comment : `${is.local_state_comment}, ${is.cluster_status}`,
-    lag: { words: share ? `${writes}, paused ${share}` : writes, measures: { waiting, paused } },
-    version: releaseOf(is.version),
-    wrong: wrong ?? (isSlow ? slowness(guest, waiting, share) : undefined),
+    state:
+      second.cluster_status === "Primary"
+        ? second.local_state_comment
+        : `${second.local_state_comment}, ${second.cluster_status}`,
+    lag: { words: pausedPercent ? `${writes}, paused ${pausedPercent}` : writes, measures: { waiting, paused } },
+    version: releaseOf(second.version),
+    wrong: wrong ?? (isSlow ? describeSlowMember(guest, waiting, pausedPercent) : undefined),
   };
 }
 
 /** Describes a member that slows down the cluster. `pausedPercent` is the part of the sample in which writes paused. */
-function slowness(guest: Guest, waiting: number, share: string | undefined): Report["wrong"] {
-  const pause = share ? `, and flow control paused the cluster's writes for ${share} of a one-second sample` : "";
+function describeSlowMember(guest: Guest, waiting: number, pausedPercent: string | undefined): Report["wrong"] {
+  const pause = pausedPercent
+    ? `, and flow control paused the cluster's writes for ${pausedPercent} of a one-second sample`
+    : "";
   return {
     what: `${guest.name} cannot apply writes as fast as they arrive: its queue holds ${waiting}${pause}`,
-    shownBy: asks(guest, processes),
+    shownBy: clientCommand(guest, showProcessList),
   };
 }
 
 /** Returns a member's role in the cluster and its problem, if any, from its own wsrep status. */
-function ofView(
+function roleFromStatus(
   guest: Guest,
-  { cluster_status, cluster_size, ready, local_state_comment: state }: Vitals,
+  { cluster_status, cluster_size, ready, local_state_comment: state }: ServerStatus,
 ): Pick<Report, "role" | "wrong"> {
   const { name } = guest;
   const primary = cluster_status === "Primary";
@@ -158,7 +166,7 @@ function ofView(
       ...(ready !== "ON" && {
         wrong: {
           what: `${name} is ${state} but rejects queries, because wsrep_ready is ${ready}`,
-          shownBy: asks(guest, "SHOW GLOBAL STATUS LIKE 'wsrep_%'"),
+          shownBy: clientCommand(guest, "SHOW GLOBAL STATUS LIKE 'wsrep_%'"),
         },
       }),
     };
@@ -171,7 +179,7 @@ function ofView(
   };
 }
 
-async function withoutServer(guest: Guest, state: string, why: string): Promise<Omit<Report, "version">> {
+async function reportUnresponsiveServer(guest: Guest, state: string, why: string): Promise<Omit<Report, "version">> {
   const { name } = guest;
   const { title } = vendorOf(guest);
   if (isDown(state))
@@ -203,12 +211,12 @@ async function withoutServer(guest: Guest, state: string, why: string): Promise<
  * Returns the queue length at which a member triggers flow control. Galera scales the limit with the cluster's size,
  * unless it is configured for a single writer.
  */
-function flowControlLimit({ provider_options, cluster_size }: Vitals): number {
+function flowControlLimit({ provider_options, cluster_size }: ServerStatus): number {
   const options = Object.fromEntries(
     (provider_options ?? "").split(";").map((option) => option.split("=").map((part) => part.trim())),
   );
-  const alone = [options["gcs.fc_single_primary"], options["gcs.fc_master_slave"]].some((value) =>
+  const isSingleWriter = [options["gcs.fc_single_primary"], options["gcs.fc_master_slave"]].some((value) =>
     /^(yes|on|true|1)$/i.test(value ?? ""),
   );
-  return Number(options["gcs.fc_limit"] ?? 16) * (alone ? 1 : Math.sqrt(Number(cluster_size)));
+  return Number(options["gcs.fc_limit"] ?? 16) * (isSingleWriter ? 1 : Math.sqrt(Number(cluster_size)));
 }

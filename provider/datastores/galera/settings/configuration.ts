@@ -23,8 +23,8 @@ export function ownPackages(guest: Guest): ServerPackages {
  * Returns a member's packages as apt arguments, pinned so that apt fails if the desired major version is unavailable.
  */
 export function ofVersion({ packages, families }: Vendor, version: string | undefined): string[] {
-  const isOfServer = (name: string) => name.startsWith(families[0]!);
-  return packages.map((name) => (version !== undefined && isOfServer(name) ? `${name}=1:${version}.*` : name));
+  const isServerPackage = (name: string) => name.startsWith(families[0]!);
+  return packages.map((name) => (version !== undefined && isServerPackage(name) ? `${name}=1:${version}.*` : name));
 }
 
 /**
@@ -63,7 +63,7 @@ export const sha256 = (text: string): string => createHash("sha256").update(text
 /**
  * Returns a hash of the arguments, other than settings, that restart a member. The hash does not reveal their values.
  */
-function restartSum({ restartTrigger, upgradeTrigger, gcacheSize }: Options): string | undefined {
+function restartHash({ restartTrigger, upgradeTrigger, gcacheSize }: Options): string | undefined {
   const reasons = [
     restartTrigger,
     gcacheSize && `gcache.size ${gcacheSize}`,
@@ -83,12 +83,12 @@ export function optionsText(
   spec: ClusterSpec<Options>,
   self: Member,
   authority: Pick<Authority, "certificate" | "trusted">,
-  before = "",
+  currentText = "",
 ): string {
   const { owner, options, members } = spec;
   const { settings, parts } = apart(options.configuration);
-  const present = new Set(before.split("\n"));
-  const keepsGroup = mayKeepGroup(spec) && present.has(literalLine("wsrep_cluster_name", owner.cluster));
+  const currentLines = new Set(currentText.split("\n"));
+  const keepsGroup = mayKeepGroup(spec) && currentLines.has(literalLine("wsrep_cluster_name", owner.cluster));
   const provider = [
     options.gcacheSize && `gcache.size=${options.gcacheSize}`,
     ...parts.map(([key, value]) => `${key}=${value}`),
@@ -101,10 +101,10 @@ export function optionsText(
     data: dataPath,
     members,
     provider,
-    restart: restartSum(options),
+    restart: restartHash(options),
     self,
     settings: settings.map(([key, value]) =>
-      (present.has(literalLine(key, value)) ? literalLine : settingLine)(key, value),
+      (currentLines.has(literalLine(key, value)) ? literalLine : settingLine)(key, value),
     ),
   });
 }

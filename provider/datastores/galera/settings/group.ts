@@ -2,13 +2,13 @@ import { createHash } from "node:crypto";
 import type { ClusterSpec } from "../../../planning/spec";
 
 /** The maximum length of a Galera group name, in bytes. With a longer name, no second member can ever join. */
-const groupBytes = 32;
+const maxGroupNameBytes = 32;
 
 /** Returns the Galera group name: the cluster's name if it fits, or else a prefix of it followed by a hash. */
 export function groupOf(cluster: string): string {
-  if (Buffer.byteLength(cluster) <= groupBytes) return cluster;
-  const sum = createHash("sha256").update(cluster).digest("hex").slice(0, 8);
-  return `${cluster.slice(0, groupBytes - sum.length - 1).replace(/-$/, "")}-${sum}`;
+  if (Buffer.byteLength(cluster) <= maxGroupNameBytes) return cluster;
+  const hash = createHash("sha256").update(cluster).digest("hex").slice(0, 8);
+  return `${cluster.slice(0, maxGroupNameBytes - hash.length - 1).replace(/-$/, "")}-${hash}`;
 }
 
 /**

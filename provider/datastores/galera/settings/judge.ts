@@ -8,36 +8,36 @@ import { vendorOf } from "../vendors/vendor";
  * the options, and logs its warnings about values that it would adjust.
  */
 export async function judgeOptions(guest: Guest, text: string): Promise<string | undefined> {
-  const judgementOf = async (options: string) =>
+  const validate = async (options: string) =>
     readJudgement(
       await guest.probe(
         `${serverWith(guest)} ${vendorOf(guest).validate} 2>&1 >/dev/null || echo "exit status $?"`,
         options,
       ),
     );
-  const alone = await judgementOf(text);
-  const { errors, warnings } = alone.errors.some((line) => line.startsWith("unknown "))
-    ? await judgementOf(await withPlugins(guest, text))
-    : alone;
+  const withoutPlugins = await validate(text);
+  const { errors, warnings } = withoutPlugins.errors.some((line) => line.startsWith("unknown "))
+    ? await validate(await withPlugins(guest, text))
+    : withoutPlugins;
   for (const warning of warnings) guest.log(`configuration: ${vendorOf(guest).title} warns: ${warning}`);
   return errors.length > 0
     ? `${vendorOf(guest).title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Fix it in \`configuration\``
     : undefined;
 }
 
-const misread = /was not recognized\. Set to OFF\.$/;
+const invalidBooleanWarning = /was not recognized\. Set to OFF\.$/;
 /** Warnings that the user's settings did not cause: about the shell's limits, unopened tables, and package defaults. */
-const notTheUsers = /max_open_files|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
+const irrelevantWarnings = /max_open_files|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
 
 /**
  * Parses the server's output about its options, which has lines such as
  * `2026-11-24 0:59:13 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'foo_bar=1'`.
  * Some failures are printed without a severity label.
  */
-export function readJudgement(answer: string): { errors: string[]; warnings: string[] } {
+export function readJudgement(output: string): { errors: string[]; warnings: string[] } {
   const lines = [
     ...new Set(
-      answer
+      output
         .split("\n")
         .map((line) =>
           line
@@ -49,18 +49,20 @@ export function readJudgement(answer: string): { errors: string[]; warnings: str
         .filter(Boolean),
     ),
   ];
-  const labelled = (label: string) =>
+  const linesWithLabel = (label: string) =>
     lines.filter((line) => line.startsWith(label)).map((line) => line.slice(label.length).trim());
   const errors = [
-    ...labelled("[ERROR]").filter((line) => line !== "Aborting"),
+    ...linesWithLabel("[ERROR]").filter((line) => line !== "Aborting"),
     // MySQL only warns about an invalid boolean such as `yes`, and would start with the option off.
-    ...labelled("[Warning]")
-      .filter((line) => misread.test(line))
-      .map((line) => line.replace(misread, "is neither ON nor OFF")),
+    ...linesWithLabel("[Warning]")
+      .filter((line) => invalidBooleanWarning.test(line))
+      .map((line) => line.replace(invalidBooleanWarning, "is neither ON nor OFF")),
   ];
   const failed = lines.at(-1)?.startsWith("exit status");
   return {
     errors: errors.length > 0 || !failed ? errors : lines.filter((line) => !line.startsWith("[")),
-    warnings: labelled("[Warning]").filter((line) => !misread.test(line) && !notTheUsers.test(line)),
+    warnings: linesWithLabel("[Warning]").filter(
+      (line) => !invalidBooleanWarning.test(line) && !irrelevantWarnings.test(line),
+    ),
   };
 }

@@ -12,13 +12,13 @@ import { vendorOf } from "../vendors/vendor";
  * All InnoDB and Aria options were tested on 10.11 and 11.8. The number of undo tablespaces and the checksums can
  * change later. Aria's block size must always be the default, because `mariadb-backup` cannot copy its files otherwise.
  */
-const standards: Record<string, string> = { innodb_page_size: "16K", lower_case_table_names: "0" };
+const immutableDefaults: Record<string, string> = { innodb_page_size: "16K", lower_case_table_names: "0" };
 
-const spellings = Object.keys(standards)
+const spellings = Object.keys(immutableDefaults)
   .map((name) => name.replaceAll("_", "[-_]"))
   .join("|");
 /** A pattern that matches these options, in any spelling, in the output of `my_print_defaults`. */
-const inAnySpelling = `^--(loose[-_])*(${spellings})=`;
+const immutableOptionPattern = `^--(loose[-_])*(${spellings})=`;
 
 /**
  * Returns shell commands that initialize a new cluster's data in a directory. They take the immutable options from the
@@ -26,10 +26,10 @@ const inAnySpelling = `^--(loose[-_])*(${spellings})=`;
  * named time zone.
  */
 export const makeData = (guest: Guest, folder: string): string =>
-  vendorOf(guest).name === "percona" ? makeDataOfPercona(folder) : makeDataOfMariadb(folder);
+  vendorOf(guest).name === "percona" ? initializePerconaScript(folder) : initializeMariadbScript(folder);
 
-const makeDataOfMariadb = (folder: string): string => sh`
-lasting=$(my_print_defaults --mysqld | grep -iE ${inAnySpelling} || true)
+const initializeMariadbScript = (folder: string): string => sh`
+lasting=$(my_print_defaults --mysqld | grep -iE ${immutableOptionPattern} || true)
 more=$(mktemp)
 if [ -d /usr/share/zoneinfo ] && mariadb-tzinfo-to-sql --skip-write-binlog /usr/share/zoneinfo >"$more" 2>/dev/null; then sed -i '1i USE mysql;' "$more"; else : >"$more"; fi
 mariadb-install-db --no-defaults $lasting --user=mysql --datadir=${folder} --skip-test-db --auth-root-authentication-method=socket --auth-root-socket-user=root --extra-file="$more" >/dev/null
@@ -39,8 +39,8 @@ rm -f "$more"`;
  * Returns the initialization commands for Percona XtraDB Cluster. root@localhost needs no password from the first
  * start.
  */
-const makeDataOfPercona = (folder: string): string => sh`
-lasting=$(my_print_defaults mysqld | grep -iE ${inAnySpelling} || true)
+const initializePerconaScript = (folder: string): string => sh`
+lasting=$(my_print_defaults mysqld | grep -iE ${immutableOptionPattern} || true)
 root=$(mktemp /run/datastores/root.XXXXXX)
 printf '%s;\\n' "INSTALL PLUGIN auth_socket SONAME 'auth_socket.so'" "ALTER USER root@localhost IDENTIFIED WITH auth_socket" >"$root"
 chmod 644 "$root"
@@ -49,7 +49,7 @@ mysqld --no-defaults $lasting --initialize-insecure --user=mysql --datadir=${fol
 rm -f "$root"`;
 
 /** Returns the normalized value of an immutable option, or its default if no value is given. */
-function madeWith(name: string, given: string | number | boolean = standards[name]!): string | number {
+function normalizedValue(name: string, given: string | number | boolean = immutableDefaults[name]!): string | number {
   const text = unquoted(String(given))
     .toLowerCase()
     .replace(/^(true|on)$/, "1")
@@ -58,25 +58,27 @@ function madeWith(name: string, given: string | number | boolean = standards[nam
 }
 
 /** A function that returns an option's value by name, or undefined if it is not set. */
-type Given = (name: string) => string | number | boolean | undefined;
+type OptionLookup = (name: string) => string | number | boolean | undefined;
 
 /** Returns an error message if an option that is fixed at initialization would change. */
-export function lastingChange(was: Given, wanted: Given): string | undefined {
-  const name = Object.keys(standards).find((each) => madeWith(each, was(each)) !== madeWith(each, wanted(each)));
+export function lastingChange(previous: OptionLookup, desired: OptionLookup): string | undefined {
+  const name = Object.keys(immutableDefaults).find(
+    (each) => normalizedValue(each, previous(each)) !== normalizedValue(each, desired(each)),
+  );
   return (
     name &&
-    `configuration.${name} cannot change, because the data was initialized with the value ${madeWith(name, was(name))}. Revert it, or create a new cluster with the new value and load the data there`
+    `configuration.${name} cannot change, because the data was initialized with the value ${normalizedValue(name, previous(name))}. Revert it, or create a new cluster with the new value and load the data there`
   );
 }
 
 /** Returns a function that looks up an option in a configuration, under any spelling of its name. */
-const givenIn =
-  ({ configuration }: Pick<Options, "configuration">): Given =>
+const lookupIn =
+  ({ configuration }: Pick<Options, "configuration">): OptionLookup =>
   (name) =>
     Object.entries(configuration).findLast(([key]) => optionOf(key) === name)?.[1];
 
 /** Returns an error message if the new configuration changes an option that is fixed by the cluster's existing data. */
 export const lasting = (
-  was: Pick<Options, "configuration">,
-  wanted: Pick<Options, "configuration">,
-): string | undefined => lastingChange(givenIn(was), givenIn(wanted));
+  previous: Pick<Options, "configuration">,
+  desired: Pick<Options, "configuration">,
+): string | undefined => lastingChange(lookupIn(previous), lookupIn(desired));

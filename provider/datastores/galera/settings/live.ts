@@ -8,7 +8,7 @@ import type { Vendor } from "../vendors/vendor";
  * report them as writable (information_schema.SYSTEM_VARIABLES, READ_ONLY), and accepted each when it was set to its
  * current value. A preview relies on this list alone. An update also asks the server before it applies a setting.
  */
-const live = new Set(
+const dynamicInMariadb = new Set(
   `
   alter_algorithm analyze_max_length analyze_sample_percentage aria_checkpoint_interval aria_checkpoint_log_activity aria_encrypt_tables aria_group_commit aria_group_commit_interval
   aria_log_file_size aria_log_purge_type aria_max_sort_file_size aria_page_checksum aria_pagecache_age_threshold aria_pagecache_division_limit aria_recover_options aria_repair_threads
@@ -67,13 +67,13 @@ const live = new Set(
 );
 
 /** The options whose system variable has a different name. */
-const named: Record<string, string> = { default_time_zone: "time_zone" };
+const variableNames: Record<string, string> = { default_time_zone: "time_zone" };
 
 /** Returns the name of the system variable for an option. */
-export const variableOf = (option: string): string => named[option] ?? option;
+export const variableOf = (option: string): string => variableNames[option] ?? option;
 
 /** Checks whether a change to an option takes effect only after a restart. Unknown options are assumed to need one. */
 export function needsRestart(option: string, vendor: Vendor["name"] = "mariadb"): boolean {
-  const taken = vendor === "percona" ? liveInPercona : live;
-  return !taken.has(optionOf(option)) && !partIsLive(option);
+  const dynamicOptions = vendor === "percona" ? liveInPercona : dynamicInMariadb;
+  return !dynamicOptions.has(optionOf(option)) && !partIsLive(option);
 }

@@ -1,7 +1,7 @@
 import { optionOf, settingLine, unquoted } from "./spelling";
 
 /** A Galera provider option: one entry in `wsrep_provider_options`. */
-interface Own {
+interface ProviderOption {
   /** The default value. */
   standard: string;
   /** True if the option can be changed at runtime. */
@@ -13,45 +13,45 @@ interface Own {
 const duration = /^P(?=.)(\d+(\.\d+)?D)?(T(?=.)(\d+(\.\d+)?H)?(\d+(\.\d+)?M)?(\d+(\.\d+)?S)?)?$/;
 const flag = /^(yes|no|true|false|on|off|1|0)$/i;
 const count = /^\d+$/;
-const share = /^(0(\.\d+)?|1(\.0+)?)$/;
+const fraction = /^(0(\.\d+)?|1(\.0+)?)$/;
 const size = /^\d+[KMGT]?$/i;
 const buffer = /^(auto|\d+[KMGT]?)$/i;
 
-const all = (live: boolean, like: RegExp, standards: Record<string, string>): [string, Own][] =>
-  Object.entries(standards).map(([key, standard]) => [key, { standard, live, like }]);
+const defineOptions = (live: boolean, like: RegExp, defaults: Record<string, string>): [string, ProviderOption][] =>
+  Object.entries(defaults).map(([key, standard]) => [key, { standard, live, like }]);
 
 /**
  * The provider options that users can safely set, with the defaults of Galera 26.4. Tests on real members showed which
  * ones can be changed at runtime. Every other option is managed by the package, is specific to one member, or can crash
  * the server.
  */
-const own = new Map([
-  ...all(true, flag, { "cert.log_conflicts": "no", "cert.optimistic_pa": "yes", "gcs.sync_donor": "no" }),
-  ...all(true, duration, {
+const allowedOptions = new Map([
+  ...defineOptions(true, flag, { "cert.log_conflicts": "no", "cert.optimistic_pa": "yes", "gcs.sync_donor": "no" }),
+  ...defineOptions(true, duration, {
     "evs.inactive_timeout": "PT15S",
     "evs.install_timeout": "PT7.5S",
     "evs.keepalive_period": "PT1S",
     "evs.suspect_timeout": "PT5S",
     "repl.causal_read_timeout": "PT30S",
   }),
-  ...all(true, count, {
+  ...defineOptions(true, count, {
     "evs.send_window": "4",
     "evs.user_send_window": "2",
     "gcs.fc_debug": "0",
     "gcs.fc_limit": "16",
   }),
-  ...all(true, share, { "gcs.fc_factor": "1.0" }),
-  ...all(true, size, { "gcache.keep_pages_size": "0" }),
+  ...defineOptions(true, fraction, { "gcs.fc_factor": "1.0" }),
+  ...defineOptions(true, size, { "gcache.keep_pages_size": "0" }),
   // Galera does not accept a unit suffix for this size.
-  ...all(true, count, { "repl.max_ws_size": "2147483647" }),
-  ...all(true, /^FLAT(8|16)A?$/, { "repl.key_format": "FLAT8" }),
-  ...all(false, flag, { "gcs.fc_master_slave": "no", "gcs.fc_single_primary": "no" }),
-  ...all(false, size, { "gcs.max_packet_size": "64500" }),
-  ...all(false, buffer, { "socket.recv_buf_size": "auto", "socket.send_buf_size": "auto" }),
+  ...defineOptions(true, count, { "repl.max_ws_size": "2147483647" }),
+  ...defineOptions(true, /^FLAT(8|16)A?$/, { "repl.key_format": "FLAT8" }),
+  ...defineOptions(false, flag, { "gcs.fc_master_slave": "no", "gcs.fc_single_primary": "no" }),
+  ...defineOptions(false, size, { "gcs.max_packet_size": "64500" }),
+  ...defineOptions(false, buffer, { "socket.recv_buf_size": "auto", "socket.send_buf_size": "auto" }),
 ]);
 
 /** The reasons why users cannot set the other provider options, by name prefix. */
-const reasons: [RegExp, string][] = [
+const forbiddenReasons: [RegExp, string][] = [
   [/^gcache\.size$/, "`gcacheSize` sets it"],
   [/^socket\.(ssl|dynamic)/, "replication uses the cluster's own certificates"],
   [/^gcache\./, "the package expects the write-set cache in its default location, and relies on it after a restart"],
@@ -74,7 +74,7 @@ export const partsOf = (text: string): [string, string][] =>
     });
 
 /** Converts a duration such as `PT1M30S` to seconds. */
-function secondsIn(text: string): number {
+function durationToSeconds(text: string): number {
   const units = { D: 86_400, H: 3600, M: 60, S: 1 };
   return [...text.matchAll(/([\d.]+)([DHMS])/g)].reduce(
     (sum, [, digits, unit]) => sum + Number(digits) * units[unit as keyof typeof units],
@@ -86,13 +86,13 @@ function secondsIn(text: string): number {
  * Returns an error for each conflict between provider options. A running member accepts some of these combinations, but
  * then fails at its next start. The limits were found by testing real members.
  */
-function wrongTogether(text: string): string[] {
+function findConflicts(text: string): string[] {
   const given = new Map(partsOf(text));
   const valueOf = (key: string) => given.get(key) ?? standardOf(key);
-  const keepalive = secondsIn(valueOf("evs.keepalive_period"));
-  const suspect = secondsIn(valueOf("evs.suspect_timeout"));
-  const inactive = secondsIn(valueOf("evs.inactive_timeout"));
-  const install = given.has("evs.install_timeout") ? secondsIn(valueOf("evs.install_timeout")) : inactive / 2;
+  const keepalive = durationToSeconds(valueOf("evs.keepalive_period"));
+  const suspect = durationToSeconds(valueOf("evs.suspect_timeout"));
+  const inactive = durationToSeconds(valueOf("evs.inactive_timeout"));
+  const install = given.has("evs.install_timeout") ? durationToSeconds(valueOf("evs.install_timeout")) : inactive / 2;
   const rules: [holds: boolean, rule: string][] = [
     [
       keepalive >= 0.1 && 3 * keepalive < suspect,
@@ -113,15 +113,15 @@ function wrongTogether(text: string): string[] {
 
 /** Validates the user's provider options. Returns the error messages, each of which names the option. */
 export function wrongParts(text: string): string[] {
-  const wrong = wrongAlone(text);
-  return wrong.length > 0 ? wrong : wrongTogether(text);
+  const errors = findInvalidOptions(text);
+  return errors.length > 0 ? errors : findConflicts(text);
 }
 
-function wrongAlone(text: string): string[] {
+function findInvalidOptions(text: string): string[] {
   return partsOf(text).flatMap(([key, value]) => {
-    const known = own.get(key);
-    const why = reasons.find(([pattern]) => pattern.test(key))?.[1] ?? "a wrong value can crash a member";
-    if (known === undefined) return [`${key} cannot be set, because ${why}. Remove it`];
+    const known = allowedOptions.get(key);
+    const reason = forbiddenReasons.find(([pattern]) => pattern.test(key))?.[1] ?? "a wrong value can crash a member";
+    if (known === undefined) return [`${key} cannot be set, because ${reason}. Remove it`];
     return known.like.test(value)
       ? []
       : [`${key} cannot be ${JSON.stringify(value)}. Use the same format as its default, ${known.standard}`];
@@ -134,7 +134,7 @@ type Setting = [name: string, value: string | number | boolean];
  * Adds `sync_binlog = 1` if the binary log is on and the user has not set `sync_binlog`. At startup, MariaDB rolls back
  * transactions that are missing from the binary log, so with the default a power loss would lose acknowledged commits.
  */
-function withSyncedLog(settings: Setting[]): Setting[] {
+function withSyncedBinlog(settings: Setting[]): Setting[] {
   const log = settings.findLast(([key]) => optionOf(key) === "log_bin");
   const isOn = log !== undefined && !/^(loose[_-])?(skip|disable)/i.test(settingLine(...log));
   return isOn && !settings.some(([key]) => optionOf(key) === "sync_binlog")
@@ -146,7 +146,7 @@ function withSyncedLog(settings: Setting[]): Setting[] {
 export function apart(configuration: Record<string, Setting[1]>): { settings: Setting[]; parts: [string, string][] } {
   const entries = Object.entries(configuration);
   return {
-    settings: withSyncedLog(entries.filter(([key]) => optionOf(key) !== container)),
+    settings: withSyncedBinlog(entries.filter(([key]) => optionOf(key) !== container)),
     parts: entries.filter(([key]) => optionOf(key) === container).flatMap(([, value]) => partsOf(String(value))),
   };
 }
@@ -154,11 +154,11 @@ export function apart(configuration: Record<string, Setting[1]>): { settings: Se
 /**
  * Returns the user's provider options from a `wsrep_provider_options` value, omitting the ones that the package adds.
  */
-export const ownParts = (text: string): [string, string][] => partsOf(text).filter(([key]) => own.has(key));
+export const ownParts = (text: string): [string, string][] => partsOf(text).filter(([key]) => allowedOptions.has(key));
 
-export const isPart = (setting: string): boolean => own.has(setting);
-export const partIsLive = (setting: string): boolean => own.get(setting)?.live === true;
-export const standardOf = (setting: string): string => own.get(setting)!.standard;
+export const isPart = (setting: string): boolean => allowedOptions.has(setting);
+export const partIsLive = (setting: string): boolean => allowedOptions.get(setting)?.live === true;
+export const standardOf = (setting: string): string => allowedOptions.get(setting)!.standard;
 
 /**
  * Returns the system variable for a provider option. A server with the `wsrep_provider` plugin, which MariaDB 11.8
@@ -169,7 +169,7 @@ export const variableOfPart = (key: string): string => `wsrep_provider_${key.rep
 /** Converts a provider option's value to the format of its system variable: seconds, a plain number, or ON or OFF. */
 export function partAs(type: string, value: string): string {
   if (type === "BOOLEAN") return /^(yes|true|on|1)$/i.test(value) ? "ON" : "OFF";
-  if (duration.test(value)) return String(secondsIn(value));
+  if (duration.test(value)) return String(durationToSeconds(value));
   const [, digits, unit] = /^(\d+)([KMGT])$/i.exec(value) ?? [];
   return digits === undefined ? value : String(Number(digits) * 1024 ** ("KMGT".indexOf(unit!.toUpperCase()) + 1));
 }

@@ -11,17 +11,18 @@ import { vendorOf } from "../vendors/vendor";
  * The name of a pseudo-setting that restarts a member when no real setting has changed. It cannot collide with a
  * MariaDB option, because it contains a capital letter.
  */
-const trigger = "restartTrigger";
+const restartTriggerKey = "restartTrigger";
 
 /** Parses an options file into a map from setting name to line. Omits the settings that the package manages. */
 export function settingsIn(text: string): Map<string, string> {
   const [server = ""] = text.split(/^\[(?!mysqld\])/m);
   return new Map(
     server.split("\n").flatMap((line): [string, string][] => {
-      if (/^# restart \w+$/.test(line)) return [[trigger, line]];
+      if (/^# restart \w+$/.test(line)) return [[restartTriggerKey, line]];
       const [, key, value = ""] = /^([a-z][\w.-]*)(?: = (.*))?$/i.exec(line) ?? [];
       if (key === undefined) return [];
-      if (optionOf(key) === container) return ownParts(value).map(([part, its]) => [part, `${part} = ${its}`]);
+      if (optionOf(key) === container)
+        return ownParts(value).map(([part, partValue]) => [part, `${part} = ${partValue}`]);
       return isOurs(key) ? [] : [[optionOf(key), normalized(line)]];
     }),
   );
@@ -34,22 +35,22 @@ export const valueIn = (text: string, setting: string): string | undefined => {
 };
 
 /** Returns the names of the settings that differ between two options files. */
-export function differing(was: string, wanted: string): string[] {
-  const [before, then] = [settingsIn(was), settingsIn(wanted)];
-  return [...new Set([...before.keys(), ...then.keys()])].filter((key) => before.get(key) !== then.get(key));
+export function differing(previous: string, desired: string): string[] {
+  const [before, after] = [settingsIn(previous), settingsIn(desired)];
+  return [...new Set([...before.keys(), ...after.keys()])].filter((key) => before.get(key) !== after.get(key));
 }
 
 /** Returns the given settings that need a restart, according to the built-in lists or to the server itself. */
 export async function fixedOf(guest: Guest, settings: string[]): Promise<string[]> {
-  const types = await typesOf(guest, settings);
+  const types = await dynamicSettingTypes(guest, settings);
   return settings.filter((key) => !types.has(key));
 }
 
 /** Returns the types of the given settings that the server can change at runtime. */
-async function typesOf(guest: Guest, settings: string[]): Promise<Map<string, string>> {
-  const live = settings.filter((key) => key !== trigger && !needsRestart(key, vendorOf(guest).name));
+async function dynamicSettingTypes(guest: Guest, settings: string[]): Promise<Map<string, string>> {
+  const live = settings.filter((key) => key !== restartTriggerKey && !needsRestart(key, vendorOf(guest).name));
   const parts = live.filter(isPart).map((key): [string, string] => [key, container]);
-  const variables = new Map(live.map((key) => [nameOf(key), key]));
+  const variables = new Map(live.map((key) => [variableName(key), key]));
   if (variables.size === 0) return new Map();
   const types = await (vendorOf(guest).name === "percona" ? typesInPercona : typesInMariadb)(guest, [
     ...variables.keys(),
@@ -64,7 +65,7 @@ async function typesInMariadb(guest: Guest, variables: string[]): Promise<[strin
     guest,
     `SELECT LOWER(VARIABLE_NAME), VARIABLE_TYPE FROM information_schema.SYSTEM_VARIABLES WHERE READ_ONLY = 'NO' AND VARIABLE_NAME IN (${listed})`,
   );
-  return rowsIn(rows);
+  return parseRows(rows);
 }
 
 /**
@@ -72,42 +73,42 @@ async function typesInMariadb(guest: Guest, variables: string[]): Promise<[strin
  */
 async function typesInPercona(guest: Guest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quote).join(", ");
-  const rows = rowsIn(await query(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`));
-  return rows.map(([name, value = ""]) => [name, typeOf(name, value)]);
+  const rows = parseRows(await query(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`));
+  return rows.map(([name, value = ""]) => [name, inferType(name, value)]);
 }
 
-function typeOf(name: string, value: string): string {
+function inferType(name: string, value: string): string {
   if (["sql_mode", "optimizer_switch"].includes(name)) return "SET";
   if (/^(ON|OFF)$/.test(value)) return "BOOLEAN";
   return /^-?\d+(\.\d+)?$/.test(value) ? "BIGINT" : "VARCHAR";
 }
 
-const rowsIn = (answer: string): [string, string][] =>
-  answer
+const parseRows = (result: string): [string, string][] =>
+  result
     .trimEnd()
     .split("\n")
     .filter(Boolean)
     .map((row) => row.split("\t") as [string, string]);
 
 /** Returns the name of the system variable for a dynamic setting. */
-const nameOf = (key: string): string => (isPart(key) ? variableOfPart(key) : variableOf(key));
+const variableName = (key: string): string => (isPart(key) ? variableOfPart(key) : variableOf(key));
 
 /**
  * Returns the options that a server runs with after the dynamic settings in `options` are applied. The `staticSettings`
  * keep their values from `running` until the next restart.
  */
-export function withoutFixed(running: string, options: string, fixed: string[]): string {
-  const [before, then] = [settingsIn(running), settingsIn(options)];
-  for (const key of fixed) {
-    const was = before.get(key);
-    if (was === undefined) then.delete(key);
-    else then.set(key, was);
+export function withoutFixed(running: string, options: string, staticSettings: string[]): string {
+  const [before, after] = [settingsIn(running), settingsIn(options)];
+  for (const key of staticSettings) {
+    const previous = before.get(key);
+    if (previous === undefined) after.delete(key);
+    else after.set(key, previous);
   }
-  return ["[mysqld]", ...then.values(), ""].join("\n");
+  return ["[mysqld]", ...after.values(), ""].join("\n");
 }
 
 /** A setting to apply to a running server. */
-interface Asked {
+interface RequestedSetting {
   key: string;
   type: string;
   /** The value that the server would have after its next start. */
@@ -117,7 +118,7 @@ interface Asked {
 /**
  * The maximum number of attempts to apply a setting. Some settings limit others, so a value may apply only on a retry.
  */
-const rounds = 3;
+const maxAttempts = 3;
 
 /**
  * Applies the dynamic settings in `desired` to a running server, and resets the ones that were removed since
@@ -127,35 +128,39 @@ const rounds = 3;
  * All settings are attempted even if one fails. Then this logs the values that the server adjusted, and throws if it
  * rejected any.
  */
-export async function setLive(guest: Guest, was: string, wanted: string): Promise<void> {
-  const types = await typesOf(guest, [...new Set([...settingsIn(wanted).keys(), ...differing(was, wanted)])]);
-  const values = await nextValues(guest, wanted, [...types.keys()]);
-  let open = [...types]
-    .flatMap(([key, type]): Asked[] => {
+export async function setLive(guest: Guest, previous: string, desired: string): Promise<void> {
+  const types = await dynamicSettingTypes(guest, [
+    ...new Set([...settingsIn(desired).keys(), ...differing(previous, desired)]),
+  ]);
+  const values = await valuesAtNextStart(guest, desired, [...types.keys()]);
+  let pending = [...types]
+    .flatMap(([key, type]): RequestedSetting[] => {
       const value = values.get(key);
       if (value === undefined) return [];
       return [{ key, type, value: isPart(key) && type !== container ? partAs(type, value) : value }];
     })
-    .sort((a, b) => turnOf(a) - turnOf(b));
-  let answer: Answer = { errors: new Map(), taken: new Map() };
-  for (let round = 0; round < rounds && open.length > 0; round++) {
-    answer = await tell(guest, open);
-    open = open.filter((asked) => answer.errors.has(asked.key) || !isTaken(asked, answer.taken.get(asked.key)));
-  }
-  for (const { key, value } of open.filter((asked) => !answer.errors.has(asked.key)))
-    guest.log(
-      `configuration: ${vendorOf(guest).title} set ${key} to ${answer.taken.get(key)} instead of the requested ${value}`,
+    .sort((a, b) => applyOrder(a) - applyOrder(b));
+  let result: ApplyResult = { errors: new Map(), taken: new Map() };
+  for (let attempt = 0; attempt < maxAttempts && pending.length > 0; attempt++) {
+    result = await applySettings(guest, pending);
+    pending = pending.filter(
+      (setting) => result.errors.has(setting.key) || !hasRequestedValue(setting, result.taken.get(setting.key)),
     );
-  if (answer.errors.size > 0) throw new Error([...answer.errors.values()].join("; "));
+  }
+  for (const { key, value } of pending.filter((setting) => !result.errors.has(setting.key)))
+    guest.log(
+      `configuration: ${vendorOf(guest).title} set ${key} to ${result.taken.get(key)} instead of the requested ${value}`,
+    );
+  if (result.errors.size > 0) throw new Error([...result.errors.values()].join("; "));
 }
 
 /** Returns a setting's sort order. A file or directory must be set before the switch that starts writing to it. */
-function turnOf({ key, type }: Asked): number {
+function applyOrder({ key, type }: RequestedSetting): number {
   if (/_(file|path|dir)$|tmpdir$/.test(key)) return 0;
   return type === "BOOLEAN" ? 2 : 1;
 }
 
-interface Answer {
+interface ApplyResult {
   /** The server's error for each setting that it rejected. */
   errors: Map<string, string>;
   /** The server's current value of each setting. */
@@ -163,22 +168,22 @@ interface Answer {
 }
 
 /** Applies settings and reads them back over one connection, because a setting may block new connections. */
-async function tell(guest: Guest, settings: Asked[]): Promise<Answer> {
+async function applySettings(guest: Guest, settings: RequestedSetting[]): Promise<ApplyResult> {
   const variables = settings.filter(({ type }) => type !== container);
   const statements = [
     "SET SESSION sql_mode = '';",
-    ...settings.map(statementOf),
-    ...variables.map(({ key }) => `SELECT '${key}', @@GLOBAL.${nameOf(key)};`),
+    ...settings.map(setStatement),
+    ...variables.map(({ key }) => `SELECT '${key}', @@GLOBAL.${variableName(key)};`),
   ];
   const lines = (
     await guest.run(`${clientOn(guest)} --connect-timeout=5 --force 2>&1 || true`, statements.join("\n"))
   ).split("\n");
   const errors = new Map<string, string>();
   for (const line of lines.filter((each) => each.startsWith("ERROR"))) {
-    const [, before, number, words] = /^(ERROR .*?) at line (\d+): (.*)$/.exec(line) ?? [];
+    const [, before, number, message] = /^(ERROR .*?) at line (\d+): (.*)$/.exec(line) ?? [];
     const setting = settings[Number(number) - 2];
     if (number === undefined) throw new Error(line);
-    if (setting) errors.set(setting.key, `${setting.key}: ${before}: ${words}`);
+    if (setting) errors.set(setting.key, `${setting.key}: ${before}: ${message}`);
   }
   return {
     errors,
@@ -186,30 +191,30 @@ async function tell(guest: Guest, settings: Asked[]): Promise<Answer> {
   };
 }
 
-function statementOf({ key, type, value }: Asked): string {
+function setStatement({ key, type, value }: RequestedSetting): string {
   if (type === container) {
     const part = quote(`${key}=${value}`);
     return `SET GLOBAL ${container} = ${part};`;
   }
-  return `SET GLOBAL ${nameOf(key)} = ${literal(type, value)};`;
+  return `SET GLOBAL ${variableName(key)} = ${sqlLiteral(type, value)};`;
 }
 
 /** Checks whether a server has the requested value. A list may have extra items, because `ANSI` expands to others. */
-function isTaken({ type, value }: Asked, taken: string | undefined): boolean {
-  if (taken === undefined || value === noDefault) return true;
-  if (type === "BOOLEAN") return /^(1|ON|TRUE)$/i.test(taken) === /^(1|ON|TRUE)$/i.test(value);
+function hasRequestedValue({ type, value }: RequestedSetting, actual: string | undefined): boolean {
+  if (actual === undefined || value === noDefault) return true;
+  if (type === "BOOLEAN") return /^(1|ON|TRUE)$/i.test(actual) === /^(1|ON|TRUE)$/i.test(value);
   if (type === "SET" || type === "FLAGSET") {
-    const has = taken.toLowerCase().split(",");
+    const actualItems = actual.toLowerCase().split(",");
     return value
       .toLowerCase()
       .split(",")
-      .every((part) => part === "" || has.includes(part));
+      .every((part) => part === "" || actualItems.includes(part));
   }
-  return Number(taken) === Number(value) || taken.toLowerCase() === value.toLowerCase();
+  return Number(actual) === Number(value) || actual.toLowerCase() === value.toLowerCase();
 }
 
 /** Returns the values that the given settings would have if the server started with these options. */
-async function nextValues(guest: Guest, options: string, settings: string[]): Promise<Map<string, string>> {
+async function valuesAtNextStart(guest: Guest, options: string, settings: string[]): Promise<Map<string, string>> {
   const given = settingsIn(options);
   const parts = settings
     .filter(isPart)
@@ -234,9 +239,9 @@ export async function startValues(
 ): Promise<Map<string, string>> {
   const names = variables.map((key) => key.replaceAll("_", "[-_]")).join("|");
   const pattern = `^(${names})[[:space:]]`;
-  const ofNames = sh`grep -iE ${pattern}`;
+  const filterCommand = sh`grep -iE ${pattern}`;
   const table = await guest.probe(
-    `${server} ${vendorOf(guest).listValues} 2>/dev/null | sed -n '/^Variables (--/,$p' | ${ofNames} || true`,
+    `${server} ${vendorOf(guest).listValues} 2>/dev/null | sed -n '/^Variables (--/,$p' | ${filterCommand} || true`,
     input,
   );
   return new Map(
@@ -296,7 +301,7 @@ server`;
 export const noDefault = "(No default value)";
 
 /** Formats a value for a `SET` statement. */
-function literal(type: string, value: string): string {
+function sqlLiteral(type: string, value: string): string {
   if (value === noDefault) return "DEFAULT";
   return ["VARCHAR", "ENUM", "SET", "FLAGSET"].includes(type) ? quote(value) : value;
 }

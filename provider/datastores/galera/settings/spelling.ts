@@ -1,7 +1,7 @@
 import { cnf } from "../../../member/template";
 
 /** The options that are boolean in both MariaDB 10.11 and 11.8. They are on when given without a value. */
-const flags = new Set(
+const booleanOptions = new Set(
   `
   allow_suspicious_udfs aria_encrypt_tables aria_page_checksum automatic_sp_privileges big_tables
   binlog_alter_two_phase binlog_annotate_row_events binlog_direct_non_transactional_updates binlog_gtid_index
@@ -37,7 +37,7 @@ const flags = new Set(
 );
 
 /** Options that can be turned on and off but do not accept `true`. MariaDB either rejects it or reads it as 0. */
-const switches = new Set(
+const optionsWithoutTrue = new Set(
   `
   delay_key_write event_scheduler innodb_doublewrite innodb_encrypt_tables innodb_fast_shutdown
   innodb_flush_log_at_trx_commit innodb_flush_neighbors log_warnings lower_case_table_names query_cache_type sync_binlog
@@ -52,7 +52,7 @@ const switches = new Set(
  * gets the name that MariaDB would choose under Debian's unit. It is set explicitly, because MariaDB otherwise warns at
  * every start.
  */
-const written = new Map([
+const fileOptionOnLines = new Map([
   ["log_bin", 'log_bin = "mysqld-bin"'],
   ["log_error", "log_error"],
 ]);
@@ -72,7 +72,7 @@ export const plainName = (option: string): string => option.toLowerCase().replac
 export function optionOf(option: string): string {
   const name = plainName(option);
   const [prefix = "", loose] = prefixes.exec(name) ?? [];
-  if (prefix === "" || (loose === undefined && flags.has(name))) return name;
+  if (prefix === "" || (loose === undefined && booleanOptions.has(name))) return name;
   return optionOf(name.slice(prefix.length));
 }
 
@@ -90,25 +90,25 @@ export function settingLine(option: string, value: string | number | boolean): s
   const name = optionOf(option);
   const hasPrefix = name !== plainName(option);
   const text = unquoted(String(value));
-  const line = hasPrefix ? undefined : fileLine(name, text);
+  const line = hasPrefix ? undefined : fileOptionLine(name, text);
   if (line !== undefined) return line;
-  if (text === "" && (flags.has(name) || hasPrefix)) return option;
-  return literalLine(option, unknownWords(name).test(text) ? Number(on.test(text)) : text);
+  if (text === "" && (booleanOptions.has(name) || hasPrefix)) return option;
+  return literalLine(option, unsupportedBooleans(name).test(text) ? Number(onPattern.test(text)) : text);
 }
 
-const on = /^(true|on|yes|1)$/i;
-const off = /^(false|off|no|0)$/i;
+const onPattern = /^(true|on|yes|1)$/i;
+const offPattern = /^(false|off|no|0)$/i;
 
 /** Returns the line that turns an option on or off, for options whose value is a file name. */
-function fileLine(name: string, text: string): string | undefined {
-  if (on.test(text) || text === "") return written.get(name);
-  return written.has(name) && off.test(text) ? `skip_${name}` : undefined;
+function fileOptionLine(name: string, text: string): string | undefined {
+  if (onPattern.test(text) || text === "") return fileOptionOnLines.get(name);
+  return fileOptionOnLines.has(name) && offPattern.test(text) ? `skip_${name}` : undefined;
 }
 
 /** Returns a pattern for the boolean words that MariaDB does not accept for an option. */
-function unknownWords(name: string): RegExp {
-  if (switches.has(name)) return /^(true|false)$/i;
-  return flags.has(name) ? /^(yes|no)$/i : /(?!)/;
+function unsupportedBooleans(name: string): RegExp {
+  if (optionsWithoutTrue.has(name)) return /^(true|false)$/i;
+  return booleanOptions.has(name) ? /^(yes|no)$/i : /(?!)/;
 }
 
 /** Normalizes the spelling of an options file line, so that equivalent lines compare equal. */

@@ -15,30 +15,35 @@ import { vendorOf } from "../vendors/vendor";
  * utf8mb4_uca1400_ai_ci on the member that receives the statement, and utf8mb4_general_ci on all others. The members
  * then reject different rows.
  */
-const always = "character_set_collations";
+const alwaysOverridden = "character_set_collations";
 
 /**
  * The settings whose defaults differ between major versions, so that the same statement produces different tables or
  * rows. All members switch to the new defaults together, once all of them have the new version.
  */
-export const alikeSettings = [always, "character_set_server", "collation_server", "innodb_snapshot_isolation"];
+export const alikeSettings = [
+  alwaysOverridden,
+  "character_set_server",
+  "collation_server",
+  "innodb_snapshot_isolation",
+];
 
 /**
  * The options file for these settings. It is read before the main options file, so that `configuration` overrides it.
  */
 export const alikeFile = "/etc/mysql/mariadb.conf.d/98-datastore-versions.cnf";
 
-const unfinished = "# The server that runs is still to be given these.";
-const olderLine = `^(collation_server|${unfinished})`;
+const pendingMarker = "# The server that runs is still to be given these.";
+const olderDefaultsPattern = `^(collation_server|${pendingMarker})`;
 /**
  * A shell condition that holds if a member has an older version's defaults, or has not finished switching from them.
  */
-export const hasOlderDefaults = sh`grep -Eqs ${olderLine} ${alikeFile}`;
+export const hasOlderDefaults = sh`grep -Eqs ${olderDefaultsPattern} ${alikeFile}`;
 
 type Settings = Map<string, string>;
 
 /** A member's major version and the state of its version defaults file. */
-interface Shown {
+interface DefaultsStatus {
   guest: Guest;
   version?: string;
   hasFile: boolean;
@@ -53,70 +58,74 @@ interface Shown {
  * defaults that the others use. A cluster that was created without the defaults file is left unchanged unless its
  * members have different versions.
  */
-export async function makeAlike(cluster: Galera, { name }: Member, answers: boolean): Promise<void> {
+export async function makeAlike(cluster: Galera, { name }: Member, isRunning: boolean): Promise<void> {
   const guest = await cluster.guest(name);
   if (vendorOf(guest).upgradesItself) return;
-  const own = await lookAt(guest);
-  const counted = await othersThatCount(cluster, name);
-  const looks = counted.map(async (other) => cluster.guest(other).then(lookAt, () => undefined));
-  const others = (await Promise.all(looks)).filter((shown) => shown !== undefined);
-  const model = modelOf(own, others, answers);
-  if (model !== undefined) {
-    const isChanged = await writeSettings(guest, await defaultsOf(model.guest));
-    if (isChanged && answers) await adopt(guest);
+  const self = await observeDefaults(guest);
+  const peers = await relevantPeers(cluster, name);
+  const observations = peers.map(async (other) => cluster.guest(other).then(observeDefaults, () => undefined));
+  const others = (await Promise.all(observations)).filter((status) => status !== undefined);
+  const source = findDefaultsSource(self, others, isRunning);
+  if (source !== undefined) {
+    const isChanged = await writeSettings(guest, await readStartupValues(source.guest));
+    if (isChanged && isRunning) await applyStartupValues(guest);
     return;
   }
   const isNew =
-    !own.hasFile &&
-    !answers &&
-    (others.some(({ hasFile }) => hasFile) || (await running(cluster, counted)).length === 0);
-  if (own.hasOlder || isNew) await takeOwn(guest, answers);
+    !self.hasFile &&
+    !isRunning &&
+    (others.some(({ hasFile }) => hasFile) || (await running(cluster, peers)).length === 0);
+  if (self.hasOlder || isNew) await useOwnVersionDefaults(guest, isRunning);
 }
 
 /** Returns the other members whose versions matter. A member that is being removed matters while it is running. */
-async function othersThatCount(cluster: Galera, name: string): Promise<string[]> {
+async function relevantPeers(cluster: Galera, name: string): Promise<string[]> {
   const leaving = await running(cluster, names({ members: cluster.leaving }));
   return [...names(cluster.spec), ...leaving].filter((other) => other !== name);
 }
 
 /** Returns the member to copy the defaults from, or undefined if this member should use its own version's defaults. */
-function modelOf(own: Shown, others: Shown[], answers: boolean): Shown | undefined {
+function findDefaultsSource(
+  self: DefaultsStatus,
+  others: DefaultsStatus[],
+  isRunning: boolean,
+): DefaultsStatus | undefined {
   const older = others.find(
-    ({ version }) => version !== undefined && own.version !== undefined && isOlder(version, own.version),
+    ({ version }) => version !== undefined && self.version !== undefined && isOlder(version, self.version),
   );
-  if (older !== undefined || answers) return older;
-  return others.find(({ hasOlder, version }) => hasOlder && version === own.version);
+  if (older !== undefined || isRunning) return older;
+  return others.find(({ hasOlder, version }) => hasOlder && version === self.version);
 }
 
 /**
  * Switches a member to its own version's defaults. The file is marked as pending until the running server has them, so
  * that the next run can finish the switch after an interruption.
  */
-async function takeOwn(guest: Guest, answers: boolean): Promise<void> {
-  await writeSettings(guest, new Map(), answers);
-  if (!answers) return;
-  await adopt(guest);
+async function useOwnVersionDefaults(guest: Guest, isRunning: boolean): Promise<void> {
+  await writeSettings(guest, new Map(), isRunning);
+  if (!isRunning) return;
+  await applyStartupValues(guest);
   await writeSettings(guest, new Map());
 }
 
-const tellFile = sh`[ ! -e ${alikeFile} ] || echo alike=yes`;
+const printIfFileExists = sh`[ ! -e ${alikeFile} ] || echo alike=yes`;
 
-async function lookAt(guest: Guest): Promise<Shown> {
-  const answer = await guest.probe(
-    `echo "version=$(${installedMajor("mariadb-server")} || true)"; ${tellFile}; ! ${hasOlderDefaults} || echo older=yes`,
+async function observeDefaults(guest: Guest): Promise<DefaultsStatus> {
+  const output = await guest.probe(
+    `echo "version=$(${installedMajor("mariadb-server")} || true)"; ${printIfFileExists}; ! ${hasOlderDefaults} || echo older=yes`,
   );
-  const { version, alike, older } = assignments(answer);
+  const { version, alike, older } = assignments(output);
   return { guest, hasFile: alike === "yes", hasOlder: older === "yes", ...(version && { version }) };
 }
 
 /** Writes the settings that the member's server knows, always including `character_set_collations` if it is known. */
-async function writeSettings(guest: Guest, settings: Settings, isUnfinished = false): Promise<boolean> {
-  const known = await defaultsOf(guest);
-  const lines = [...new Map([[always, ""], ...settings])]
+async function writeSettings(guest: Guest, settings: Settings, isPending = false): Promise<boolean> {
+  const known = await readStartupValues(guest);
+  const lines = [...new Map([[alwaysOverridden, ""], ...settings])]
     .filter(([key]) => known.has(key))
     .map(([key, value]) => `${key} = ${cnf(value)}`);
   if (lines.length === 0) return false;
-  const text = [isUnfinished && unfinished, "[mysqld]", ...lines].filter(Boolean).join("\n");
+  const text = [isPending && pendingMarker, "[mysqld]", ...lines].filter(Boolean).join("\n");
   return guest.write(alikeFile, `${text}\n`);
 }
 
@@ -124,7 +133,7 @@ async function writeSettings(guest: Guest, settings: Settings, isUnfinished = fa
  * Returns the values that a member's server would start with, given its options files. The server is run with an empty
  * data directory, because a second server would report the open tables as corrupt.
  */
-async function defaultsOf(guest: Guest): Promise<Settings> {
+async function readStartupValues(guest: Guest): Promise<Settings> {
   const values = await startValues(
     guest,
     `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; chmod 777 "$folder"
@@ -136,7 +145,7 @@ mariadbd --user=mysql --datadir="$folder"`,
 }
 
 /** Applies the values that the server would have after a restart to the running server. */
-async function adopt(guest: Guest): Promise<void> {
-  const settings = [...(await defaultsOf(guest))];
+async function applyStartupValues(guest: Guest): Promise<void> {
+  const settings = [...(await readStartupValues(guest))];
   await execute(guest, settings.map(([key, value]) => `SET GLOBAL ${key} = ${quote(value)};`).join("\n"));
 }

@@ -10,7 +10,7 @@ import { vendorOf } from "../vendors/vendor";
 const unit = "datastores-upgrade";
 const socket = "/run/mysqld/tables.sock";
 
-const [written, formerlyWritten] = [tablesFile, formerTablesFile].map((file) => `${dataPath}/${file}`) as [
+const [versionFile, legacyVersionFile] = [tablesFile, formerTablesFile].map((file) => `${dataPath}/${file}`) as [
   string,
   string,
 ];
@@ -18,38 +18,38 @@ const [written, formerlyWritten] = [tablesFile, formerTablesFile].map((file) => 
  * Returns a shell condition that holds if the tables have at least the installed server's major version. `atLeast` is
  * the dpkg operator: `ge-nl` also accepts an unrecorded version.
  */
-const areOf = (atLeast: "ge" | "ge-nl"): string =>
-  `dpkg --compare-versions "$(cat ${written} 2>/dev/null || cat ${formerlyWritten} 2>/dev/null || true)" ${atLeast} "$(${installedMajor("mariadb-server")} || true)"`;
+const tablesMatchServer = (atLeast: "ge" | "ge-nl"): string =>
+  `dpkg --compare-versions "$(cat ${versionFile} 2>/dev/null || cat ${legacyVersionFile} 2>/dev/null || true)" ${atLeast} "$(${installedMajor("mariadb-server")} || true)"`;
 /**
  * A shell condition that holds if the member has no data, or has no cluster state UUID and so will replace its data.
  */
-const keepsNothing = `[ ! -e ${dataPath}/${transferFile.split("/")[1]!} ] || ${noHistory}`;
+const hasNoDataToKeep = `[ ! -e ${dataPath}/${transferFile.split("/")[1]!} ] || ${noHistory}`;
 /** A shell condition that holds if no table needs an upgrade. Tables with no recorded version count as outdated. */
-const tablesAreCurrent = `{ ${keepsNothing} || ${areOf("ge")}; }`;
+const tablesAreCurrent = `{ ${hasNoDataToKeep} || ${tablesMatchServer("ge")}; }`;
 
 /** Returns a shell command that checks all tables against the server's version. `--auto-repair` also upgrades them. */
-const check = (options: string): string =>
+const checkTablesCommand = (options: string): string =>
   `mariadb-check ${options} --all-databases --check-upgrade --skip-write-binlog --silent`;
 /**
  * Returns a shell command that sets `$old` to the names of the tables that still need an upgrade. This takes a separate
  * check, because the upgrade itself prints every table that it started on.
  */
-const findOld = (options = ""): string =>
-  `old=$(${check(options)} | sed -n 's/ *Needs upgrade with.*//p' | paste -sd ,)`;
-const sayOld = 'echo "still of the former version: $old" >&2';
+const findOutdatedTables = (options = ""): string =>
+  `old=$(${checkTablesCommand(options)} | sed -n 's/ *Needs upgrade with.*//p' | paste -sd ,)`;
+const printOutdatedTables = 'echo "still of the former version: $old" >&2';
 
 /**
  * Flags that override client-oriented settings which could keep the server from copying a table. For example, a
  * `sql_mode` may reject zero dates that the table already contains.
  */
-const willing =
+const permissiveFlags =
   "--sql-mode=STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION --max-statement-time=0 --transaction-read-only=OFF --max-allowed-packet=1G";
 
 /**
  * The system tables that are not crash-safe: the optimizer's statistics and the `HELP` texts. `mariadb-upgrade`
  * rewrites them without syncing, so a power loss within half a minute leaves their files empty.
  */
-const fragile = [
+const crashUnsafeTables = [
   "table_stats",
   "column_stats",
   "index_stats",
@@ -63,13 +63,13 @@ const fragile = [
  * Returns shell commands that rebuild any of these tables that is corrupt, on this member only. A corrupt one makes
  * every upgrade fail. These tables hold no user data.
  */
-const repairFragile = (options = ""): string =>
-  `for table in $(mariadb ${options} --batch -e 'CHECK TABLE ${fragile.join(", ")}' mysql | awk '$NF == "Corrupt" { print $1 }'); do
+const repairCrashUnsafeTables = (options = ""): string =>
+  `for table in $(mariadb ${options} --batch -e 'CHECK TABLE ${crashUnsafeTables.join(", ")}' mysql | awk '$NF == "Corrupt" { print $1 }'); do
   mariadb ${options} -e "SET SESSION wsrep_on = OFF; SET SESSION TRANSACTION READ WRITE; REPAIR LOCAL TABLE $table USE_FRM" >/dev/null
 done`;
 
-const onSocket = `--socket=${socket}`;
-const repair = check(`${onSocket} --auto-repair`);
+const socketFlag = `--socket=${socket}`;
+const repairCommand = checkTablesCommand(`${socketFlag} --auto-repair`);
 
 /**
  * A shell script that upgrades all tables on a temporary server, isolated from the cluster and from clients. Events and
@@ -79,21 +79,21 @@ const repair = check(`${onSocket} --auto-repair`);
 export const upgradeAlone = `set -o pipefail
 [ ! -e ${take} ] || ${take} || exit
 install -d -m 755 -o mysql -g root /run/mysqld
-mariadbd --user=mysql --wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-slave-start --event-scheduler=OFF ${willing} --socket=${socket} --pid-file=/run/mysqld/tables.pid --disable-log-error &
+mariadbd --user=mysql --wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-slave-start --event-scheduler=OFF ${permissiveFlags} --socket=${socket} --pid-file=/run/mysqld/tables.pid --disable-log-error &
 server=$!
 # Once it listens: whom it does not let in says so, and waits for nothing.
 while [[ $(mariadb --socket=${socket} -e 'SELECT 1' 2>&1) = *'ERROR 2002'* ]]; do kill -0 $server 2>/dev/null || exit 1; sleep 0.2; done
 ended=0
 # Rows may be there that a later rule refuses. It is no option of a file.
 mariadb --socket=${socket} -e 'SET GLOBAL check_constraint_checks = OFF' || true
-${repairFragile(onSocket)}
-why=$(${repair} 2>&1 | sed -n '/^Failed to /,/^Error/p') || true
-${findOld(onSocket)} || ended=$?
+${repairCrashUnsafeTables(socketFlag)}
+why=$(${repairCommand} 2>&1 | sed -n '/^Failed to /,/^Error/p') || true
+${findOutdatedTables(socketFlag)} || ended=$?
 [ $ended != 0 ] || [ -n "$old" ] || mariadb-upgrade --socket=${socket} --skip-write-binlog --silent || ended=$?
 kill $server
 wait $server || true
 sync -f ${dataPath}
-[ -z "$old" ] || { ${sayOld}; head -n 2 <<<"$why" >&2; exit 1; }
+[ -z "$old" ] || { ${printOutdatedTables}; head -n 2 <<<"$why" >&2; exit 1; }
 exit $ended`;
 
 /**
@@ -103,9 +103,9 @@ exit $ended`;
  */
 export async function upgradeTables(guest: Guest): Promise<boolean> {
   if (vendorOf(guest).upgradesItself) return false;
-  await ended(guest);
-  if (!(await isDue(guest))) return false;
-  await upgradeBy(
+  await waitForUpgradeToEnd(guest);
+  if (!(await needsTableUpgrade(guest))) return false;
+  await runUpgradeScript(
     guest,
     upgradeAlone,
     "fix the error that MariaDB reports, then run `pulumi up` again. If the volume is full, increase `volume.size`, because the upgrade copies tables",
@@ -118,12 +118,12 @@ export async function upgradeTables(guest: Guest): Promise<boolean> {
  * afterwards, it records that an upgrade is pending. The next run then checks again, and the member's next start begins
  * with the upgrade.
  */
-const upgradeRunning = `set -o pipefail
-${repairFragile()}
+const onlineUpgradeScript = `set -o pipefail
+${repairCrashUnsafeTables()}
 ${tablesAreCurrent} || mariadb-upgrade --skip-write-binlog --silent || exit
 sync -f ${dataPath}
-${findOld()} || exit
-[ -z "$old" ] || { printf 0.0 >${written}; ${sayOld}; exit 1; }`;
+${findOutdatedTables()} || exit
+[ -z "$old" ] || { printf 0.0 >${versionFile}; ${printOutdatedTables}; exit 1; }`;
 
 /**
  * Ensures that the tables of a running server are upgraded. Debian starts the upgrade in the background at startup, but
@@ -131,10 +131,10 @@ ${findOld()} || exit
  */
 export async function upgradeSystemTables(guest: Guest): Promise<void> {
   if (vendorOf(guest).upgradesItself) return;
-  await ended(guest);
-  await upgradeBy(
+  await waitForUpgradeToEnd(guest);
+  await runUpgradeScript(
     guest,
-    upgradeRunning,
+    onlineUpgradeScript,
     `run \`sudo systemctl stop mariadb\` on ${guest.name}, then run \`pulumi up\`, which upgrades the tables before the member rejoins. Until then, these tables may appear empty on this member`,
   );
 }
@@ -145,29 +145,30 @@ export async function upgradeSystemTables(guest: Guest): Promise<void> {
  */
 export async function settleSystemTables(guest: Guest): Promise<void> {
   if (vendorOf(guest).upgradesItself) return;
-  await ended(guest);
-  await guest.run(`${repairFragile()}\nsync -f ${dataPath}`);
+  await waitForUpgradeToEnd(guest);
+  await guest.run(`${repairCrashUnsafeTables()}\nsync -f ${dataPath}`);
 }
 
 /**
  * Runs an upgrade script in a systemd unit, which survives a dropped connection. Throws if the tables stay outdated.
  */
-async function upgradeBy(guest: Guest, script: string, wayForward: string): Promise<void> {
+async function runUpgradeScript(guest: Guest, script: string, wayForward: string): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${unit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${unit} --description="Upgrade of tables" --service-type=oneshot /bin/bash -c ${script}`);
-  await ended(guest);
+  await waitForUpgradeToEnd(guest);
   const isDone = (await guest.probe(`! systemctl is-failed --quiet ${unit} && ${tablesAreCurrent} || echo due`)) === "";
   if (isDone) return;
   const noise = `${unit}|\\[Note\\]`;
   const log = await guest.probe(sh`journalctl -q -o cat -n 20 -u ${unit} | grep -vE ${noise} | tail -n 5 || true`);
-  const why = log.trim().split("\n").join(" | ");
-  throw new Error(`cannot upgrade the tables of ${guest.name}: ${why}. Way forward: ${wayForward}`);
+  const cause = log.trim().split("\n").join(" | ");
+  throw new Error(`cannot upgrade the tables of ${guest.name}: ${cause}. Way forward: ${wayForward}`);
 }
 
-const isDue = async (guest: Guest): Promise<boolean> => (await guest.probe(`${tablesAreCurrent} || echo due`)) !== "";
+const needsTableUpgrade = async (guest: Guest): Promise<boolean> =>
+  (await guest.probe(`${tablesAreCurrent} || echo due`)) !== "";
 
 /** Waits until no table upgrade is running. A oneshot unit stays `activating` while it runs. */
-const ended = (guest: Guest): Promise<void> =>
+const waitForUpgradeToEnd = (guest: Guest): Promise<void> =>
   eventually(`the tables of ${guest.name} to be upgraded`, whileItMoves(guest), async () =>
     (await guest.probe(
       sh`case "$(systemctl is-active ${unit} || true)" in active|activating|deactivating) echo yes;; *) ! pgrep -x ${"mariadb-upgrade|mysql_upgrade|debian-start"} >/dev/null || echo yes;; esac`,
@@ -180,13 +181,13 @@ const ended = (guest: Guest): Promise<void> =>
  * A shell command that records the tables' version if it is not recorded yet. It runs before a new version is
  * installed.
  */
-export const noteTables = `[ ! -e ${dataPath} ] || [ -s ${written} ] || [ -s ${formerlyWritten} ] || printf %s "$(${installedMajor("mariadb-server")})" >${written}`;
+export const noteTables = `[ ! -e ${dataPath} ] || [ -s ${versionFile} ] || [ -s ${legacyVersionFile} ] || printf %s "$(${installedMajor("mariadb-server")})" >${versionFile}`;
 
 /** A script that the member's unit runs before each start. It blocks an automatic start with outdated tables. */
 export const tablesGuard = {
   path: "/usr/local/lib/datastores/tables-are-upgraded",
   text: `#!/bin/sh
 # A boot does not start a member with tables of an older version: a run upgrades them first, and then lets it start.
-[ -e /run/datastores/let-start ] || ${keepsNothing} || ${areOf("ge-nl")} || { echo "not started: its tables are of an older version than its server: the next pulumi up upgrades them"; exit 1; }
+[ -e /run/datastores/let-start ] || ${hasNoDataToKeep} || ${tablesMatchServer("ge-nl")} || { echo "not started: its tables are of an older version than its server: the next pulumi up upgrades them"; exit 1; }
 `,
 };

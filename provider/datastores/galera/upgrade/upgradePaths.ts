@@ -30,7 +30,7 @@ export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
 export function adopts(
   { members, vendor }: Desired,
   observed: Record<string, Status>,
-  hop: Record<string, MajorUpgrade>,
+  upgrades: Record<string, MajorUpgrade>,
 ): Step<"configure">[] {
   if (vendor === "percona") return [];
   const statuses = members.flatMap((name) => {
@@ -38,15 +38,17 @@ export function adopts(
     return status && "installed" in status && status.installed ? [{ name, ...status }] : [];
   });
   const versions = new Set([
-    ...statuses.map(({ name, version }) => hop[name]?.to ?? version),
-    ...Object.values(hop).map(({ to }) => to),
+    ...statuses.map(({ name, version }) => upgrades[name]?.to ?? version),
+    ...Object.values(upgrades).map(({ to }) => to),
   ]);
   const [version] = versions;
   const isMixed =
-    members.length > 1 && Object.keys(hop).length > 0 && members.some((name) => observed[name] && runs(observed[name]));
-  const isDue =
+    members.length > 1 &&
+    Object.keys(upgrades).length > 0 &&
+    members.some((name) => observed[name] && runs(observed[name]));
+  const needsNewDefaults =
     isMixed || members.some((name) => (observed[name] as { olderDefaults?: true } | undefined)?.olderDefaults === true);
-  return isDue && versions.size === 1 && version !== undefined
+  return needsNewDefaults && versions.size === 1 && version !== undefined
     ? [{ do: "configure", on: members, note: `defaults of ${version}` }]
     : [];
 }

@@ -6,7 +6,7 @@ type Configuration = Record<string, string | number | boolean>;
 export const versionsOfPercona = ["8.0", "8.4"];
 
 /** Percona settings that the package manages, in addition to those common to both vendors, each with the reason. */
-const ours: Record<string, string> = {
+const managedSettings: Record<string, string> = {
   pxc_encrypt_cluster_traffic: "members with different values cannot connect to each other",
   pxc_maint_mode: "it is meant for a single member, and would take all members out of a proxy",
   persisted_globals_load: "`SET PERSIST` on one member would override `configuration`",
@@ -32,16 +32,16 @@ export const droppedIn84 = `
 /** Returns the reason why a setting is not allowed with Percona, or undefined if it is allowed. */
 export function wrongInPercona(key: string, configuration: Configuration, version?: string): string | undefined {
   const name = optionOf(key);
-  if (Object.hasOwn(ours, name)) return `cannot be set, because ${ours[name]}. Remove it`;
+  if (Object.hasOwn(managedSettings, name)) return `cannot be set, because ${managedSettings[name]}. Remove it`;
   if (version === "8.4" && droppedIn84.includes(name) && !plainName(key).startsWith("loose_"))
     return "cannot be set, because Percona XtraDB Cluster 8.4 no longer has this option and would not start. Remove it";
   // docs.percona.com/percona-xtradb-cluster/8.4/strict-mode.html
-  const isStrict = !/^(DISABLED|PERMISSIVE|0|1)$/i.test(valueOf("pxc_strict_mode", configuration));
-  if (isStrict && name === "log_output" && /^TABLE$/i.test(valueOf(name, configuration)))
+  const isStrict = !/^(DISABLED|PERMISSIVE|0|1)$/i.test(configuredValue("pxc_strict_mode", configuration));
+  if (isStrict && name === "log_output" && /^TABLE$/i.test(configuredValue(name, configuration)))
     return "cannot be TABLE while pxc_strict_mode is ENFORCING or MASTER, because the server would not start. Use FILE";
   return undefined;
 }
 
 /** Returns the value of an option under any spelling of its name, or an empty string if it is not set. */
-const valueOf = (name: string, configuration: Configuration): string =>
+const configuredValue = (name: string, configuration: Configuration): string =>
   unquoted(String(Object.entries(configuration).findLast(([key]) => optionOf(key) === name)?.[1] ?? ""));

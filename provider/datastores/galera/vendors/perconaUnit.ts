@@ -2,7 +2,7 @@ import { dataPath } from "../settings/configuration";
 import type { Vendor } from "./vendor";
 
 /** A script that is installed on a member for its systemd unit. */
-interface Program {
+interface UnitScript {
   path: string;
   text: string;
 }
@@ -11,7 +11,7 @@ interface Program {
  * A script that recovers the server's start position and passes it to systemd. It wraps Percona's own script, which
  * reads the data directory and fails if the member has no data yet.
  */
-const positionNote: Program = {
+const startPositionScript: UnitScript = {
   path: "/usr/local/lib/datastores/note-position",
   text: `#!/bin/sh
 systemctl unset-environment _WSREP_START_POSITION
@@ -26,7 +26,7 @@ systemctl set-environment _WSREP_START_POSITION="$position"
  * Percona's `mysql@bootstrap` unit is masked: a server in that unit would bypass the start guards, and its member would
  * appear to be down.
  */
-const newCluster: Program = {
+const bootstrapScript: UnitScript = {
   path: "/usr/local/sbin/galera_new_cluster",
   text: `#!/bin/sh
 systemctl set-environment _WSREP_NEW_CLUSTER=--wsrep-new-cluster
@@ -45,10 +45,10 @@ exit $ended
  * donor. In the first minutes after a boot, those commands also refuse to start a member that lost power
  * (`build-ps/debian/extra/mysql.service` and `mysql-systemd`).
  */
-const lines = [
+const startLines = [
   "RuntimeDirectory=mysqld",
   "RuntimeDirectoryPreserve=yes",
-  `ExecStartPre=+${positionNote.path}`,
+  `ExecStartPre=+${startPositionScript.path}`,
   "ExecStart=",
   "ExecStart=/usr/sbin/mysqld $MYSQLD_OPTS $_WSREP_NEW_CLUSTER $_WSREP_START_POSITION",
 ];
@@ -57,10 +57,10 @@ const lines = [
  * Lines that clear Percona's own commands. Its `ExecStop` would stop the server before the eviction check runs, and
  * systemd stops the server anyway.
  */
-const cleared = ["ExecStartPre=", "ExecStop="];
+const resetLines = ["ExecStartPre=", "ExecStop="];
 
 /** Returns a vendor's additions to the common systemd unit: lines to put first, lines to put last, and scripts. */
-export const unitOf = ({ name }: Vendor): { before: string[]; after: string[]; programs: Program[] } =>
+export const unitOf = ({ name }: Vendor): { before: string[]; after: string[]; programs: UnitScript[] } =>
   name === "percona"
-    ? { before: cleared, after: lines, programs: [positionNote, newCluster] }
+    ? { before: resetLines, after: startLines, programs: [startPositionScript, bootstrapScript] }
     : { before: [], after: [], programs: [] };

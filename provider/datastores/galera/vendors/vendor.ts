@@ -54,7 +54,7 @@ export interface Vendor {
   upgradesItself: boolean;
 }
 
-const reading = "SET SESSION TRANSACTION READ WRITE";
+const allowWrites = "SET SESSION TRANSACTION READ WRITE";
 
 export const mariadb: Vendor = {
   name: "mariadb",
@@ -70,7 +70,7 @@ export const mariadb: Vendor = {
   optionsFile: "/etc/mysql/mariadb.conf.d/99-datastore.cnf",
   users: "mysql.global_priv",
   masked: ["mariadb.socket", "mariadb-extra.socket"],
-  sessionStart: `SET SESSION sql_mode = NO_AUTO_CREATE_USER, sql_big_selects = ON, max_statement_time = 0, wsrep_sync_wait = 0; ${reading}`,
+  sessionStart: `SET SESSION sql_mode = NO_AUTO_CREATE_USER, sql_big_selects = ON, max_statement_time = 0, wsrep_sync_wait = 0; ${allowWrites}`,
   // TLS is off, so that a member that has lost its key can still report its position.
   recover: "mariadbd --user=mysql --wsrep-recover --skip-ssl --disable-log-error",
   validate: "--help --verbose",
@@ -97,7 +97,7 @@ export const percona: Vendor = {
   optionsFile: "/etc/mysql/mysql.conf.d/zz-datastore.cnf",
   users: "mysql.user",
   masked: ["mysql@.service"],
-  sessionStart: `SET SESSION sql_mode = '', sql_big_selects = ON, max_execution_time = 0, wsrep_sync_wait = 0; ${reading}`,
+  sessionStart: `SET SESSION sql_mode = '', sql_big_selects = ON, max_execution_time = 0, wsrep_sync_wait = 0; ${allowWrites}`,
   recover: "mysqld --user=mysql --wsrep-recover --log-error-verbosity=3 --skip-log-error",
   // With `--help`, MySQL does not report unknown options. Galera is not loaded just to check the options.
   validate: "--validate-config --log-error-verbosity=2 --wsrep-provider=none",
