@@ -8,7 +8,7 @@ import { admission, dismissal, isSameKey } from "../security/keys";
 import type { Machines } from "../cloud/machines";
 import type { Member } from "../planning/spec";
 
-/** What an admission works with: connections to the guests, the lease on them, and their servers in the cloud. */
+/** The dependencies of a key rotation: the SSH connections, the lease, and the members' servers in the cloud. */
 interface Tools {
   guests: Guests;
   held: Held;
@@ -16,9 +16,9 @@ interface Tools {
 }
 
 /**
- * Brings members from former keys to the present one, around a run's other steps. First each member that is there lets
- * the present key in beside the former, and it is tried, and given to Nova for servers that are still to be made. At
- * the end of the run, when it is proven on all, the former go. Each part is done again from wherever it was cut.
+ * Rotates the members' SSH key in two steps that surround the rest of a run. The first step authorizes and tests the
+ * new key on every reachable member, and gives it to Nova for future servers. The last step removes the previous keys,
+ * once the new key works on all members. Both steps are safe to repeat after an interruption.
  */
 export class Admission {
   constructor(
@@ -27,16 +27,16 @@ export class Admission {
     private readonly tools: Tools,
   ) {}
 
-  /** Lets the present key in on these members, before all else: from then on each is reached by it. */
+  /** Authorizes the new key on these members, and switches their connections to it. It runs before all other steps. */
   async admit(members: Member[]): Promise<void> {
     const { present, former } = await this.keys();
     if (former.length === 0) return;
     const { bastion } = this.cluster.access;
     if (bastion && (await this.tools.guests.bastionByFormer()))
       throw new Refused(
-        "a former key goes only when the present one is let in everywhere",
-        `${bastion.user} at ${bastion.host}, the bastion, lets in the former alone`,
-        "let the public half of access.privateKey in there, and run `pulumi up` again",
+        "cannot rotate the SSH key until the bastion accepts the new key",
+        `the bastion ${bastion.host} accepts only the previous key for ${bastion.user}`,
+        "authorize the public key of access.privateKey on the bastion, then run `pulumi up` again",
       );
     await this.step(1, admission(namesOf(members)), async () => {
       await onEach(members, (member) => this.prove(member, present));
@@ -45,8 +45,8 @@ export class Admission {
   }
 
   /**
-   * Takes the former keys out on these members, after all else. The present one is proven on each again, for a server
-   * that was made or rebuilt meanwhile may have been given the former.
+   * Removes the previous keys from these members, after all other steps. It first tests the new key again, because a
+   * server that was created or rebuilt during the run may have received a previous key.
    */
   async dismiss(members: Member[]): Promise<void> {
     const { present, former } = await this.keys();
@@ -59,20 +59,23 @@ export class Admission {
     });
   }
 
-  /** Lets the present key in on a member, and tries it. Throws where it is not let in: then the former stays. */
+  /** Authorizes the new key on a member and logs in with it. Throws if that fails, so that the previous key is kept. */
   private async prove({ name }: Member, present: string): Promise<void> {
     const guest = await this.tools.guests.reach(name);
     await admit(guest, this.cluster.access.user, present);
     await this.tools.held
       .switchConnection(guest, () => this.tools.guests.byPresentKey(name))
       .catch((error) => {
-        throw new Error(`${name} was given the new key and does not let it in, so the former stays: ${reason(error)}`, {
-          cause: error,
-        });
+        throw new Error(
+          `cannot log in to ${name} with the new SSH key, so the previous key is kept: ${reason(error)}`,
+          {
+            cause: error,
+          },
+        );
       });
   }
 
-  /** The public halves. The same key may be written in several ways. */
+  /** Returns the new and the previous public keys. A previous key that is the new key in another format is left out. */
   private async keys(): Promise<{ present: string; former: string[] }> {
     if (this.former.length === 0) return { present: "", former: [] };
     const [present = "", ...former] = await Promise.all(
@@ -90,7 +93,9 @@ export class Admission {
   }
 }
 
-/** Acts on members in parallel. It fails only after all have ended, so that none is still at work when the run reconnects. */
+/**
+ * Acts on members in parallel. It throws only after all have finished, so that none is still busy during a reconnect.
+ */
 async function onEach(members: Member[], act: (member: Member) => Promise<void>): Promise<void> {
   const results = await Promise.allSettled(members.map(act));
   const failed = results.find((result) => result.status === "rejected");

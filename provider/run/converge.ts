@@ -17,8 +17,8 @@ import { runOf, type Run } from "./run";
 import { tellOfKeptVolumes } from "./volumes";
 
 /**
- * Brings a cluster to what is wanted. Create and update are one: both look first, for neither the call's name nor an
- * empty state proves that nothing exists.
+ * Brings a cluster to its desired state. Create and update both use it and both observe first, because neither a create
+ * call nor an empty state proves that nothing exists yet.
  */
 export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Promise<Raw> {
   endWithEngine();
@@ -35,7 +35,7 @@ export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Pr
   }
 }
 
-/** Changes a cluster while no other run can. Returns its outputs. */
+/** Changes a cluster while holding its lease, which excludes other runs. Returns the cluster's outputs. */
 async function changeAlone(run: Run, approved: Approved): Promise<Raw> {
   const { news, leaving, guests, cluster } = run;
   const reconnection = new Reconnection(guests, news.forget ?? [], (line) =>
@@ -44,7 +44,7 @@ async function changeAlone(run: Run, approved: Approved): Promise<Raw> {
   const everyone = names({ members: [...news.members, ...leaving] }).sort();
   const [title = ""] = Object.keys(news.plan);
   const held = await reconnection.retry(async () => {
-    // A member that cannot be reached holds no lease: the planner sees it so, and says what that means.
+    // Unreachable members get no lease. The planner observes them as unreachable and decides how to proceed.
     const reached = (await Promise.allSettled(everyone.map(guests.reach))).flatMap((answer) =>
       answer.status === "fulfilled" ? [answer.value] : [],
     );
@@ -57,7 +57,7 @@ async function changeAlone(run: Run, approved: Approved): Promise<Raw> {
   }
 }
 
-/** What a run knows once it holds a cluster. */
+/** The context of a run that holds the cluster's lease. */
 interface Hold {
   /** The steps that the preview listed. */
   approved: Approved;
@@ -65,12 +65,12 @@ interface Hold {
   reconnection: Reconnection;
 }
 
-/** Lets the present key in, does all steps, and takes former keys out. Returns the cluster's outputs. */
+/** Authorizes the new SSH key, runs all steps, and revokes the previous keys. Returns the cluster's outputs. */
 async function change(run: Run, { approved, held, reconnection }: Hold): Promise<Raw> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
-   * Has Nova do something with a member's server. Its guest ends, and another comes, which shows the host keys of the
-   * one before or those that `act` returns.
+   * Runs a Nova operation that reboots a member's server, then reconnects. The server must present its previous host
+   * keys, or the ones that `operation` returns.
    */
   const through = async (member: Member, act: (log: Guest["log"]) => Promise<string[] | void>) => {
     const guest = await guests.reach(member.name);

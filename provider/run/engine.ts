@@ -1,11 +1,11 @@
 import { connect } from "node:net";
 
-/** One watch serves all clusters of the process. */
+/** Whether the engine is already being watched. One watcher serves all clusters in the process. */
 let watching = false;
 
 /**
- * Ends this process soon after the engine that started it is gone. After `kill -9` of the CLI nobody ends the
- * provider process, which would act on beside the next run. Its lease on the guests ends by itself.
+ * Exits this process soon after the Pulumi engine that started it is gone. After `kill -9` of the CLI, the provider
+ * would otherwise keep working alongside the next run. Its lease on the guests expires on its own.
  */
 export function endWithEngine(address: string | undefined = process.argv[2]): void {
   if (watching) return;

@@ -13,8 +13,8 @@ import { observe } from "./reconcile";
 import type { Run } from "./run";
 
 /**
- * What is thrown when a run fails. Thrown with an id, Pulumi keeps its properties and calls update at the next `up`. It
- * prints only `reasons`.
+ * Returns the error to throw for a failed run. Because the error has an `id`, Pulumi stores its `properties` and calls
+ * update at the next `pulumi up`. Pulumi prints only `reasons`.
  */
 export async function failureOf(run: Run, error: unknown): Promise<Error> {
   const { news, olds, datastore, leaving, cluster } = run;
@@ -35,13 +35,13 @@ export async function failureOf(run: Run, error: unknown): Promise<Error> {
   });
 }
 
-/** What the state has of each member's server, as far as it still holds after a run that failed. */
+/** Returns the stored member statuses that are still valid after a failed run. */
 function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, MemberStatus> {
   const observed = sightsIn(olds);
-  // What was seen of another server under the same name is nothing to remember.
+  // A stored status is invalid if it describes a different server with the same member name.
   const isSame = ({ name, server }: Member) =>
     observed[name] !== undefined && olds.known.some((old) => old.name === name && old.server === server);
-  // Of a member that is not reached now it is not known whether it has got what this run brought.
+  // An unreachable member may not have received this run's changes, so treat them as pending.
   const outdated = outdatedBy(olds, news);
   return Object.fromEntries([
     ...names({ members: news.members.filter(isSame) }).map((name) => [name, outdated(name, observed[name]!)]),
@@ -50,8 +50,8 @@ function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, Mem
 }
 
 /**
- * The former options and how members are seen by them, where a run was refused before any member got others: remembered
- * with the new ones, the next preview would take back what nobody has.
+ * Returns the previous options and the statuses observed against them, if every member still runs with those options.
+ * Storing the new options in that case would make the next preview revert a change that no member received.
  */
 async function withFormerOptions(
   datastore: AnyDatastore,

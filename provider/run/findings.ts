@@ -4,9 +4,11 @@ export interface Finding extends Omit<Complaint, "grave"> {
   severity: Severity;
 }
 
-/** All that is wrong with the machines, the errors first. What is wrong with several in the same way is one finding. */
+/**
+ * Runs the preflight checks and returns their findings, errors first. Identical findings on several hosts are merged.
+ */
 export function findings(machines: Machine[]): Finding[] {
-  // Those that run are what a newcomer has to be like.
+  // New hosts are compared with an existing member, if there is one.
   const first = machines.find(({ newcomer }) => !newcomer) ?? machines[0];
   const same = new Map<string, { finding: Finding; names: string[] }>();
   for (const demand of [...ofNewcomers, ...ofAll]) {
@@ -33,5 +35,8 @@ export function findings(machines: Machine[]): Finding[] {
   ];
 }
 
-/** What we began to change is gone on with: the step that fails says why. */
+/**
+ * Checks whether a finding on this host may block the run. A host that an earlier run started to change never blocks
+ * it: the step that fails reports the cause.
+ */
 const mayHold = ({ newcomer, sight: status }: Machine): boolean => newcomer === "error" && !status.begun;

@@ -11,7 +11,7 @@ import { warningsOf } from "./warnings";
 
 export type Look = Pick<Outputs, "seen" | "unreached">;
 
-/** Not to have reached a guest now is no news of it: what was seen of it before stays. */
+/** Returns the statuses to store. A member that is unreachable now keeps its previously stored status. */
 export function remembering(
   datastore: AnyDatastore,
   before: Record<string, unknown>,
@@ -29,7 +29,7 @@ export function remembering(
   };
 }
 
-/** What Pulumi stores of a cluster after a run. `known` are the members that are, or may be, still there. */
+/** Returns the outputs that Pulumi stores after a run. `known` lists the members that exist or may still exist. */
 export async function outputsOf(run: Run, status: Outputs["status"], known: Member[], look: Look): Promise<Raw> {
   const { raw, news, olds, former, guests, cloud, machines } = run;
   return plain({

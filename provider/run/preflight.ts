@@ -9,9 +9,9 @@ import type { MemberStatus } from "../member/status";
 import type { Member } from "../planning/spec";
 
 /**
- * Before the first change on machines that are new to the cluster, looks whether they, and the others, can bear it.
- * Says every warning, then throws every error. Without newcomers it asks nobody and answers false, and one who does not
- * answer holds nothing up: the steps will tell.
+ * Checks the hosts before the first change to a new one. Logs every warning, then throws all errors together. Returns
+ * false, without contacting any host, if there are no new hosts. An unreachable host only causes a warning, because the
+ * steps report it later.
  */
 export async function preflight<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
@@ -27,8 +27,8 @@ export async function preflight<O, S extends MemberStatus, Action extends string
   );
   if (Object.keys(newcomers).length === 0) return false;
   const needsOf = (name: string) => datastore.requirements(options, name);
-  // Where a server listens nobody calls: one has ended over a caller that said nothing (Galera: MDEV-25068), and one
-  // that waits for its data takes whoever calls for its donor.
+  // Probe only the ports of new hosts, never those of a running server. Galera has crashed on a connection that sent
+  // nothing (MDEV-25068), and a joiner treats any incoming connection as its donor.
   const called = members.map(({ name, address }) => ({
     name,
     address,
@@ -46,7 +46,7 @@ export async function preflight<O, S extends MemberStatus, Action extends string
         { ...member, needs, volumeSize: volumeSizes?.[member.name], newcomer: newcomers[member.name], sight: status },
       ];
     } catch (error) {
-      log(`warning: the machine of ${member.name} could not be looked at: ${reason(error)}`);
+      log(`warning: cannot run the preflight checks on ${member.name}: ${reason(error)}`);
       return [];
     }
   };

@@ -11,19 +11,19 @@ import { volumeOf } from "../document/volumes";
 import { passwordsOf } from "../security/passwords";
 import type { Member } from "../planning/spec";
 
-/** Seconds a server may take to let a refresh in, which waits for no boot. */
+/** The SSH login timeout for operations that do not wait for a server to boot, such as a refresh. */
 export const loginSeconds = 20;
 
 export interface Reach {
-  /** Members that are not wanted any more and not yet proven gone. */
+  /** Members that are no longer desired, but not yet confirmed to be gone. */
   leaving: Member[];
-  /** The host key that each server showed before, by server id, and the bastion's by `host:port`. */
+  /** The pinned host keys: by server ID for members, and by `host:port` for the bastion. */
   pins: Record<string, string>;
-  /** Private keys of runs before, which are tried where the present one is not let in. */
+  /** Private keys from earlier runs, which are tried if the current key is rejected. */
   former?: string[];
-  /** How long a server may take to let us in, when not as long as it may take to boot. */
+  /** The SSH login timeout. The default is long enough for a server to boot. */
   seconds?: number;
-  /** Told what happens on the guests. */
+  /** Receives the progress lines of the guests. */
   log(line: string): void;
 }
 
@@ -38,14 +38,15 @@ export function acceptRebuilt(
 }
 
 /**
- * A cluster whose guests can be reached: dialled at the first call for each, and to be closed at the end. A refresh and
- * the command line pass the stored state; a run passes its inputs, and calls `acceptRebuilt` itself.
+ * Returns a cluster's run context and its guests. Each guest connects on first use, and the caller must close them. A
+ * refresh and the command line pass the stored state. A run passes its inputs, and calls `acceptRebuiltHostKeys`
+ * itself.
  */
 export function reach(of: Inputs | Outputs, { leaving, pins, former = [], seconds, log }: Reach) {
   const run = randomUUID();
   const guests = new Guests([...of.members, ...leaving], pins, {
     run,
-    // Who is to be forgotten is asked all the same, and not waited for.
+    // Members in `forget` are still contacted, but with a short timeout.
     seconds: (name) => (of.forget?.includes(name) ? Math.min(loginSeconds, seconds ?? loginSeconds) : seconds),
     access: of.access,
     former,

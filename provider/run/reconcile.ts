@@ -15,15 +15,15 @@ import type { Member, ClusterSpec } from "../planning/spec";
 
 type Say = (line: string) => void;
 
-/** How often a plan may be followed by another before something must be wrong with it. */
+/** The maximum number of plans that one run executes. Needing more means that the run is not converging. */
 const rounds = 3;
 
-/** Looks at every member, also at those that are to leave, side by side. One that cannot be reached is seen as such. */
+/** Observes all members in parallel, including leaving ones. A member that cannot be observed is `unreachable`. */
 export async function observe<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
 ): Promise<Record<string, S>> {
-  // Every datastore plans for members that cannot be reached.
+  // Every datastore's planner handles unreachable members, so a failed observation is not an error.
   const look = async (member: Member) =>
     [member.name, await datastore.observe(cluster, member).catch((error) => unreachable(reason(error)) as S)] as const;
   return Object.fromEntries(await Promise.all(everyone(cluster).map(look)));
@@ -32,8 +32,9 @@ export async function observe<O, S extends MemberStatus, Action extends string>(
 const everyone = ({ spec, leaving }: RunContext<unknown>): Member[] => [...spec.members, ...leaving];
 
 /**
- * Looks, plans, acts, until there is nothing left to do: the only loop. Some plans end where more can be seen than
- * before. New machines are looked at before the first act. `approved` holds the steps that the preview listed.
+ * Observes, plans and executes steps until the plan is empty. Several rounds may be needed, because some plans end
+ * where more of the cluster becomes observable. New hosts get preflight checks before the first step. `approved` holds
+ * the steps that the preview listed.
  */
 export async function reconcile<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
@@ -56,15 +57,15 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
     rollout.deferred = back;
     refuseUnapproved(plan, withReturningMembers(approved, observed), datastore.actions.approval);
     if (plan.length === 0) {
-      if (back.length > 0) log(`the canary is well; the next \`pulumi up\` changes ${back.join(", ")}`);
+      if (back.length > 0) log(`the canary is healthy; the next \`pulumi up\` updates ${back.join(", ")}`);
       return observed;
     }
     if (round > rounds)
       throw new Error(
-        `after ${rounds} plans there is still to do: ${describe(plan).join("; ")}. Run \`pulumi up\` again`,
+        `the cluster did not converge after ${rounds} plans. Remaining steps: ${describe(plan).join("; ")}. Run \`pulumi up\` again`,
       );
     log(`plan: ${describe(plan).join("; ")}`);
-    // Machines whose image started a server of its own are known as new once that is stopped.
+    // A host whose image started its own database server is recognized as new only after that server is stopped.
     isLookedAt ||= await preflight(datastore, cluster, observed, log);
     const steps = plan.filter(({ on }) => on.length > 0);
     for (const [index, step] of steps.entries()) {
@@ -97,21 +98,21 @@ function refuseUnapproved(plan: Step[], approved: Approved, rules: ApprovalRules
   );
 }
 
-/** Ends a run between two steps, where it was asked to end. */
+/** Throws between two steps if the user has cancelled the run. */
 function refuseToGoOn(left: Step<string>[]): void {
   if (!isAskedToEnd()) return;
   throw new Error(
-    `ended as asked, before: ${describe(left).join("; ")}. Run \`pulumi up\` again: it plans from what it then sees`,
+    `cancelled before these steps: ${describe(left).join("; ")}. Run \`pulumi up\` again to continue from the current state`,
   );
 }
 
-/** Makes a function that waits before each step that takes members away, but for the first of a run. */
+/** Returns a function that waits `rollout.pauseSeconds` before each disruptive step, except the first of a run. */
 function pauseBetween(spec: ClusterSpec<unknown>, rollout: RolloutProgress) {
   const seconds = spec.rollout?.pauseSeconds ?? 0;
   return async (step: Step<string>, log: Say): Promise<void> => {
     if (!takesAway(step)) return;
     if (rollout.hasBegun && seconds > 0) {
-      log(`waits ${seconds} s, as rollout.pauseSeconds says`);
+      log(`pausing for ${seconds} s (rollout.pauseSeconds)`);
       await sleep(seconds * 1000);
     }
     rollout.hasBegun = true;

@@ -79,7 +79,7 @@ export class Reconnection {
     let { rollout } = cluster;
     const guarded = this.guarded(datastore, () => (hasActed = true));
     return this.retry(async () => {
-      // The canary may have been chosen from an observation that the drop spoiled.
+      // The canary may have been chosen from an observation that the dropped connection made inaccurate.
       if (!hasActed) rollout = {};
       let hasEnded = false;
       // A failed step can leave work of its own running, which must not get the new connections.

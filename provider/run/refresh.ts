@@ -10,7 +10,7 @@ import { loginSeconds, reach } from "./reach";
 import { observe } from "./reconcile";
 import { warningsOf } from "./warnings";
 
-/** What `pulumi refresh` sees of a cluster now, as outputs. `props` are the former ones as they are stored. */
+/** Observes a cluster for `pulumi refresh`, and returns its new outputs. `props` are the stored outputs, unparsed. */
 export async function look(olds: Outputs, props: Outputs): Promise<Raw> {
   const datastore = byName(olds.datastore);
   const { guests, cluster } = reach(olds, {
@@ -25,7 +25,7 @@ export async function look(olds: Outputs, props: Outputs): Promise<Raw> {
     const { seen: observed, unreached } = remembering(datastore, olds.seen, now);
     for (const name of unreached)
       console.log(
-        `[${olds.owner.cluster}] ${name} cannot be seen (${unseen(now[name]!)}); what was seen of it before is kept`,
+        `[${olds.owner.cluster}] cannot observe ${name} (${unseen(now[name]!)}); keeping its last known status`,
       );
     return plain({
       ...props,

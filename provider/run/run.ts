@@ -12,16 +12,16 @@ import { leavers, type Member } from "../planning/spec";
 import { formerKeys } from "../security/keys";
 import { reach } from "./reach";
 
-/** One run of `pulumi up` on a cluster: what it is given, and what it works with. */
+/** The inputs and dependencies of one `pulumi up` on a cluster. */
 export interface Run {
-  /** What is wanted, as Pulumi gave it: the outputs are made of it. */
+  /** The unparsed inputs from Pulumi. The outputs are built from them. */
   raw: Raw;
   news: Inputs;
   olds?: Outputs;
   datastore: AnyDatastore;
-  /** Members that are not wanted any more and not yet proven gone. */
+  /** Members that are no longer desired, but not yet confirmed to be gone. */
   leaving: Member[];
-  /** Private keys that members may still let in. */
+  /** Previous SSH private keys that members may still accept. */
   former: string[];
   guests: Guests;
   cluster: RunContext<unknown> & { run: string };

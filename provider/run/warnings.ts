@@ -3,7 +3,10 @@ import { broken, placesOf } from "../cloud/placement";
 import type { Inputs } from "../document/inputs";
 import { names } from "../planning/spec";
 
-/** What the cloud has not kept, said where that is news; as before where it does not tell. */
+/**
+ * Returns warnings about servers that violate the requested placement, and logs the new ones. Returns the previous
+ * warnings if the cloud does not report the placement.
+ */
 export async function warningsOf(
   { owner, members, servers }: Inputs,
   cloud: () => Promise<Cloud | undefined>,

@@ -8,12 +8,13 @@ import { serving } from "./gates";
 import { ask, nodetool, ownKeyspaces } from "./nodetool";
 import type { ActionHandler } from "./prepare";
 
-/** The administrator of people, whose password they are given. */
+/** The name of the superuser role for users. The `password` argument sets its password. */
 export const people = "admin";
 
 /**
- * Makes the administrators, drops the one that everybody knows, and puts the accounts on as many members as the step
- * says. The administrator of people comes last: who lets that one in has the rest as well.
+ * Creates the provider's and the users' superuser roles, drops Cassandra's default superuser, and sets the replication
+ * factor of the system keyspaces to the step's argument. The users' role comes last, so a successful login with it
+ * proves that the rest is done.
  */
 export const secure: ActionHandler = async (cluster, member, { argument: what }) => {
   const guest = await cluster.guest(member.name);
@@ -28,8 +29,8 @@ export const secure: ActionHandler = async (cluster, member, { argument: what })
 };
 
 /**
- * Makes an account, or gives it its password, logged in as `by`. Cassandra changes a password only once in five
- * seconds, so it is not both. It refuses a statement in which an account names its own rights, even unchanged ones.
+ * Creates a role or sets its password, logged in as `login`. It never does both, because Cassandra allows only one
+ * password change per five seconds. A role that alters itself must not mention its privileges, even unchanged ones.
  */
 async function makeRole(cluster: Cassandra, member: Member, by: Account, { name, password }: Account): Promise<void> {
   const guest = await cluster.guest(member.name);
@@ -37,12 +38,12 @@ async function makeRole(cluster: Cassandra, member: Member, by: Account, { name,
   const act = found.includes("(0 rows)") ? "CREATE" : "ALTER";
   const rights = by.name === name ? "" : " AND SUPERUSER = true AND LOGIN = true";
   await execute(guest, member, by, `${act} ROLE ${name} WITH PASSWORD = ${text(password)}${rights};`);
-  // Each member remembers the former password for as long as `credentials_validity` says.
+  // Each member caches the previous password for the duration of `credentials_validity`.
   for (const each of await serving(cluster))
     await (await cluster.guest(each)).run(nodetool("invalidatecredentialscache", name));
 }
 
-/** The provider's own account, which is made where it is not there yet. */
+/** Returns the provider's account, after creating it or updating its password if necessary. */
 async function ownAccount(guest: Guest, member: Member, cluster: Cassandra): Promise<Account> {
   const { authority } = cluster;
   const present = await letIn(guest, member, authority);
@@ -51,14 +52,14 @@ async function ownAccount(guest: Guest, member: Member, cluster: Cassandra): Pro
   return wanted;
 }
 
-/** Seconds after its start in which the first server of a ring makes the account that everybody knows. */
+/** The seconds to wait for the first server of a new ring to create the default superuser. */
 const setupSeconds = 60;
 
-/** Waits until a member lets in the provider's own account, or that which Cassandra itself makes with a new ring. */
+/** Waits until a member accepts the provider's account or Cassandra's default superuser, and returns that account. */
 export async function letIn(guest: Guest, member: Member, authority: Authority): Promise<Account> {
   let account: Account | undefined;
   await eventually(
-    `Cassandra on ${guest.name} to let in its administrator`,
+    `Cassandra on ${guest.name} to accept an administrator login`,
     { seconds: setupSeconds, every: 2000, log: guest.log },
     async () => {
       try {
@@ -74,8 +75,8 @@ export async function letIn(guest: Guest, member: Member, authority: Authority):
   return account!;
 }
 
-/** What a person does where nobody of ours is let in any more. */
-const wayBackIn = `it knows neither the role datastores with its password nor the role of a new ring. As a superuser of yours, make that one, \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`, and run \`pulumi up\` again: it makes the others anew and takes this one away`;
+/** The message and remedy for a member that rejects every account that the provider knows. */
+const wayBackIn = `it rejects both the provider's role datastores and the default role cassandra. Log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates the managed roles and drops this one`;
 
 interface Spread {
   own: Account;
@@ -83,7 +84,7 @@ interface Spread {
   dataCenter: string;
 }
 
-/** Says on how many members each row of Cassandra's own keyspaces is to be. */
+/** Sets the replication factor of the replicated system keyspaces. */
 const spread = (guest: Guest, member: Member, { own, copies, dataCenter }: Spread): Promise<string> =>
   execute(
     guest,
@@ -97,6 +98,6 @@ const spread = (guest: Guest, member: Member, { own, copies, dataCenter }: Sprea
       .join("\n"),
   );
 
-/** Gives a member the accounts that it is to have since then. */
+/** Repairs `system_auth`, so that a member receives the roles that it owns under the new replication factor. */
 const repairAccounts = (guest: Guest): Promise<string> =>
   guest.run(`${nodetool("repair", "--full", "system_auth")} >/dev/null`);

@@ -1,7 +1,7 @@
 import { commonRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** Says for each step whether a run may perform it only if its preview listed it. */
+/** For each action, whether a run may perform it only if the preview listed it. */
 export const approval: ApprovalRules<Action> = {
   ...commonRules,
   // A member starts on its own data, as it does at a boot.

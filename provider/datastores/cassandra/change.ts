@@ -6,7 +6,7 @@ import { liveWords } from "./live";
 import type { Options } from "./options";
 import type { Status } from "./status";
 
-/** What is seen of a member once there are to be other members, other settings, or another password. */
+/** Returns the status that a member would report before it receives a change of members, settings or password. */
 export function withPendingChange(status: Status, { members, options, passwords }: Change<Options>): Status {
   if (!("configured" in status)) return status;
   const settings = options ? changes(options.was, options.wanted) : [];
@@ -20,7 +20,7 @@ export function withPendingChange(status: Status, { members, options, passwords 
   };
 }
 
-/** The settings that are otherwise than they were, each with how the new value comes. */
+/** Lists the changed settings, each with a note on whether it applies live or needs a restart. */
 const changes = (was: Options, wanted: Options): string[] => [
   ...differing(was.configuration, wanted.configuration)
     .sort()

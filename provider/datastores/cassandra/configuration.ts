@@ -6,31 +6,33 @@ import { bundle, each } from "../../security/bundle";
 import { liveWords } from "./live";
 import type { Options } from "./options";
 
-/** The package gives the version. */
+/** The server's Debian package name and display name. The installed version is read from this package. */
 export const server = { name: "cassandra", title: "Cassandra" };
 export const packages = [server.name, "xfsprogs"];
 export const port = 9042;
-/** Where members talk to each other, with TLS alone. */
+/** The port for traffic between members. It accepts only TLS. */
 export const memberPort = 7000;
-/** Below the volume's root, beside the marker. */
+/** The data directory, relative to the volume's root, where the marker also is. */
 export const dataDirectory = "cassandra";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 export const folder = "/etc/datastores/cassandra";
 export const optionsFile = `${folder}/cassandra.yaml`;
 export const rackFile = `${folder}/rack.properties`;
 export const authorityFile = `${folder}/ca.pem`;
-/** The member's key and certificate in one file, as Cassandra reads them. */
+/** The member's private key and certificate in one PEM file, which is the form that Cassandra reads. */
 export const identityFile = `${folder}/identity.pem`;
-/** Tells when a server last ran. Beside the rows, for it counts for these. */
+/**
+ * The file in which Cassandra records when it last ran. It is in the data directory, because it describes that data.
+ */
 export const heartbeatFile = `${dataPath}/heartbeat`;
-/** The settings that the server was started with. */
+/** A copy of the options file, made when the server started. */
 export const runningFile = "/run/datastores/options";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /**
- * The provider's own account, by the authorities that are trusted, the signer's first. Its password follows from the
- * authority's key, which no guest has.
+ * Returns the provider's account once for each trusted CA, the signing CA first. The password is derived from the CA's
+ * private key, which no guest has.
  */
 export const accounts = (authority: Authority): { name: string; password: string }[] =>
   each(authority)
@@ -40,11 +42,11 @@ export const accounts = (authority: Authority): { name: string; password: string
       password: Buffer.from(hkdfSync("sha256", key, "", "administrator", 24)).toString("base64url"),
     }));
 
-/** The rack of a member, by the number in its name: so it never changes. */
+/** Returns a member's rack. It depends only on the number in the member's name, so it never changes. */
 export const rackOf = ({ racks }: Pick<Options, "racks">, name: string): string =>
   racks[(Number(/-(\d+)$/.exec(name)![1]) - 1) % racks.length]!;
 
-/** What counts only from a server's start, and what makes it start anew. */
+/** Returns a hash of the settings that apply only at startup, and of the restart and upgrade triggers. */
 function fixedOf(options: Options): string {
   const { configuration, heap, numTokens, dataCenter, restartTrigger = "", upgradeTrigger } = options;
   const fixed = Object.entries(configuration).filter(([key, value]) => !liveWords(key, value));
@@ -52,10 +54,10 @@ function fixedOf(options: Options): string {
   return sha256(JSON.stringify([fixed.sort(), heap, numTokens, dataCenter, ...triggers]));
 }
 
-/** The first line of the options file: a server that was started with another one has to be started anew. */
+/** Returns the first line of the options file. A server that was started with a different line needs a restart. */
 export const header = (options: Options): string => `# settings ${fixedOf(options)}`;
 
-/** Cassandra's settings of one member, which finds its ring by the `seeds`. */
+/** Returns the contents of cassandra.yaml for one member. */
 export function optionsText(
   spec: ClusterSpec<Options>,
   self: Member,
@@ -97,12 +99,12 @@ export function optionsText(
       require_endpoint_verification: true,
     },
     client_encryption_options: { ...tls, enabled: true, optional: false },
-    // A write is on the disk before it counts as done; several that come together go there together.
+    // Acknowledge a write only after it is synced to disk. Concurrent writes share one sync.
     commitlog_sync: "group",
     commitlog_sync_group_window: "5ms",
-    // As in Apache's own file. Without it a member whose disk fails goes on, and answers with outdated rows.
+    // This matches Apache's default file. Without it, a member whose disk fails keeps running and returns stale rows.
     disk_failure_policy: "stop",
-    // One that was away for longer than deletes are remembered would bring deleted rows back: it does not start.
+    // Refuse to start after being down for longer than `gc_grace_seconds`, because deleted rows would reappear.
     startup_checks: { check_data_resurrection: { enabled: true, heartbeat_file: heartbeatFile } },
     ...options.configuration,
   };
@@ -110,12 +112,14 @@ export function optionsText(
   return [`${header(options)}\n# Certificates of the authority ${sha256(bundle(authority))}\n`, ...lines].join("");
 }
 
-/** The settings that such a file has on a line each, by their names. People may have written there, without quotes. */
+/**
+ * Parses the single-line settings of a cassandra.yaml. Values may be unquoted, because users may have edited the file.
+ */
 export const settingsIn = (text: string): Record<string, string> =>
   Object.fromEntries(
     [...text.matchAll(/^(\w+): *(.*?) *$/gm)].map(([, key = "", value = ""]) => [key, value.replace(/^"(.*)"$/, "$1")]),
   );
 
-/** Where a member is: Cassandra puts the copies of a row into different racks. */
+/** Returns the file that sets a member's data center and rack. Cassandra places a row's replicas in different racks. */
 export const rackText = (options: Options, name: string): string =>
   `dc=${options.dataCenter}\nrack=${rackOf(options, name)}\n`;

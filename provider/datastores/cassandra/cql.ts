@@ -8,23 +8,23 @@ import type { Options } from "./options";
 
 export type Cassandra = RunContext<Options>;
 
-/** Who logs in. */
+/** The credentials of a Cassandra role. */
 export interface Account {
   name: string;
   password: string;
 }
 
-/** The account that Cassandra itself makes with a new ring, and that anybody knows. */
+/** The superuser that Cassandra creates in a new ring. Its password is public. */
 export const known: Account = { name: "cassandra", password: "cassandra" };
 
-/** A text within a statement. */
+/** Quotes a string as a CQL literal. */
 export const text = (value: string): string => `'${value.replaceAll("'", "''")}'`;
 
 type Where = Pick<Member, "address">;
 
 /**
- * A command that does statements from its input, after the account. That is in a file which only root reads, for as long
- * as `cqlsh` runs.
+ * Returns a script that reads credentials and then CQL statements from its input, and runs them with `cqlsh`. The
+ * credentials are kept in a file that only root can read and that is deleted when `cqlsh` exits.
  */
 export const cqlsh = ({ address }: Where): string =>
   sh`set -o pipefail; umask 077; mkdir -p /run/datastores; files=$(mktemp -d -p /run/datastores); trap 'rm -rf "$files"' EXIT
@@ -32,42 +32,48 @@ while IFS= read -r line && [ "$line" != --- ]; do echo "$line"; done >"$files/cr
 printf '[auth_provider]\nmodule = cassandra.auth\nclassname = PlainTextAuthProvider\n[ssl]\ncertfile = %s\nvalidate = true\n' ${authorityFile} >"$files/cqlshrc"
 HOME=$files cqlsh --ssl --cqlshrc "$files/cqlshrc" --credentials "$files/credentials" --no-color --connect-timeout 20 --request-timeout 60 ${address} ${port}`;
 
-/** What that command reads before the statements. A password is a line there, and blanks at its ends get lost. */
+/**
+ * Returns the credentials that the `cqlsh` script reads before the statements. Rejects a password that the file format
+ * cannot hold: it is one line, and surrounding whitespace is dropped.
+ */
 export function accountLines({ name, password }: Account): string {
   if (/[\r\n]/.test(password) || password.trim() !== password)
     throw new Error(
-      "`password` must be one line without blanks at its ends, for cqlsh reads it from a file: give another one",
+      "`password` must be a single line without leading or trailing whitespace, because cqlsh reads it from a file. Choose another password",
     );
   return `[PlainTextAuthProvider]\nusername = ${name}\npassword = ${password}\n---\n`;
 }
 
 const inputOf = (by: Account, statements: string): string => `${accountLines(by)}${statements}\n`;
 
-/** What a member answers to statements that change nothing. */
+/** Runs read-only CQL statements on a member, and returns their output. */
 export const query = (guest: Guest, where: Where, by: Account, statements: string): Promise<string> =>
   guest.probe(cqlsh(where), inputOf(by, statements));
 
-/** Has a member do statements that may change something: only the run that holds the lease may. */
+/** Runs CQL statements that may make changes. Only the run that holds the lease may call it. */
 export const execute = (guest: Guest, where: Where, by: Account, statements: string): Promise<string> =>
   guest.run(cqlsh(where), inputOf(by, statements));
 
-/** A member cannot check any password. That says nothing of the accounts: nobody may make them anew because of it. */
+/**
+ * The error for a member that cannot verify any password. The accounts may be intact, so this error must never cause
+ * them to be recreated.
+ */
 export class NoLogins extends Error {
   override name = "NoLogins";
   constructor(member: string) {
     super(
-      `Cassandra on ${member} cannot check a password, for most of the members that hold the account do not answer it: \`sudo nodetool status\` there shows whom it sees`,
+      `Cassandra on ${member} cannot verify passwords, because it cannot reach a quorum of the account's replicas. Run \`sudo nodetool status\` there to see which members are down`,
     );
   }
 }
 
-/** Whether a member lets somebody in. Throws where it cannot say. */
+/** Checks whether a member accepts an account's password. Throws if the member cannot verify it. */
 export async function letsIn(guest: Guest, member: Where, account: Account): Promise<boolean> {
   try {
     await query(guest, member, account, "SELECT key FROM system.local;");
     return true;
   } catch (error) {
-    // Cassandra answers "Bad credentials" to this too.
+    // Check this first, because Cassandra also reports this failure as "Bad credentials".
     if (String(error).includes("Unable to perform authentication")) throw new NoLogins(guest.name);
     if (/Bad credentials|AuthenticationFailed|username and\/or password are incorrect/i.test(String(error)))
       return false;
@@ -75,7 +81,7 @@ export async function letsIn(guest: Guest, member: Where, account: Account): Pro
   }
 }
 
-/** The provider's own account, by the first password that a member knows; undefined where it knows none of them. */
+/** Returns the provider's account with the first password that a member accepts, or undefined if it accepts none. */
 export async function administrator(guest: Guest, member: Where, authority: Authority): Promise<Account | undefined> {
   for (const account of accounts(authority)) if (await letsIn(guest, member, account)) return account;
   return undefined;

@@ -3,16 +3,16 @@ import { sh } from "../../guest/shell";
 import { mountPoint, writtenBy } from "../../guest/volume";
 
 /**
- * Below the volume's root: the oldest major version that may have written some of the member's tables. The names of their
- * files do not tell, for two versions may share a format.
+ * The file, relative to the volume's root, that records the oldest major version that may have written the member's
+ * SSTables. Their file names do not show this, because two versions can share a format.
  */
 export const filesMark = ".files";
 const path = `${mountPoint}/${filesMark}`;
 
 const note = sh`cp ${mountPoint}/${writtenBy} ${path}.new && sync ${path}.new && mv ${path}.new ${path}`;
 
-/** Notes the version with which a member begins. A note that is there stays. */
+/** Records the version that a member first runs, unless a version is already recorded. */
 export const noteFirstFiles = (guest: Guest): Promise<string> => guest.run(`[ -s ${path} ] || { ${note}; }`);
 
-/** Notes that all tables have the format of the version that runs. */
+/** Records that all SSTables are in the format of the running version. */
 export const noteUpgradedFiles = (guest: Guest): Promise<string> => guest.run(note);

@@ -11,36 +11,36 @@ import { ringOn, versionsOn, type Told } from "./nodetool";
 import { isJoining, waitForStreams } from "./streams";
 import { unit } from "./unit";
 
-/** Seconds for what moves no rows. */
+/** The timeout for operations that stream no data, such as waiting for the ring or stopping a server. */
 export const startSeconds = 300;
 
 type Ring = Told["ring"];
 
-/** The ring as a member sees it, with members by their names. One that is none stands by its address. */
+/** Returns a member's view of the ring, keyed by member name. Unmanaged nodes are keyed by their address. */
 async function ringBy(cluster: Cassandra, name: string): Promise<Ring | undefined> {
   const ring = await cluster.guest(name).then(ringOn, () => undefined);
   return ring && Object.fromEntries(Object.entries(ring).map(([address, place]) => [nameOf(cluster, address), place]));
 }
 
 /**
- * How others see a member of their ring, in the letters of each that counts it. Throws where one of them says nothing: its
- * silence does not prove that the member holds no rows.
+ * Returns a member's status code, such as `UN`, from each of the `others` that lists it in the ring. Throws if one of
+ * them does not respond, because a missing answer does not prove that the member owns no data.
  */
 export async function lettersBy(cluster: Cassandra, others: string[], name: string): Promise<string[]> {
   const rings = await Promise.all(others.map((other) => ringBy(cluster, other)));
   const silent = others.filter((_, index) => !rings[index]);
   if (silent.length > 0)
     throw new Error(
-      `${silent.join(", ")} did not say whether ${name} holds rows: run \`pulumi up\` again once nodetool answers there`,
+      `cannot determine whether ${name} owns data, because nodetool does not respond on ${silent.join(", ")}. Run \`pulumi up\` again once it responds`,
     );
   return rings.flatMap((ring) => ring![name]?.letters ?? []);
 }
 
-/** The name of the member at an address. */
+/** Returns the name of the member with this address, or the address itself if no member has it. */
 export const nameOf = ({ spec, leaving }: Cassandra, address: string): string =>
   [...spec.members, ...leaving].find((member) => member.address === address)?.name ?? address;
 
-/** The members that serve their share of the rows, as each says itself. */
+/** Returns the members that report their own state as normal and are not still joining. */
 export async function serving(cluster: Cassandra, among: string[] = allMemberNames(cluster)): Promise<string[]> {
   const serves = async (name: string) =>
     (await ringBy(cluster, name))?.[name]?.letters.endsWith("N") && !(await isJoining(await cluster.guest(name)));
@@ -48,14 +48,17 @@ export async function serving(cluster: Cassandra, among: string[] = allMemberNam
   return among.filter((_, index) => answers[index]);
 }
 
-/** Those of these members that do not listen for clients. A server that starts is up in its ring seconds before it does. */
+/**
+ * Returns the members among `names` that do not listen on the client port. A starting server appears as up in the ring
+ * several seconds before it listens.
+ */
 export async function closedAmong(cluster: Cassandra, names: string[]): Promise<string[]> {
   const listener = (guest: Guest) => guest.probe(`ss -Hltn 'sport = :${port}'`);
   const answers = await Promise.all(names.map((name) => cluster.guest(name).then(listener, () => "")));
   return names.filter((_, index) => answers[index] === "");
 }
 
-/** The members that serve and listen for clients. A server that was drained still lists itself as normal. */
+/** Returns the serving members that also listen for clients. A drained server still lists itself as normal. */
 export async function listening(cluster: Cassandra): Promise<string[]> {
   const present = await serving(cluster);
   const closed = await closedAmong(cluster, present);
@@ -63,9 +66,11 @@ export async function listening(cluster: Cassandra): Promise<string[]> {
 }
 
 /**
- * Waits until each of `on` listens for clients and says, steadily, that all of these are up and normal, with one schema.
- * `except` may be in the ring in any state: a lost member, or one that cannot be seen. With `idle` their streams end
- * first, such as those of a person's repair: a member that stops, joins or leaves would break them.
+ * Waits until every member in `members` listens for clients and reports all of them as up and normal, in two
+ * consecutive checks. Unless `except` is given, their schemas must also agree.
+ *
+ * Members in `except`, such as lost or unreachable ones, may be in any state. With `idle`, it first waits for running
+ * streams, such as those of a manual repair, because a stop, join or decommission would break them.
  */
 export async function gate(
   cluster: Cassandra,
@@ -75,42 +80,42 @@ export async function gate(
 ): Promise<void> {
   if (idle) await Promise.all(on.map((name) => cluster.guest(name).then(waitForStreams)));
   await eventually(
-    `${on.join(", ")} to be one ring`,
+    `${on.join(", ")} to form a healthy ring`,
     { seconds: startSeconds, steady: 2, every: 2000, log: teller.log },
     async () => {
       await refuseFailed(teller);
       const closed = await closedAmong(cluster, on);
-      if (closed.length > 0) return `the port for clients is closed on ${closed.join(", ")}`;
+      if (closed.length > 0) return `the client port is closed on ${closed.join(", ")}`;
       const answers = await Promise.all(on.map(async (name) => [name, await ringBy(cluster, name)] as const));
       const complaints = answers.flatMap(([name, ring]) => disagreement(name, ring, on, except) ?? []);
       if (complaints.length > 0) return complaints.join("; ");
       if (except.length > 0) return true;
-      // Each major version has system tables of its own, and so its own schema.
+      // Each major version has different system tables, and therefore its own schema version.
       const { schemas, majors } = await versionsOn(teller);
-      return (schemas > 0 && schemas <= Math.max(majors, 1)) || `they have ${schemas} versions of the schema`;
+      return (schemas > 0 && schemas <= Math.max(majors, 1)) || `the ring has ${schemas} schema versions`;
     },
   );
 }
 
-/** What a member says that is not as it should be. */
+/** Describes how a member's view of the ring differs from the expected one. Returns undefined if it matches. */
 function disagreement(name: string, ring: Ring | undefined, on: string[], except: string[]): string | undefined {
-  if (!ring) return `${name} does not answer`;
+  if (!ring) return `${name} does not respond`;
   const others = Object.entries(ring).filter(([other]) => !except.includes(other));
   const missing = on.filter((other) => ring[other] === undefined);
   const wrong = others.filter(([, { letters }]) => letters !== "UN");
   const strange = others.filter(([other]) => !on.includes(other));
   if (missing.length > 0) return `${name} does not see ${missing.join(", ")}`;
   if (wrong.length > 0) return seen(name, wrong);
-  return strange.length > 0 ? `${seen(name, strange)}, which is none of them` : undefined;
+  return strange.length > 0 ? `${seen(name, strange)}, which is not expected in the ring` : undefined;
 }
 
-/** Says how a member sees others of its ring. */
+/** Describes the status codes that a member reports for other nodes, such as "db-1 sees db-2 as DN". */
 export function seen(name: string, others: [who: string, as: { letters: string }][]): string {
   const each = others.map(([who, { letters }]) => `${who} as ${letters}`);
   return `${name} sees ${each.join(", ")}`;
 }
 
-/** Throws once the server of a member has given up, with what it said last. */
+/** Throws if a member's server has exited. The error quotes the last errors in its journal. */
 export async function refuseFailed(guest: Guest): Promise<void> {
   if (!hasEnded(await stateOf(guest, unit))) return;
   const log = await guest.probe(
@@ -118,11 +123,11 @@ export async function refuseFailed(guest: Guest): Promise<void> {
   );
   if (log.includes("gc_grace_seconds"))
     throw new Refused(
-      "a member that was away for longer than its ring remembers deletes is not started",
-      `Cassandra on ${guest.name} has ended: ${log.trim()}`,
-      `if other members ran on meanwhile, it would bring deleted rows back: ${madeAnew}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, and \`pulumi up\` again`,
+      "cannot start a member that was down for longer than gc_grace_seconds, because deleted rows could reappear",
+      `Cassandra on ${guest.name} exited: ${log.trim()}`,
+      `if other members kept running, replace this member: ${madeAnew}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
-    `Cassandra on ${guest.name} has ended: ${log.trim() || "its journal does not say why"}. See \`sudo journalctl -u ${unit}\` there, mend it, and run \`pulumi up\` again`,
+    `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${unit}\` there, fix the cause, and run \`pulumi up\` again`,
   );
 }

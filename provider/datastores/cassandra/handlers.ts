@@ -14,20 +14,21 @@ import { rebuild, resize, restart } from "./restart";
 import { bootstrap, markAsMember, start } from "./start";
 import { compareRows, dropSurplus, remove, repair, tidy, upgrade } from "./upkeep";
 
-/** Waits until all members are one ring, and marks them so. */
+/** Waits until all members form a healthy ring, then marks this member's volume as holding the ring's data. */
 const verify: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await gate(cluster, names(cluster.spec), guest);
   const [{ hasHadData }] = await lookAtVolume(guest, cluster.spec.owner, member, ":");
   if (!hasHadData) {
-    // It joined while no run was there to end the join. Nothing tells whether it was new or lost.
+    // The member finished joining after its run was interrupted. It may have been new or have replaced a lost member,
+    // so run both the cleanup and the repair.
     await dropSurplus(guest);
     await compareRows(guest);
   }
   await markAsMember(cluster, member);
 };
 
-/** What is done on a member, by the word that the plan has for it. */
+/** The handler for each action of a plan. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
   mount,

@@ -14,14 +14,15 @@ import { unit } from "./unit";
 import { compareRows, dropSurplus } from "./upkeep";
 
 /**
- * Has a server fetch all its rows, also those that an earlier try has fetched: it has missed the writes since. Without this
- * option it refuses another try, and for the same reason `nodetool bootstrap resume` is disabled (CASSANDRA-17679).
+ * The JVM option that makes a joining server stream all its ranges again. Ranges from an earlier attempt lack the
+ * writes made since. Without this option Cassandra refuses a second attempt, and for the same reason `nodetool
+ * bootstrap resume` is disabled (CASSANDRA-17679).
  */
 const fetchAll = "-Dcassandra.reset_bootstrap_progress=true";
 
 /**
- * Has a server choose its tokens as if each row had two copies, if the ring has two racks. With the three copies of its
- * options file it does not start there: Cassandra wants one rack, or at least as many racks as copies.
+ * Returns JVM options that allocate tokens for a replication factor of 2 if the ring has two racks. The configured
+ * factor of 3 would fail there, because Cassandra requires either one rack or at least as many racks as replicas.
  */
 async function tokenOptions(witness: Guest): Promise<string[]> {
   const racks = new Set(Object.values((await ringOn(witness)) ?? {}).map(({ rack }) => rack));
@@ -33,14 +34,14 @@ async function tokenOptions(witness: Guest): Promise<string[]> {
 }
 
 /**
- * Has a member join the ring and get its rows. All others are up, for it gets them from those that hold them until then.
- * One whose data are gone takes its own former place.
+ * Joins a member to the ring and waits until it has streamed its data. All other members must be up, because it streams
+ * from the current owners. A member that lost its data takes over its previous tokens.
  */
 export const join: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const others = (await serving(cluster)).filter((name) => name !== member.name);
   const isLost = step.argument === "lost";
-  // The streams of a join that an earlier run began are waited for below.
+  // If an earlier run started this join, its streams are still running. `waitForJoinStreams` waits for them below.
   const idle = hasEnded(await stateOf(guest, unit));
   const witness = await cluster.guest(others[0]!);
   await gate(cluster, others, witness, { except: [member.name], idle });
@@ -54,23 +55,27 @@ export const join: ActionHandler = async (cluster, member, step) => {
   }
   await waitForRows(guest);
   await gate(cluster, [...others, member.name], guest);
-  // A lost member gets no writes while it fetches. A new one may hold rows of an earlier try, which had other ranges.
+  // A replacement member misses the writes made while it streams, so it needs a repair. A new member may hold data from
+  // an earlier attempt with different tokens, so it needs a cleanup.
   await (isLost ? compareRows(guest) : dropSurplus(guest));
   await markAsMember(cluster, member);
 };
 
-/** Waits until a server has its rows, for as long as they move. A server whose stream has failed runs on, without them. */
+/**
+ * Waits until a joining server has all its data, for as long as streaming makes progress. Throws if a stream fails,
+ * because the server then keeps running without the data.
+ */
 const waitForRows = (guest: Guest): Promise<void> =>
   eventually(
-    `${guest.name} to get its rows`,
+    `${guest.name} to receive its data`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
     async () => {
       await refuseFailed(guest);
       if ((await stateOf(guest, unit)) === "active") return true;
       const mode = await modeOf(guest);
-      if (mode !== "JOINING_FAILED") return `it is ${mode || "STARTING"}`;
+      if (mode !== "JOINING_FAILED") return `its mode is ${mode || "STARTING"}`;
       throw new Error(
-        `${guest.name} did not get all its rows: \`sudo journalctl -u ${unit}\` there says which stream failed. Run \`pulumi up\` again: it fetches them from the start`,
+        `${guest.name} could not join, because a stream failed. Run \`pulumi up\` again to restart the streaming. For details, see \`sudo journalctl -u ${unit}\` there`,
       );
     },
   );

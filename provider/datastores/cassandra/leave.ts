@@ -14,8 +14,9 @@ import { guarded, unit } from "./unit";
 import { finish } from "./upkeep";
 
 /**
- * Has a member hand over all that it holds, and then stops it for good. It works on by itself when a run is cut; the next
- * one waits for it. One that the others do not count, or that just joins, holds nothing that they have not.
+ * Decommissions a member, then stops and disables its server. If the run is interrupted, the decommission continues and
+ * the next run waits for it. A member that is not in the ring, or is still joining, has no unique data and is only
+ * stopped.
  */
 export const leave: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -38,8 +39,8 @@ export const leave: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Has a member hand over its rows, once all others are up. Until it has, it counts as one that holds rows. After a try
- * that `hasFailed` the ring may still show it as leaving.
+ * Runs `nodetool decommission` once all other members are up. The member stays marked as holding data until that
+ * succeeds. After a failed attempt (`hasFailed`), the ring may still show it as leaving.
  */
 async function handOver(cluster: Cassandra, member: Member, others: string[], hasFailed: boolean): Promise<void> {
   const guest = await cluster.guest(member.name);
@@ -47,34 +48,36 @@ async function handOver(cluster: Cassandra, member: Member, others: string[], ha
   else await gate(cluster, [...others, member.name], guest, { idle: true });
   await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await forgetEarlierTries(cluster, guest, member);
-  await finish(guest, "hand over its rows", ["decommission"]);
+  await finish(guest, "decommission", ["decommission"]);
 }
 
 /**
- * Has a server forget which ranges it has handed over before. Cassandra skips these, also after a restart that made it a
- * normal member again: the writes that it has acknowledged since would leave with it.
+ * Clears the server's record of the ranges that earlier decommission attempts transferred. Cassandra skips those
+ * ranges, even after a restart returned the member to normal, so the writes that it acknowledged since would be lost.
  */
 async function forgetEarlierTries({ authority }: Cassandra, guest: Guest, member: Member): Promise<void> {
   await execute(guest, member, await letIn(guest, member, authority), "TRUNCATE system.transferred_ranges_v2;");
 }
 
-/** Waits until a server itself says that it has left. One that has restarted meanwhile is a normal member again. */
+/**
+ * Waits until a server reports that it is decommissioned. Throws if that failed, or a restart returned it to normal.
+ */
 const waitUntilOut = (guest: Guest): Promise<void> =>
   eventually(
-    `${guest.name} to hand over its rows`,
+    `${guest.name} to decommission`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
     async () => {
       await refuseFailed(guest);
       const mode = await modeOf(guest);
       if (["DECOMMISSION_FAILED", "NORMAL"].includes(mode))
         throw new Error(
-          `${guest.name} could not hand over its rows, and still has them: \`sudo journalctl -u ${unit}\` there says why. Run \`pulumi up\` again`,
+          `${guest.name} could not decommission, and still has its data. Check \`sudo journalctl -u ${unit}\` there, then run \`pulumi up\` again`,
         );
-      return mode === "DECOMMISSIONED" || `it is ${mode || "silent"}`;
+      return mode === "DECOMMISSIONED" || `its mode is ${mode || "unknown (no response)"}`;
     },
   );
 
-/** Stops a member until its cluster is started again. It is marked first, so that no boot in between starts it. */
+/** Stops a member until the cluster is started again. The volume is marked first, so that a reboot cannot start it. */
 export const hold: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await guarded(cluster, guest, member.address);

@@ -1,8 +1,8 @@
-/** How `nodetool` changes a setting of a server that runs. */
+/** A setting that `nodetool` can change on a running server. */
 interface Live {
-  /** What each unit of cassandra.yaml is in the one that `nodetool` takes. */
+  /** For each unit allowed in cassandra.yaml, the factor that converts it to the unit that `nodetool` expects. */
   units: Record<string, number>;
-  /** What Cassandra 5.0 has where the file does not say it. */
+  /** The default value in Cassandra 5.0. */
   byDefault: string;
   words: string[];
 }
@@ -30,7 +30,10 @@ const settings: Record<string, Live> = {
   truncate_request_timeout: timeout("truncate", "60s"),
 };
 
-/** The words by which `nodetool` gives a server this value, or its default; undefined where only a restart does. */
+/**
+ * Returns the `nodetool` arguments that apply this value, or the default if the value is unset. Returns undefined if
+ * the change needs a restart.
+ */
 export function liveWords(key: string, value: unknown): string[] | undefined {
   const setting = settings[key];
   const [, count, unit = ""] = /^(\d+)([A-Za-z/]+)$/.exec(String(value ?? setting?.byDefault)) ?? [];
@@ -40,7 +43,7 @@ export function liveWords(key: string, value: unknown): string[] | undefined {
 
 type Values = Record<string, unknown>;
 
-/** What `nodetool` has to do so that a server has these settings in place of the former ones, as far as it can. */
+/** Returns the arguments of one `nodetool` command for each changed setting that can be applied without a restart. */
 export const liveChanges = (was: Values, wanted: Values): string[][] =>
   Object.keys(settings).flatMap((key) => {
     const [before, now] = [liveWords(key, was[key]), liveWords(key, wanted[key])];

@@ -19,7 +19,7 @@ export const model: Model<Status> = {
   afterLoss,
 };
 
-/** A member of a ring of these that lacks nothing. */
+/** Returns the status of a healthy member in a ring of the given members. */
 const well = (names: string[], name: string): RunningStatus => ({
   is: "up",
   id: `known-${name}`,
@@ -34,8 +34,8 @@ const well = (names: string[], name: string): RunningStatus => ({
 });
 
 /**
- * Makes the serving members report each other as up, even if one was briefly down when it was observed. They report a
- * stored member that is no longer assumed as down.
+ * Makes the serving members report each other as up, even if one was briefly down when it was observed. A member that
+ * is in the stored state but not in `statuses` is reported as down.
  */
 function settle(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = statuses.map(([name]) => name);
@@ -53,7 +53,7 @@ function settle(statuses: Statuses, observed: Record<string, Status | undefined>
 
 const isUp = (name: string): [string, string] => [name, "UN"];
 
-/** A ring in which those of these members that have a place are seen by these letters. */
+/** Returns a copy of `ring` in which the named members have this status code. It adds no members. */
 const lettersOf = (names: string[], letters: string, ring: RunningStatus["ring"]): RunningStatus["ring"] =>
   Object.fromEntries(Object.entries(ring).map(([name, was]) => [name, names.includes(name) ? letters : was]));
 

@@ -2,22 +2,24 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { runQuery, type Query } from "./queries";
 
-/** What a server says of its ring. */
+/** A server's view of its cluster, from `nodetool status` and `nodetool describecluster`. */
 export interface Told {
-  /** By address: `nodetool`'s two letters, Cassandra's own id, and the rack. */
+  /** The two-letter status code, host ID and rack of each node, by address. */
   ring: Record<string, { letters: string; id: string; rack: string }>;
-  /** How many versions of the schema its members have. One that has just left stands there as unreachable for a while. */
+  /**
+   * The number of schema versions in the ring. It ignores unreachable nodes, which briefly include one that just left.
+   */
   schemas: number;
-  /** By keyspace: how many members hold each row, in the data center that has most. */
+  /** The replication factor of each keyspace. With several data centers, it is the highest one. */
   copies: Record<string, number>;
 }
 
-/** Cassandra's own keyspaces that are dealt to members as those of clients are. */
+/** The system keyspaces that are replicated across members, as user keyspaces are. */
 export const ownKeyspaces = ["system_auth", "system_distributed", "system_traces"];
-/** All of Cassandra's own keyspaces. Those of clients may begin with `system` too. */
+/** All system keyspaces. They are listed by name, because a user keyspace may also begin with `system`. */
 const systemKeyspaces = [...ownKeyspaces, "system", "system_schema", "system_views", "system_virtual_schema"];
 
-/** Has `nodetool` say or do something on a member. It starts a JVM each time, which takes a second. */
+/** Returns a `nodetool` shell command. Each such command starts a JVM, which takes about a second. */
 export const nodetool = (...words: string[]): string => sh`nodetool ${words}`;
 
 const underWay = new WeakMap<Guest, Map<Query, Promise<string>>>();
@@ -46,20 +48,24 @@ export async function ask(guest: Guest): Promise<{ told?: Told; why: string }> {
   return { told: { ring: ringIn(status.output), ...clusterIn(description.output) }, why: "" };
 }
 
-/** The ring alone, as a server sees it: half the work. Undefined where it says nothing. */
+/**
+ * Returns only a server's view of the ring, with one query instead of two. Returns undefined if it does not respond.
+ */
 export async function ringOn(guest: Guest): Promise<Told["ring"] | undefined> {
   const ring = ringIn(await answerTo("status", guest));
   return Object.keys(ring).length > 0 ? ring : undefined;
 }
 
-/** How many versions of the schema a server sees in its ring, and how many major versions of Cassandra. 0 if it says nothing. */
+/**
+ * Counts the schema versions and the major Cassandra versions in a server's ring. Both are 0 if it does not respond.
+ */
 export async function versionsOn(guest: Guest): Promise<{ schemas: number; majors: number }> {
   const description = await answerTo("describecluster", guest);
   const majors = [...description.matchAll(/^\s+(\d+\.\d+)\.\S+: \[/gm)].map(([, major]) => major);
   return { schemas: clusterIn(description).schemas, majors: new Set(majors).size };
 }
 
-/** The line that says why `nodetool` failed. */
+/** Returns the line of `nodetool`'s output that explains its failure. */
 const reasonIn = (answer: string): string =>
   answer
     .split("\n")
@@ -84,8 +90,8 @@ const clusterIn = (description: string): Pick<Told, "schemas" | "copies"> => ({
 });
 
 /**
- * How many members hold each row: in the keyspaces of clients that have most and fewest, and in the one of Cassandra's
- * own that has fewest.
+ * Returns the highest (`copies`) and lowest (`fewest`) replication factor of the user keyspaces, and the lowest of the
+ * replicated system keyspaces (`own`).
  */
 export function copiesIn({ copies }: Told): { copies: number; fewest?: number; own: number } {
   const clients = Object.entries(copies).flatMap(([name, count]) => (systemKeyspaces.includes(name) ? [] : [count]));

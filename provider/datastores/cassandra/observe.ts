@@ -41,19 +41,19 @@ import type { Prepared, Status, View } from "./status";
 import { isJoining } from "./streams";
 import { unit } from "./unit";
 
-/** Below the volume's root: later members hold rows that this one still has. */
+/** The marker file, relative to the volume's root, that shows that the member needs `nodetool cleanup`. */
 const surplus = ".surplus";
 export const surplusFile = `${mountPoint}/${surplus}`;
 
-/** What lies below the volume's root. */
+/** A script that prints whether the volume has data, whether it needs a cleanup, and its recorded SSTable version. */
 const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}/data" 2>/dev/null)" ] || echo data=yes
 [ ! -e "$root/${surplus}" ] || echo surplus=yes
 echo "files=$(cat "$root/${filesMark}" 2>/dev/null)"`;
 
-/** Seconds for a server that starts to find the others, before anything else is thought of. */
+/** The seconds that a starting server gets to find the other members before its status is reported as it is. */
 const settleSeconds = 90;
 
-/** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
+/** Returns a member's status: its packages, volume, data and server. Changes nothing. */
 export async function observe(cluster: Cassandra, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const { state, told, why } = await (cluster.passive ? serverOf(guest) : settled(cluster, guest));
@@ -83,7 +83,7 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Statu
     };
   if (told) {
     const view = await viewOf(cluster, member, told, state === "activating");
-    // Only a member that answers needs the retry service to count as configured: a silent one would be restarted for it.
+    // Require the retry service only on a member that responds. An unresponsive one would be restarted for lacking it.
     return { is: "up", ...view, current, ...prepared, configured: prepared.configured && hasRetry };
   }
   if (state !== "active") return { is: "starting", ...prepared };
@@ -91,8 +91,9 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Statu
 }
 
 /**
- * Whether a server talks neither to clients nor to its ring any more, though `nodetool` still shows it as normal. Only a
- * restart brings it back. Throws if it is closed to clients alone: it still takes writes from the others.
+ * Checks whether a server has stopped both gossip and its client port, although `nodetool` still shows it as normal.
+ * Only a restart recovers it. Throws if only the client port is closed, because the server still accepts replicated
+ * writes.
  */
 async function hasWithdrawn(
   cluster: Cassandra,
@@ -105,7 +106,7 @@ async function hasWithdrawn(
   throw new Error("Cassandra does not listen for clients: run `sudo nodetool enablebinary` there");
 }
 
-/** What a member says of itself and of the ring, with members by their names. `joins`: it still gets its rows. */
+/** Returns a member's view of itself and of the ring, by member name. `isStreaming` means that it is still joining. */
 async function viewOf(cluster: Cassandra, member: Member, told: Told, joins: boolean): Promise<Omit<View, "current">> {
   const guest = await cluster.guest(member.name);
   const own = told.ring[member.address];
@@ -124,20 +125,20 @@ async function viewOf(cluster: Cassandra, member: Member, told: Told, joins: boo
   };
 }
 
-/** What a member does in the ring, by its own letters. One that is not there has handed over all that it held. */
+/** Converts a member's own status code to its state. A member that is missing from its own ring is decommissioned. */
 function stateIn(letters: string | undefined): View["state"] {
   if (letters === undefined) return "gone";
   return ({ J: "joining", L: "leaving" } as const)[letters[1]!] ?? "normal";
 }
 
-/** Whether the administrator of people and that of the provider are seen to have the passwords that they are to have. */
+/** Checks whether the users' and the provider's superuser roles accept their desired passwords. */
 async function isSecured({ passwords, authority }: Cassandra, guest: Guest, member: Member): Promise<boolean> {
   const own = accounts(authority)[0]!;
   const admin = { name: "admin", password: passwords[0] };
   try {
     return (await letsIn(guest, member, admin)) && (await letsIn(guest, member, own));
   } catch (error) {
-    // The plan has to know this member all the same: it starts those that hold the accounts.
+    // Still report this member's status, so that the plan can start the members that hold the accounts' replicas.
     if (error instanceof NoLogins) return false;
     throw error;
   }
@@ -149,28 +150,34 @@ interface Server {
   why: string;
 }
 
-/** What the server says. Its unit is `activating` until clients can log in: before that only one that joins is asked. */
+/**
+ * Returns the unit's state and the server's view of the cluster. The unit is `activating` until clients can connect;
+ * during that time only a joining server is queried.
+ */
 async function serverOf(guest: Guest): Promise<Server> {
   const state = await stateOf(guest, unit);
   if (state === "activating" && !(await isJoining(guest))) return { state, why: "it does not listen for clients yet" };
   return { state, ...(isDown(state) ? { why: "" } : await ask(guest)) };
 }
 
-/** What the server says. One that is just starting gets time to find the others, and they get time to find it. */
+/** Returns the server's state, after giving starting members time to discover each other. */
 async function settled(cluster: Cassandra, guest: Guest): Promise<Server> {
   let last: Server = { state: "", why: "" };
-  await eventually("Cassandra to be in its ring, or down", { seconds: settleSeconds, log: guest.log }, async () => {
+  await eventually("Cassandra to rejoin its ring or stop", { seconds: settleSeconds, log: guest.log }, async () => {
     last = await serverOf(guest);
     if (!last.told) return isDown(last.state) || `it is ${last.state}: ${last.why}`;
     const coming = await comingBack(cluster, last.told);
-    return coming.length === 0 || `it does not see ${coming.join(", ")} up yet`;
+    return coming.length === 0 || `it still sees ${coming.join(", ")} as down`;
   }).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
   });
   return last;
 }
 
-/** The members that a server still sees as down, though they start or serve. One that gets its rows is down until it has. */
+/**
+ * Returns the members that a server still sees as down although they are starting or serving. It leaves out joining
+ * members, which appear as down until they have their data.
+ */
 async function comingBack(cluster: Cassandra, { ring }: Told): Promise<string[]> {
   const down = Object.keys(ring)
     .filter((address) => ring[address]!.letters === "DN")
@@ -185,7 +192,7 @@ async function comingBack(cluster: Cassandra, { ring }: Told): Promise<string[]>
   return down.filter((_, index) => answers[index]);
 }
 
-/** Looks at a member's packages, settings and certificates. `hasHadData`: whether it may be one of its own seeds. */
+/** Observes a member's packages, settings and certificates. With `hasHadData`, the member may be its own seed. */
 async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasHadData: boolean) {
   const { spec, authority } = cluster;
   const missing = await missingPackages(guest, packages);

@@ -1,25 +1,28 @@
 import { z } from "zod";
 import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
 
-/** Why the package itself decides a setting of cassandra.yaml. */
+/** The cassandra.yaml settings that this package manages, each with the reason why users cannot set it. */
 const ours: [RegExp, string][] = [
-  [/^(cluster_name|seed_provider|endpoint_snitch|initial_token|auto_bootstrap)$/, "members find their ring by it"],
-  [/^(num_tokens|allocate_tokens_.*|partitioner)$/, "it decides where rows lie, and never changes: see `numTokens`"],
-  [/(_directory|_directories)$/, "the data lie on the member's volume, where the package finds them"],
+  [/^(cluster_name|seed_provider|endpoint_snitch|initial_token|auto_bootstrap)$/, "members use it to find their ring"],
+  [/^(num_tokens|allocate_tokens_.*|partitioner)$/, "it determines data placement (see `numTokens`)"],
+  [/(_directory|_directories)$/, "the data must stay at a known path on the member's volume"],
   [
     /^(listen_|rpc_address|rpc_interface|broadcast_|storage_port|ssl_storage_port|native_transport_port|start_native_)/,
-    "members, clients and the package itself reach Cassandra there",
+    "members, clients and this package rely on these addresses and ports",
   ],
-  [/^(authenticator|authorizer|role_manager|network_authorizer|cidr_authorizer)/, "clients log in with a password"],
-  [/_encryption_options$/, "the cluster has an authority and certificates of its own"],
+  [
+    /^(authenticator|authorizer|role_manager|network_authorizer|cidr_authorizer)/,
+    "clients must log in with a password",
+  ],
+  [/_encryption_options$/, "the cluster uses its own CA and certificates"],
 ];
 
-/** Why the package decides a setting; undefined where a user does. */
+/** Returns the reason why users cannot set a setting, or undefined if they can. */
 export const whyOurs = (key: string): string | undefined => ours.find(([pattern]) => pattern.test(key))?.[1];
 
 const heap = must('a size such as "512M" or "8G", as a string');
 
-/** The size of a heap in MiB. */
+/** Converts a heap size such as "8G" to MiB. */
 export const mibOf = (size: string): number => parseInt(size, 10) * (size.endsWith("G") ? 1024 : 1);
 
 export const options = z.strictObject({
@@ -30,7 +33,7 @@ export const options = z.strictObject({
     .string()
     .regex(/^[A-Za-z][\w-]{0,39}$/, must("a word, such as dc1"))
     .default("dc1"),
-  /** The racks, in the order in which members are dealt to them. */
+  /** The racks. Members are assigned to them round-robin, in this order. */
   racks: z.array(z.string()).min(1),
   numTokens: z.number(must("a whole number, 1 to 256")).int().min(1).max(256).default(16),
   heap: z
@@ -43,13 +46,13 @@ export const options = z.strictObject({
       z
         .string()
         .regex(/^[a-z][a-z0-9_]{0,79}$/, {
-          error: "is not the name of a setting of cassandra.yaml: give one as it stands there",
+          error: "must be a setting name, spelled as in cassandra.yaml",
         })
         .refine((key) => whyOurs(key) === undefined, {
-          error: ({ input }) => `is set by the package itself: leave it out; ${whyOurs(String(input))}`,
+          error: ({ input }) => `cannot be set, because this package manages it: ${whyOurs(String(input))}. Remove it`,
         }),
       z.json(),
-      must("an object with the names of settings for keys"),
+      must("an object whose keys are setting names"),
     )
     .default({}),
 });

@@ -43,32 +43,34 @@ export type Action =
   | "upgrade"
   | "verify";
 
-/** What the phases of a plan go by, once nothing forbids one. */
+/** The input of the planning phases. It is built after the safety checks have passed. */
 interface PlanContext extends OutlookOf<Status> {
   /** Members whose guests this plan prepares. */
   guests: SightsOf<Status & Prepared>;
-  /** What each member is to the ring. */
+  /** Each member's relation to the ring. */
   standings: Map<string, Standing>;
-  /** Members that hold their share of the rows and answer. */
+  /** Members that own their share of the data and respond. */
   serving: string[];
-  /** Members that are on their way out of the ring, or never came into it and are no longer wanted. */
+  /** Members that are decommissioning, and joining members whose join must be abandoned. */
   departing: string[];
-  /** Members that have their place in the ring, and get their rows again. */
+  /** Members that own tokens but lost their data, and will stream it again. */
   lost: string[];
-  /** Members that have their place in the ring, and are gone for good. */
+  /** Members that own tokens but are permanently gone. */
   dead: string[];
-  /** Wanted members that are to get a place in the ring, in the order in which they come. */
+  /** Desired members that still have to join the ring, in the order in which they will join. */
   joining: string[];
-  /** Those of them that are at it already. */
+  /** The members of `joining` that have already started to join. */
   halfway: string[];
-  /** The member by which accounts are changed for all, and on how many of them each account is. */
+  /** The member on which role changes are run, and the current replication factor of the system keyspaces. */
   accounts: { on: string; copies: number };
 }
 
 /**
- * Pure: the steps from what is seen to a ring of the wanted members. Ranges of rows move for one member at a time: who
- * is on its way out or in gets there first, then a lost member gets its data again, new ones join, and members that are
- * no longer wanted leave last. Members that only have to be started come before all of that.
+ * Returns the steps from the observed state to a ring of the desired members. It is pure.
+ *
+ * Token ranges move for one member at a time, in this order: joins and decommissions in progress finish, lost members
+ * stream their data again, new members join, and removed members leave. Members that only need to be started come
+ * before all of that.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
@@ -79,7 +81,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
 
   const context = withRing(planContextOf(desired, observed, membership, upgradePaths));
   const { guests, serving, standings } = context;
-  // A package may stop its server and start it again: those that serve get theirs one after another.
+  // Installing a package can restart its server, so serving members are prepared one at a time.
   const preparation = prepareMembers(context, {
     guests,
     inTurn: serving,
@@ -88,7 +90,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   });
   const returning = [...standings].filter(([, standing]) => standing === "returns").map(([name]) => name);
   const silent = namesWhere(membership.staying, ({ is }) => is === "silent");
-  // What the ring looks like is told by those that run in it: all else is planned then.
+  // Only running members can report the state of the ring, so the rest is planned after these have started.
   if (returning.length > 0 || silent.length > 0)
     return [...preparation, ...startAgain(returning, context), ...restartsOfSilent(silent), ...lookAgain(context)];
   const refused = noStreamBetweenMajors(context, moversIn(context));
@@ -118,11 +120,11 @@ const stopTogether = (members: string[], counted: Statuses): Step<"hold">[] =>
     inOrder: (running) => [running],
   });
 
-/** Whether a ring has just these members, and all of them are up and normal. */
+/** Checks whether a ring consists of exactly these members, all up and normal. */
 const isWhole = (ring: Record<string, string>, members: string[]): boolean =>
   Object.keys(ring).length === members.length && members.every((name) => ring[name] === "UN");
 
-/** Adds to an outlook what each member is to the ring. */
+/** Adds each member's relation to the ring to the common planning context. */
 function withRing(context: OutlookOf<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const standings = standingsOf(counted);
@@ -132,7 +134,7 @@ function withRing(context: OutlookOf<Status>): PlanContext {
   const joining = namesWhere(staying, (_, name) => ["new", "left", "leaves"].includes(standings.get(name)!));
   const begins = (name: string) => serving.length === 0 && name === joining[0];
   const halfway = namesWhere(counted, isHalfway).filter((name) => !begins(name));
-  // Who gets rows waits for all that have some: while one of these is lost it is sent back.
+  // A join needs every token owner to be up, so joins in progress are abandoned while one of them is lost.
   const isRingWhole = serving.length > 0 && lost.length + dead.length === 0;
   const mayEnd = (name: string) => desired.members.includes(name) && isRingWhole;
   const ending = halfway.filter(mayEnd);
@@ -163,13 +165,15 @@ function withRing(context: OutlookOf<Status>): PlanContext {
   };
 }
 
-/** The members whose place in the ring is there without them: those that come back, and those that do not. */
+/**
+ * Returns the members that own tokens but lack their data: `lost` ones will stream it again, `dead` ones are removed.
+ */
 function missingIn(
   { desired, counted, forgotten }: OutlookOf<Status>,
   standings: Map<string, Standing>,
 ): Pick<PlanContext, "lost" | "dead"> {
   const all = sightsWhere(counted, (_, name) => standings.get(name) === "lost");
-  // One that is no longer wanted may hold rows that no other has: it first gets the rest of them, and then hands over.
+  // A removed member that is partly restored may hold unique rows. It streams the rest first, and then decommissions.
   const lost = namesWhere(all, (status, name) => desired.members.includes(name) || status.is !== "down" || status.data);
   return {
     lost,
@@ -180,7 +184,7 @@ function missingIn(
   };
 }
 
-/** All members that rows would come from or go to, beside those that serve and stay. */
+/** Returns the members whose join, replacement or removal would stream data. */
 const moversIn = ({ desired, serving, departing, lost, dead, joining }: PlanContext): string[] => [
   ...new Set([
     ...lost,
@@ -192,8 +196,8 @@ const moversIn = ({ desired, serving, departing, lost, dead, joining }: PlanCont
 ];
 
 /**
- * Starts members that have their data: first those by which the others find the ring. Those that are no longer wanted
- * come when others tell whether they are in it still.
+ * Starts the members that have their data, seeds first. Members that are no longer desired start only once a serving
+ * member can report whether they are still in the ring, or if there is no other member to start.
  */
 function startAgain(returning: string[], { desired, serving }: PlanContext): Step<"start">[] {
   if (serving.length > 0) return together("start", returning);
@@ -203,7 +207,7 @@ function startAgain(returning: string[], { desired, serving }: PlanContext): Ste
   return [...together("start", seeds), ...together("start", others)];
 }
 
-/** Announces a look at the ring, and what is due after that: whom first is seen only then. */
+/** Announces the steps that may follow once the ring can be observed. Their members are not known until then. */
 function lookAgain({ staying, leaving, pending }: PlanContext): Step<Action>[] {
   const isAny = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
   return announced({
@@ -216,16 +220,16 @@ function lookAgain({ staying, leaving, pending }: PlanContext): Step<Action>[] {
   });
 }
 
-/** Brings to its end what a run that was cut had begun: nobody joins or leaves while another does. */
+/** Finishes the joins and decommissions of an interrupted run, because only one member may join or leave at a time. */
 const endMoves = ({ departing, halfway, desired }: PlanContext): Step<"leave" | "join">[] => [
   ...oneByOne("leave", departing).map((step) => ({
     ...step,
-    ...(desired.members.includes(step.on[0]!) && { note: "it joins anew" }),
+    ...(desired.members.includes(step.on[0]!) && { note: "will rejoin as a new member" }),
   })),
   ...oneByOne("join", halfway),
 ];
 
-/** Sets aside what members took along when they left, or when the others went on without them: they join as new ones. */
+/** Moves aside the old data of members that left the ring or were removed from it, so that they join as new members. */
 function cleanJoining({ staying, joining, departing, standings }: PlanContext): Step<"clean">[] {
   const out = joining.filter((name) => departing.includes(name) || standings.get(name) === "left");
   const unmarked = namesWhere(staying, (status, name) => out.includes(name) && status.is === "down" && !status.left);
@@ -236,23 +240,26 @@ function cleanJoining({ staying, joining, departing, standings }: PlanContext): 
     ),
     ...together("clean", unmarked).map((step) => ({
       ...step,
-      note: "the others went on without it: what is there is kept aside",
+      note: "no longer in the ring; its old data is moved aside",
     })),
   ];
 }
 
-/** Begins a ring of one member, where there is none. It is secured at once: a new ring lets in whoever knows Cassandra. */
+/**
+ * Bootstraps a ring of one member if there is no ring. It is secured at once, because a new ring has a superuser with a
+ * public password.
+ */
 const beginRing = ({ serving, joining }: PlanContext): Step<"bootstrap" | "secure">[] =>
   serving.length > 0
     ? []
     : [...together("bootstrap", joining.slice(0, 1)), { do: "secure", on: joining.slice(0, 1), argument: "1" }];
 
 /**
- * Gives members whose data are gone their rows again, and the place of those that are gone for good to the others. These
- * first compare their rows: a write that one of them missed would else be lost if the rows came from there.
+ * Restores the data of lost members, and removes permanently dead members from the ring. The serving members are
+ * repaired first: otherwise a write could be lost by streaming from a replica that missed it.
  */
 function mendRing({ lost, dead, serving, observed }: PlanContext): Step<"repair" | "remove" | "join">[] {
-  // One that runs gets its rows already, after such a comparison.
+  // A lost member that is running is already streaming, so the repair has already been done for it.
   const isAnyDown = [...dead, ...lost.filter((name) => observed[name]!.is === "down")].length > 0;
   return [
     ...oneByOne("repair", isAnyDown && serving.length > 1 ? serving : []),
@@ -260,15 +267,19 @@ function mendRing({ lost, dead, serving, observed }: PlanContext): Step<"repair"
       do: "remove" as const,
       on: serving.slice(0, 1),
       argument: name,
-      note: `${name} is gone for good`,
+      note: `${name} is permanently gone`,
     })),
-    ...oneByOne("join", lost).map((step) => ({ ...step, argument: "lost", note: "gets all rows from the others" })),
+    ...oneByOne("join", lost).map((step) => ({
+      ...step,
+      argument: "lost",
+      note: "streams all its data from the other members",
+    })),
   ];
 }
 
 /**
- * One member secures all, for roles are the ring's. The accounts stay on as many members as they are. The provider's own
- * password changes with the authority that signs.
+ * Updates the passwords on one member, because roles are shared by the whole ring. The replication factor stays the
+ * same. The provider's password also changes when the signing CA does.
  */
 function secureAccounts({ desired, counted, accounts }: PlanContext): Step<"secure">[] {
   const [signer] = desired.authorities ?? defaultAuthorities;
@@ -283,8 +294,8 @@ function secureAccounts({ desired, counted, accounts }: PlanContext): Step<"secu
 }
 
 /**
- * New members join one after another: two that join side by side would take ranges from each other. The accounts follow
- * them at once: a member that is lost before would take some along.
+ * Joins new members one at a time, because concurrent joins would take token ranges from each other. The replication
+ * factor of the accounts is raised right after each join, because losing a member before that would lose accounts.
  */
 function joinMembers({ desired, serving, lost, joining, halfway, accounts }: PlanContext): Step<"join" | "secure">[] {
   const coming = serving.length > 0 ? joining.slice(halfway.length) : joining.slice(1);
@@ -300,7 +311,7 @@ function joinMembers({ desired, serving, lost, joining, halfway, accounts }: Pla
   ];
 }
 
-/** Members drop the rows that later ones hold now, one after another, for that reads and writes all that they have. */
+/** Runs `nodetool cleanup` after joins. It runs on one member at a time, because it rewrites all of a member's data. */
 function tidyMembers({ staying, serving, joining }: PlanContext): Step<"tidy">[] {
   const last = serving.length + joining.length > 1 ? joining.at(-1) : undefined;
   const hasSurplus = (status: Status) => "surplus" in status && status.surplus === true;
@@ -310,7 +321,7 @@ function tidyMembers({ staying, serving, joining }: PlanContext): Step<"tidy">[]
   );
 }
 
-/** Restarts members of the ring that wait for it, or gives their servers what is due: rack by rack. */
+/** Restarts, resizes or rebuilds the serving members that need it, one at a time and in rack order. */
 function restartMembers(context: PlanContext): Step<Action>[] {
   const { staying, pending } = context;
   const waiting = runningMembers(staying)
@@ -328,7 +339,7 @@ function restartMembers(context: PlanContext): Step<Action>[] {
   return [...rounds, ...upgradeFiles(context)];
 }
 
-/** Members write their files anew in the format of another major version, once all have that. */
+/** Rewrites each member's SSTables in the format of a new major version, after all members run that version. */
 function upgradeFiles({ upgrades: hop, desired, staying }: PlanContext): Step<"upgrade">[] {
   const [change] = Object.values(hop);
   // A new server has no version installed yet. It gets the one that last opened the data on its volume.
@@ -337,12 +348,12 @@ function upgradeFiles({ upgrades: hop, desired, staying }: PlanContext): Step<"u
     "files" in status && status.files !== undefined && status.files !== installed(status);
   const on = change ? desired.members : namesWhere(staying, isOld);
   const versionOf = (name: string) => change?.to ?? installed(new Map(staying).get(name) as Prepared);
-  return oneByOne("upgrade", on).map((step) => ({ ...step, note: `files of ${versionOf(step.on[0]!)}` }));
+  return oneByOne("upgrade", on).map((step) => ({ ...step, note: `rewrites SSTables for ${versionOf(step.on[0]!)}` }));
 }
 
 /**
- * Members that are no longer wanted hand over what they hold, one after another. The accounts are first on no more
- * members than there will be: Cassandra lets nobody go below that.
+ * Decommissions the members that are no longer desired, one at a time. The replication factor of the accounts is
+ * lowered first, because Cassandra refuses a decommission that would leave fewer members than replicas.
  */
 function letLeave({ desired, leaving, serving, lost, accounts }: PlanContext): Step<"leave" | "secure">[] {
   const leavers = namesWhere(leaving, (_, name) => [...serving, ...lost].includes(name));
@@ -361,13 +372,13 @@ function letLeave({ desired, leaving, serving, lost, accounts }: PlanContext): S
   ];
 }
 
-/** Whether a member's marks are not those of a ring that runs, or members do not all see each other. */
+/** Checks whether a member's volume marker is stale, or a serving member is not seen as up and normal by all. */
 const isUntidy = ({ guests, counted, serving }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held === true) ||
   serving.some((name) => lettersIn(counted, name).some((letters) => letters !== "UN"));
 
-/** How many members may be away at a time, and why no more. */
+/** Returns how many members may be down at once, and the reason for that limit. */
 export const disruptionLimit = (): { most: number; because: string } => ({
   most: 1,
-  because: "a row is on three members as a rule: with two of them away no majority has it",
+  because: "a row usually has three replicas, and loses its quorum if two are down",
 });

@@ -31,16 +31,16 @@ import { refuseUnfitOptions } from "./refusals";
 import { seedsOf } from "./seeds";
 import { guarded, unit } from "./unit";
 
-/** What is done on one member. */
+/** A function that performs one step on one member. */
 export type ActionHandler = (cluster: Cassandra, member: Member, step: Planned<Action>) => Promise<void>;
 
-/** Where the packages come from, unless the arguments or the image say so: Apache's own repository. */
+/** Returns Apache's APT repository, which is used unless the arguments or the image provide the packages. */
 const apache = ({ version = "5.0" }: Pick<Options, "version">) => ({
   source: `deb https://debian.cassandra.apache.org ${version.replace(".", "")}x main`,
   key: "https://downloads.apache.org/cassandra/KEYS",
 });
 
-/** What is upgraded with the server. */
+/** The server, package families and unit that an installation or upgrade affects. */
 export const own = { server, families: [server.name], unit };
 
 export const install: ActionHandler = async (cluster, member) => {
@@ -60,8 +60,8 @@ export const install: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Gives a member its settings and certificates. A server that runs reads its certificates and seeds anew; all else counts
- * from its next start.
+ * Writes a member's settings and certificates. A running server reloads its certificates, seeds and live settings;
+ * everything else applies at its next start.
  */
 export const configure: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -85,7 +85,7 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
   await noteRead(guest, folder);
 };
 
-/** Writes a member's settings, and has a server that runs read its seeds. */
+/** Writes a member's settings. If its server is running, also applies the live settings and reloads the seeds. */
 export async function writeOptions(
   cluster: Cassandra,
   member: Member,
@@ -99,13 +99,13 @@ export async function writeOptions(
   await guest.write(rackFile, rackText(spec.options, member.name), file);
   const text = optionsText(spec, member, authority, seeds);
   const isRunning = !isDown(await stateOf(guest, unit));
-  // The file comes last: a run that was cut before it tells the server again.
+  // Write the file last, so that the next run applies the live settings again if this one is interrupted.
   if (isRunning) await changeLive(guest, text);
   const wrote = await guest.write(optionsFile, text, file);
   if (wrote && isRunning) await guest.run(`${nodetool("reloadseeds")} || true`);
 }
 
-/** Gives a server that runs the settings of a new options file, as far as it takes them so. */
+/** Applies the settings of a new options file that a running server can change without a restart. */
 async function changeLive(guest: Guest, text: string): Promise<void> {
   const former = await guest.probe(sh`cat ${optionsFile} 2>/dev/null || true`);
   const changes = liveChanges(settingsIn(former), settingsIn(text)).map((words) => nodetool(...words));

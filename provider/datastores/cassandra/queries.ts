@@ -13,7 +13,7 @@ export interface QueryResult {
   error?: string;
 }
 
-/** The time limit of a query. `nodetool` has none of its own, and `Guest.look` ends after 60 seconds. */
+/** The time limit of a query. `nodetool` has none of its own, and `Guest.probe` ends after 60 seconds. */
 const seconds = 50;
 
 const jvmOptions = [
@@ -35,8 +35,9 @@ printf %s ${render(__dirname, "Queries.java", word, { seconds })} >"$folder/Quer
 java ${jvmOptions} "$folder/Queries.java"`;
 
 /**
- * Runs a query in a JVM that all queries of a connection share, because starting one costs far more than a query.
- * If that fails, the `nodetool` command decides: it also works with another JMX port, or a Java without a compiler.
+ * Runs a query in a JVM that all queries of a connection share, because starting one costs far more than a query. If
+ * that fails, it falls back to the `nodetool` command, which also works with another JMX port or without a Java
+ * compiler.
  */
 export async function runQuery(guest: Guest, query: Query): Promise<QueryResult> {
   const reply = await guest.probe(sharedJvm(), `${query}\n`, { keep: true }).catch((error: unknown) => {

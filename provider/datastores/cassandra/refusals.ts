@@ -7,28 +7,30 @@ import type { Cassandra } from "./cql";
 import { mibOf } from "./options";
 import { unit } from "./unit";
 
-/** Refuses options with which a server would not come back from its next boot. Call it before they are written. */
+/** Refuses options that would prevent a server from starting at its next boot. Call it before writing them. */
 export async function refuseUnfitOptions(cluster: Cassandra, guest: Guest): Promise<void> {
   await refuseLargeHeap(cluster, guest);
   await refuseOtherPlacement(cluster, guest);
 }
 
-/** Refuses a heap that a member's memory cannot hold. A flavor that is still to come was judged by the preview. */
+/**
+ * Refuses a heap that does not fit in a member's memory. If a resize is pending, the preview checked the new flavor.
+ */
 async function refuseLargeHeap(cluster: Cassandra, guest: Guest): Promise<void> {
   const { heap } = cluster.spec.options;
   if (heap === undefined) return;
   const mib = Math.floor(Number(await guest.probe("awk '/^MemTotal:/ { print $2 }' /proc/meminfo")) / 1024);
   if (mibOf(heap) < mib || (await cluster.pendingServerChanges?.())?.resize[guest.name] !== undefined) return;
   throw new Refused(
-    "`heap` must fit into a member's memory",
+    "`heap` must be smaller than a member's memory",
     `heap is ${heap}, and ${guest.name} has ${mib} MiB`,
-    "set a smaller `heap`, such as half of the memory, or a larger `flavor`",
+    "set a smaller `heap`, such as half of the memory. Or choose a larger `flavor`",
   );
 }
 
 /**
- * Refuses other tokens, or another data center or rack, than a running server has. The preview refuses these too, but
- * after a failed run its state does not tell which values the servers got.
+ * Refuses to change the token count, data center or rack of a running server. The preview refuses this too, but after a
+ * failed run the stored state does not show which values the servers received.
  */
 async function refuseOtherPlacement({ spec: { options } }: Cassandra, guest: Guest): Promise<void> {
   if (isDown(await stateOf(guest, unit))) return;
@@ -41,8 +43,8 @@ async function refuseOtherPlacement({ spec: { options } }: Cassandra, guest: Gue
   ].find(({ has, wanted }) => has !== undefined && has !== wanted);
   if (!changed) return;
   throw new Refused(
-    `\`${changed.argument}\` decides where rows lie, and cannot change`,
-    `${guest.name} runs with ${changed.has}, and would get ${changed.wanted}`,
-    "set it back, or give it to a new cluster and load the data there",
+    `cannot change \`${changed.argument}\`, because it determines data placement`,
+    `${guest.name} runs with ${changed.has}, but the new value is ${changed.wanted}`,
+    "restore the previous value. To use the new value, create a new cluster and load the data into it",
   );
 }

@@ -10,7 +10,7 @@ import { closedAmong, nameOf, seen } from "./gates";
 import { ask, type Told } from "./nodetool";
 import { unit } from "./unit";
 
-/** How one member is at this moment, as it says itself. */
+/** Returns a member's row for the `status` command, based on the member's own view of the ring. */
 export async function report(cluster: Cassandra, { name, address }: Member): Promise<Report> {
   const guest = await cluster.guest(name);
   const state = await stateOf(guest, unit);
@@ -20,7 +20,7 @@ export async function report(cluster: Cassandra, { name, address }: Member): Pro
   if (isDown(state)) return { role: "down", state, version, wrong: { what: `Cassandra on ${name} is ${state}` } };
   const { told, why } = await ask(guest);
   if (!told) {
-    const wrong = { what: `Cassandra on ${name} does not answer: ${why}` };
+    const wrong = { what: `Cassandra on ${name} does not respond: ${why}` };
     return { role: state === "active" ? "silent" : "starting", state, version, wrong };
   }
   const own = told.ring[address];
@@ -33,14 +33,14 @@ export async function report(cluster: Cassandra, { name, address }: Member): Pro
   };
 }
 
-/** Why clients cannot connect to a member that lists itself as up and normal. */
+/** Explains why a member that lists itself as up and normal does not accept clients. Returns undefined if it does. */
 async function whyClosed(cluster: Cassandra, name: string, state: string): Promise<string | undefined> {
   if ((await closedAmong(cluster, [name])).length === 0) return undefined;
-  const why = state === "active" ? "`sudo nodetool enablebinary` there opens it" : "it still starts, or gets its rows";
-  return `the port for clients is closed on ${name}: ${why}`;
+  const why = state === "active" ? "run `sudo nodetool enablebinary` there" : "it is still starting or joining";
+  return `the client port is closed on ${name}: ${why}`;
 }
 
-/** What a member sees that is not as it should be. */
+/** Describes the nodes that a member does not see as up and normal, or else a schema disagreement, if there is any. */
 function wrongIn(cluster: Cassandra, name: string, { ring, schemas }: Told): string | undefined {
   const away = Object.entries(ring).filter(([, { letters }]) => letters !== "UN");
   if (away.length > 0)
@@ -48,16 +48,18 @@ function wrongIn(cluster: Cassandra, name: string, { ring, schemas }: Told): str
       name,
       away.map(([address, place]) => [nameOf(cluster, address), place]),
     );
-  return schemas > 1 ? `${name} sees ${schemas} versions of the schema` : undefined;
+  return schemas > 1 ? `${name} sees ${schemas} schema versions` : undefined;
 }
 
-/** What a member answers its administrator to a statement. */
+/** Runs a CQL statement with the provider's account, and returns its output. */
 export async function command(cluster: Cassandra, guest: Guest, words: string[]): Promise<string> {
   const { member, account } = await administratorOn(cluster, guest);
   return execute(guest, member, account, `${words.join(" ").replace(/;?\s*$/, "")};`);
 }
 
-/** What does the statements of a file, and goes on after one that fails, as cqlsh does. */
+/**
+ * Returns the command that runs CQL statements from standard input. As in `cqlsh`, a failed statement does not stop it.
+ */
 export async function reads(cluster: Cassandra, guest: Guest): Promise<Reading> {
   const { member, account } = await administratorOn(cluster, guest);
   return { command: cqlsh(member), before: accountLines(account) };
@@ -67,6 +69,6 @@ async function administratorOn(cluster: Cassandra, guest: Guest): Promise<{ memb
   const member = [...cluster.spec.members, ...cluster.leaving].find(({ name }) => name === guest.name)!;
   const account = await administrator(guest, member, cluster.authority);
   if (!account)
-    throw new Error(`Cassandra on ${guest.name} does not let in the provider's own account: run \`pulumi up\``);
+    throw new Error(`cannot log in to Cassandra on ${guest.name} with the provider's account. Run \`pulumi up\``);
   return { member, account };
 }

@@ -3,12 +3,12 @@ import { memberPort, port, server } from "./configuration";
 import { mibOf, type Options } from "./options";
 import { unit } from "./unit";
 
-/** MiB beside the heap: what files are read through, and the JVM itself. */
+/** The memory needed in addition to the heap, for file buffers and the JVM itself. */
 const beside = 512;
-/** MiB of heap with which a member still starts. */
+/** The smallest heap with which a member starts. */
 const least = 256;
 
-/** What a member needs of its machine. */
+/** Returns a member's requirements for its host. */
 export function needs({ heap }: Pick<Options, "heap">): Needs {
   const mib = heap === undefined ? least : mibOf(heap);
   return {
@@ -23,10 +23,10 @@ export function needs({ heap }: Pick<Options, "heap">): Needs {
       mib: mib + beside,
       by:
         heap === undefined
-          ? `a heap of ${least} MiB and ${beside} MiB beside it`
-          : `heap = ${heap} and ${beside} MiB beside it`,
+          ? `a heap of ${least} MiB and ${beside} MiB of off-heap memory`
+          : `heap = ${heap} and ${beside} MiB of off-heap memory`,
     },
-    files: { wanted: 10_000, by: "files of tables and connections", packaged: 1_048_576 },
+    files: { wanted: 10_000, by: "SSTables and connections", packaged: 1_048_576 },
     space: 700,
   };
 }

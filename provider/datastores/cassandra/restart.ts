@@ -5,8 +5,8 @@ import { gate, listening, serving } from "./gates";
 import { start, stop } from "./start";
 
 /**
- * Stops a member and starts it again, once all others are up: it then has its new settings, its new flavor or the newest
- * release.
+ * Restarts a member once all other members are up. While it is stopped, it receives any pending resize or package
+ * upgrade.
  */
 export const restart: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -15,7 +15,8 @@ export const restart: ActionHandler = async (cluster, member, step) => {
   if (isSilent && open.includes(member.name)) return;
   const others = open.filter((name) => name !== member.name);
   if (!isSilent) await gate(cluster, [...others, member.name], guest, { idle: true });
-  // What mends a silent server waits for no package source: its upgrade comes with another restart.
+  // Recovering an unresponsive server must not depend on a package repository, so its upgrade waits for a later
+  // restart.
   const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, own);
   await stop(guest);
   if (isSilent) await configure(cluster, member, step);
@@ -27,11 +28,11 @@ export const restart: ActionHandler = async (cluster, member, step) => {
   if (failure) throw failure;
 };
 
-/** Gives a member's server another flavor, in the middle of a restart. One whose database is down is in nobody's way. */
+/** Changes the flavor of a member's server as part of a restart. If its database is already down, it only resizes. */
 export const resize: ActionHandler = async (cluster, member, step) =>
   step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
-/** Stops a member, and gives its server a new disk with its image. */
+/** Stops a member, and rebuilds its server from the desired image. */
 export const rebuild: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   if (step.argument !== "idle") {

@@ -5,7 +5,7 @@ import { memberPort, optionsFile, server } from "./configuration";
 const retryUnit = "datastores-cassandra-retry.service";
 const retryScript = "/usr/local/lib/datastores/cassandra-retry";
 
-/** A shell command: prints `retry=yes` if the member has the retry service. */
+/** A shell command that prints `retry=yes` if the retry service is enabled on the member. */
 export const tellRetry = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
 
 /**

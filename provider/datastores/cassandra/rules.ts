@@ -24,13 +24,13 @@ import {
 } from "./status";
 
 interface Membership extends SituationOf<Status> {
-  /** Members whose server is about to be made again. */
+  /** Members whose server is about to be replaced. */
   replaced: string[];
 }
 
 type Rule = RuleOf<Membership>;
 
-/** The first rule that forbids any plan: they are in order of what a person has to mend first. */
+/** Returns the refusal of the first safety rule that fails. The rules are in the order in which users must fix them. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
     () => allAreSeen(membership, describeMembers, (status) => isRestarted(status, membership)),
@@ -52,26 +52,26 @@ export function checkSafety(membership: Membership): Refused | undefined {
   return firstRefusal(rules, membership);
 }
 
-/** Whether the plan itself brings a silent member back. */
+/** Checks whether the plan will restart this unresponsive member, because it is drained and still desired. */
 const isRestarted = (status: Status, { staying }: Membership): boolean =>
   "withdrawn" in status && staying.some(([, each]) => each === status);
 
-/** The members that are one of these to the ring. */
+/** Returns the names of the members that are in one of these ring states. */
 function namesAre(statuses: SightsOf<Status>, ...those: Standing[]): string[] {
   const standings = standingsOf(statuses);
   return namesOf(statuses).filter((name) => those.includes(standings.get(name)!));
 }
 
 /**
- * The members whose place in the ring is there without their rows: those that are to be forgotten too. None are told while
- * others only have to be started, for that comes first, and what these hold counts.
+ * Returns the members that own tokens but lack their data, including those in `forget`. Returns none while other
+ * members only need to be started, because that happens first and their data counts.
  */
 const missingIn = ({ counted, forgotten }: Membership): string[] =>
   namesAre(counted, "returns").length > 0
     ? []
     : [...namesAre(counted, "lost"), ...forgotten.filter((name) => hasPlace(counted, name))];
 
-/** Refuses while a ring has a member that runs and is none of ours, or members are in rings that differ. */
+/** Refuses if the ring has a live unmanaged node, or if the serving members are in different rings. */
 const theyAreOneRing: Rule = ({ counted, forgotten }) => {
   const serving = runningMembers(counted).filter(([, view]) => serves(view));
   const known = [...namesOf(counted), ...forgotten];
@@ -82,13 +82,13 @@ const theyAreOneRing: Rule = ({ counted, forgotten }) => {
   );
   if (strange.length === 0) return undefined;
   return new Refused(
-    "members that run must be one ring of nobody else",
+    "must have all running members in one ring, with no unmanaged nodes",
     describeMembers(strange),
-    "if members are just finding each other, run `pulumi up` again; else a run that was killed may have let others in: set the arguments to what that run wanted, run `pulumi up` to its end, and change them then",
+    "if the members have just started, run `pulumi up` again. Otherwise an interrupted run may have added nodes: restore that run's arguments, let `pulumi up` finish, and then change them",
   );
 };
 
-/** Refuses while a place in the ring is that of a dead server which nobody knows: only a person can say that it is gone. */
+/** Refuses if the ring has an unmanaged node that is down. Only a user can confirm that it is permanently gone. */
 const nobodyDeadIsUnknown: Rule = ({ counted, forgotten }) => {
   const known = [...namesOf(counted), ...forgotten];
   const witnesses = runningMembers(counted).filter(
@@ -98,86 +98,87 @@ const nobodyDeadIsUnknown: Rule = ({ counted, forgotten }) => {
   if (!witness) return undefined;
   const strangers = Object.keys(witness[1].ring).filter((name) => !known.includes(name));
   return new Refused(
-    "a ring has no members but those that are known",
+    "cannot change a ring that contains an unknown node that is down",
     describeMembers([witness]),
-    `bring ${strangers.join(", ")} back if it is a member. If it is gone for ever, ${takenOut(strangers, witness[0])}`,
+    `bring ${strangers.join(", ")} back if it is a member. If it is permanently gone, ${takenOut(strangers, witness[0])}`,
   );
 };
 
-/** What a person does, with a member that runs, so that the ring goes on without what these had. */
+/** Returns the instructions for removing dead nodes from the ring by hand, from the running member `on`. */
 const takenOut = (those: string[], on: string): string =>
-  `run \`sudo nodetool repair --full --force -iuk\` on each member that runs, then on ${on} \`sudo nodetool removenode ID\` with the id that \`nodetool status\` shows of ${those.join(", then of ")}, and of nobody else; then \`pulumi refresh\` and \`pulumi up\``;
+  `run \`sudo nodetool repair --full --force -iuk\` on each running member. Then, on ${on}, run \`sudo nodetool removenode ID\` with the host ID that \`nodetool status\` shows for ${those.join(", then for ")}, and for no other node. Then run \`pulumi refresh\` and \`pulumi up\``;
 
-/** Refuses to forget a member that others see up: it takes writes at this moment. */
+/** Refuses to forget a member that other members see as up, because it is still accepting writes. */
 const nobodyForgottenRuns: Rule = ({ counted, forgotten }) => {
   const alive = forgotten.filter((name) => lettersIn(counted, name).some((letters) => !letters.startsWith("D")));
   return (
     alive.length > 0 &&
     new Refused(
-      "a member is forgotten only once its ring sees it down",
-      `${describeMembers(counted)}; ${alive.join(", ")} cannot be seen from here, and is up to the others`,
-      `power it off with \`openstack server stop\`, then run \`pulumi up\` again; or mend its network and take it out of \`forget\`: then it hands over its rows`,
+      "cannot forget a member that the ring still sees as up",
+      `${describeMembers(counted)}; ${alive.join(", ")} cannot be reached over SSH, but other members can reach Cassandra there`,
+      `power it off with \`openstack server stop\`, then run \`pulumi up\` again. Or fix its network and remove it from \`forget\`, so that it is decommissioned normally`,
     )
   );
 };
 
 /**
- * Refuses to begin a ring while anybody but its first member runs or has data: these may be all that is left of another
- * one. What the first itself has is from a beginning that was cut.
+ * Refuses to bootstrap a ring while any member but the first is running or has data, because that may be all that
+ * remains of another ring. Unmarked data on the first member comes from an interrupted bootstrap.
  */
 const noRingBesideData: Rule = ({ counted, staying }) => {
   if (namesAre(counted, "serves", "returns").length > 0) return undefined;
   const isBare = (status: Status) => status.is === "down" && !status.data;
   const [first] = staying;
   const holders = sightsWhere(counted, (status) => !isBare(status));
-  // Who was joining has no mark yet either.
+  // A member that was still joining is not marked yet either.
   const isUnmarked = (status: Status) => "hasHadData" in status && !status.hasHadData;
   const began = first !== undefined && !isBare(first[1]) && holders.every(([, status]) => isUnmarked(status));
   if (holders.length === 0 || began) return undefined;
   return new Refused(
-    "a ring is begun only where no other member runs or has data",
+    "cannot bootstrap a new ring while another member is running or has data",
     describeMembers(counted),
-    `bring back a member of the ring that ${namesOf(holders).join(", ")} belonged to: start its server, or attach its volume. If the rows may go, delete the servers and volumes of ${namesOf(holders).join(", ")}, \`openstack server delete\` and \`openstack volume delete\`, then \`pulumi refresh\` and \`pulumi up\``,
+    `bring back a member of the ring that ${namesOf(holders).join(", ")} belonged to, by starting its server or attaching its volume. To discard the data instead, delete the servers and volumes of ${namesOf(holders).join(", ")} with \`openstack server delete\` and \`openstack volume delete\`. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
 
 /**
- * Refuses while so many members have lost their data that a row may have been on these alone. A write counts as done once
- * most of the members that hold its row have it: of three two, so that one may be lost.
+ * Refuses if so many members lost their data that an acknowledged write may have existed only on them. A write is
+ * acknowledged by a quorum of its replicas, such as two of three, so in that case one member may be lost.
  */
 const mostOfEachRowIsThere: Rule = (membership) => {
   const { counted } = membership;
   const lost = missingIn(membership);
-  // One that has data was being given them when this rule allowed it, or joined and has all: a cut came before its mark.
+  // A lost member with data either was already allowed to stream, or finished joining and was interrupted before its
+  // volume was marked.
   const holdsSome = (status: Status) => status.is !== "down" || status.data;
   const isHalfway = lost.length === 1 && namesWhere(counted, holdsSome).includes(lost[0]!);
   const serving = runningMembers(counted).filter(([, status]) => serves(status));
   const copies = Math.min(...serving.map(([, { fewest = Infinity, own }]) => Math.min(fewest, own)));
   if (lost.length === 0 || isHalfway || lost.length <= Math.floor(copies / 2)) return undefined;
-  const held = copies === 1 ? "one member" : `${copies} members`;
+  const held = copies === 1 ? "one replica" : `${copies} replicas`;
   return new Refused(
-    "members get their rows again only while most of those that held a row are there",
-    `${describeMembers(counted)}; the data of ${lost.join(", ")} are gone, and there are rows of which ${held} had a copy`,
-    `attach the volumes that hold their data. If they are lost, so may be writes that were acknowledged: restore a backup in a new cluster. Or go on with what the others have: ${takenOut(lost, serving[0]![0])}`,
+    "cannot restore lost members, because some rows may have lost a quorum of their replicas",
+    `${describeMembers(counted)}; the data of ${lost.join(", ")} is gone, and some rows had only ${held}`,
+    `attach the volumes that hold their data. If the volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster. To continue with the remaining data instead, ${takenOut(lost, serving[0]![0])}`,
   );
 };
 
-/** Refuses to mend a ring while a member leaves it: that one waits for the lost one, and this for the end of that. */
+/** Refuses to restore a lost member while another is decommissioning, because each would wait for the other. */
 const nobodyLeavesMeanwhile: Rule = (membership) => {
   const { counted } = membership;
   const lost = missingIn(membership);
   const halfOut = namesWhere(counted, (status) => status.is === "up" && status.state === "leaving");
   if (lost.length === 0 || halfOut.length === 0) return undefined;
   return new Refused(
-    "a lost member gets its rows again only while nobody leaves",
+    "cannot restore a lost member while another member is decommissioning",
     describeMembers(counted),
-    `on ${halfOut.join(", ")} run \`sudo systemctl restart cassandra\`: it is in the ring as before then, and hands its rows over later. Then run \`pulumi up\` again`,
+    `run \`sudo systemctl restart cassandra\` on ${halfOut.join(", ")} to cancel the decommission. Then run \`pulumi up\` again, which repeats the decommission later`,
   );
 };
 
 /**
- * Refuses to mend a ring while a member that runs is down to another: it would be left out when they compare their rows,
- * and what it alone has of a write would be lost with the one that is gone.
+ * Refuses to restore a lost member while one running member sees another as down. The repair would skip that member, so
+ * a write that only it and the lost member had could be lost.
  */
 const theyCompareWithAll: Rule = (membership) => {
   const { counted } = membership;
@@ -187,15 +188,16 @@ const theyCompareWithAll: Rule = (membership) => {
   const hidden = namesWhere(counted, isHidden);
   if (lost.length === 0 || hidden.length === 0) return undefined;
   return new Refused(
-    "a lost member gets its rows again only while all others see each other",
+    "cannot restore a lost member until all other members see each other as up",
     describeMembers(counted),
-    `run \`pulumi up\` again if ${hidden.join(", ")} has just started; else let members reach each other at port 7000: \`sudo nodetool status\` on each shows whom it sees`,
+    `if ${hidden.join(", ")} has just started, run \`pulumi up\` again. Otherwise make sure that the members can reach each other on port 7000. \`sudo nodetool status\` shows each member's view of the ring`,
   );
 };
 
 /**
- * Refuses to set aside what several members hold. A cut leaves at most one behind that has handed over its rows and does
- * not say so; several are rather the ring itself, and those that run another one.
+ * Refuses to move aside the data of several members. An interrupted run leaves at most one member that is
+ * decommissioned but not marked as such. Several such members are more likely the real ring, and the running members a
+ * different one.
  */
 const oneAtMostWasLeftBehind: Rule = ({ counted, staying }) => {
   const left = namesAre(counted, "left");
@@ -203,37 +205,37 @@ const oneAtMostWasLeftBehind: Rule = ({ counted, staying }) => {
   if (behind.length < 2) return undefined;
   const [running] = namesAre(counted, "serves");
   return new Refused(
-    "members with data that the ring does not know are not taken in",
-    `${describeMembers(counted)}; the ring of ${running} does not have ${namesOf(behind).join(", ")}`,
-    `find out whose rows are right: \`sudo nodetool status\` on ${running} shows the ring that runs. If it is that, ${madeAnew}, one member after another. If it is not, stop it with \`sudo systemctl stop cassandra\`, and move /var/lib/datastore/cassandra aside there`,
+    "cannot add several members that have data but are unknown to the running ring",
+    `${describeMembers(counted)}; the ring of ${running} does not include ${namesOf(behind).join(", ")}`,
+    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${madeAnew}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on the running members and move /var/lib/datastore/cassandra aside there`,
   );
 };
 
-/** Refuses to forget a member while none runs: that a person will not see it again does not say what it held. */
+/** Refuses to forget a member if no other member has the ring's data, because it may hold the only remaining copy. */
 const nobodyIsForgottenByNone: Rule = ({ counted, forgotten }) =>
   forgotten.length > 0 &&
   namesAre(counted, "serves", "returns").length === 0 &&
   new Refused(
-    "a member is forgotten only by a ring that runs",
-    `${describeMembers(counted)}; ${forgotten.join(", ")} cannot be seen`,
-    `start the server of ${forgotten.join(", ")}, or bring back another member that has data: what it held may be all that is left`,
+    "cannot forget a member while no ring is running, because it may hold the only remaining data",
+    `${describeMembers(counted)}; ${forgotten.join(", ")} cannot be reached`,
+    `start the server of ${forgotten.join(", ")}. Or bring back another member that has data`,
   );
 
-/** Refuses to have fewer members than each row is to be on. */
+/** Refuses to shrink the cluster below the highest replication factor. */
 const eachRowKeepsItsCopies: Rule = ({ counted, staying, leaving }) => {
   const copies = copiesOf(counted);
   const isInIt = (_: Status, name: string) => hasPlace(counted, name);
   if (namesWhere(leaving, isInIt).length === 0 || staying.length >= copies) return undefined;
   return new Refused(
-    "a cluster has at least as many members as a keyspace has copies of each row",
-    `a keyspace has ${copies} copies, and ${staying.length} ${staying.length === 1 ? "member is" : "members are"} wanted; ${describeMembers(counted)}`,
-    `keep ${copies} members; or run \`sudo nodetool repair --full\` on each member, lower the replication of the keyspace with ALTER KEYSPACE, and \`pulumi refresh\``,
+    "cannot have fewer members than a keyspace's replication factor",
+    `a keyspace has replication factor ${copies}, but only ${staying.length} ${staying.length === 1 ? "member" : "members"} would remain; ${describeMembers(counted)}`,
+    `keep ${copies} members. Or run \`sudo nodetool repair --full\` on each member, lower the replication factor with ALTER KEYSPACE, and run \`pulumi refresh\``,
   );
 };
 
 /**
- * Refuses to let a member leave whose rows have no room at the others. They go to the members of its own rack, where it
- * has any: Cassandra keeps the copies of a row in different racks.
+ * Refuses to decommission a member if the others lack the disk space for its data. The data goes to the members of its
+ * own rack, if there are any, because Cassandra keeps a row's replicas in different racks.
  */
 const othersHaveRoom: Rule = ({ staying, leaving }) => {
   const heirs = runningMembers(staying).filter(([, view]) => serves(view));
@@ -243,32 +245,32 @@ const othersHaveRoom: Rule = ({ staying, leaving }) => {
     const takers = sameRack.length > 0 ? sameRack : heirs;
     for (const [name] of takers) comes.set(name, (comes.get(name) ?? 0) + (space?.held ?? 0) / takers.length);
   }
-  // Compaction needs as much again for a moment.
+  // Compaction temporarily needs twice the space.
   const isFull = ([name, { space }]: [string, RunningStatus]) =>
     space !== undefined && space.free < 2 * (comes.get(name) ?? 0);
   const full = heirs.filter(isFull);
   if (full.length === 0) return undefined;
   const rooms = full.map(
-    ([name, { space }]) => `${name} would get about ${gib(comes.get(name)!)}, and has ${gib(space!.free)} free`,
+    ([name, { space }]) => `${name} would receive about ${gib(comes.get(name)!)}, and has ${gib(space!.free)} free`,
   );
   return new Refused(
-    "a member leaves only where the others have twice the room that its rows take",
+    "cannot remove a member unless the others have free space for twice the data that they would receive",
     rooms.join("; "),
-    "raise `volume.size` first, in a `pulumi up` of its own, or keep more members",
+    "increase `volume.size` first, in a separate `pulumi up`. Or keep more members",
   );
 };
 
 const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
-/** Refuses to take a server away while another member does not serve: a row would be left without most of its copies. */
+/** Refuses to replace a server while another member is not serving, because some rows would lose their quorum. */
 const allOthersServe: Rule = ({ counted, staying, replaced }) => {
   const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
   return replaced.length > 0 && othersServe(idle, describeMembers(counted));
 };
 
 /**
- * Refuses to move rows between members of different major versions, whose files the older one cannot read. `movers` are
- * the members that rows would come from or go to.
+ * Refuses to stream data between different major versions, because the older one cannot read the newer SSTables.
+ * `movers` are the members that would send or receive data.
  */
 export function noStreamBetweenMajors(
   { upgrades: hop, counted }: { upgrades: Record<string, MajorUpgrade>; counted: SightsOf<Status> },
@@ -277,14 +279,16 @@ export function noStreamBetweenMajors(
   const serving = runningMembers(counted).filter(([, status]) => serves(status));
   const versions = new Set(serving.flatMap(([, { version }]) => version ?? []));
   const isMixed = versions.size > 1;
-  const changes = namesOf(serving).flatMap((name) => (hop[name] ? [`${name} would get ${hop[name].to}`] : []));
+  const changes = namesOf(serving).flatMap((name) =>
+    hop[name] ? [`${name} would be upgraded to ${hop[name].to}`] : [],
+  );
   if (movers.length === 0 || (changes.length === 0 && !isMixed)) return undefined;
-  const have = serving.map(([name, { version }]) => `${name} has ${version ?? "a version that nobody knows"}`);
+  const have = serving.map(([name, { version }]) => `${name} has ${version ?? "an unknown version"}`);
   return new Refused(
-    "rows move only between members of one major version",
-    `${[...have, ...changes].join(", ")}; rows would move for ${movers.join(", ")}`,
+    "cannot stream data between members with different major versions",
+    `${[...have, ...changes].join(", ")}; data would be streamed to or from ${movers.join(", ")}`,
     isMixed
-      ? "bring all to one version first, and let nobody come or go until then. Where one of them is lost, give the others their image yourself, one after another, with `openstack server rebuild --image`; then `pulumi refresh` and `pulumi up`"
-      : "let members come and go first, with the `version` and `image` that the others have, and change these in a `pulumi up` of its own",
+      ? "bring all members to the same version before adding or removing any. If a member is lost, rebuild the others with the desired image, one at a time, with `openstack server rebuild --image`. Then run `pulumi refresh` and `pulumi up`"
+      : "add or remove members first, with the current `version` and `image`. Then change those in a separate `pulumi up`",
   );
 }

@@ -1,13 +1,13 @@
 import type { Step } from "../../planning/step";
 
-/** How many members others ask for the ring. Three are in different racks, where there are as many. */
+/** The maximum number of seeds. The first three members are in different racks, if there are that many racks. */
 const most = 3;
 
 export const seedsAmong = <Member>(members: Member[]): Member[] => members.slice(0, most);
 
 /**
- * The seeds of one member. One that has no data is none of its own: a seed gets no rows from others when it joins, and
- * would answer that there are none.
+ * Returns the seeds for one member. A member without data is never its own seed, because a seed joins without streaming
+ * data and would then return empty results.
  */
 export const seedsOf = <Member extends { name: string }>(
   members: Member[],
@@ -15,12 +15,12 @@ export const seedsOf = <Member extends { name: string }>(
   hasData: boolean,
 ): Member[] => seedsAmong(members).filter((seed) => hasData || seed.name !== name);
 
-/** How many members are to hold each row of Cassandra's own keyspaces: with fewer a lost member lets nobody log in. */
+/** Returns the replication factor for the system keyspaces. With a lower one, losing a member would block logins. */
 export const ownCopies = (members: number): number => Math.min(3, members);
 
 /**
- * Puts the accounts on another number of members, one more or fewer at a time. Of what most members have, most of one
- * more or fewer still have one that knows it: so no account and no change of a password is unknown to a login meanwhile.
+ * Returns the steps that change the replication factor of the accounts, by one at a time. The quorums before and after
+ * such a step always overlap, so logins see every account and password change throughout.
  */
 export function spreadAccounts(from: number, to: number, on: string): Step<"secure">[] {
   const way = Math.sign(to - from);
@@ -30,7 +30,7 @@ export function spreadAccounts(from: number, to: number, on: string): Step<"secu
       do: "secure",
       on: [on],
       argument: String(copies),
-      note: copies === 1 ? "accounts on 1 member" : `accounts on ${copies} members`,
+      note: copies === 1 ? "stores accounts on 1 member" : `stores accounts on ${copies} members`,
     };
   });
 }

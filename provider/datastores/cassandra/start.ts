@@ -17,7 +17,7 @@ import { writeOptions, type ActionHandler } from "./prepare";
 import { stillSeconds } from "./streams";
 import { onceFile, unit } from "./unit";
 
-/** Has systemd start the server, now and at each boot. `once` are options of its JVM for this start alone. */
+/** Starts the server with systemd, and enables it at boot. `oneTimeOptions` are JVM options for this start only. */
 export async function startServer(guest: Guest, once = ""): Promise<void> {
   const options = `JVM_EXTRA_OPTS=${once}`;
   await guest.run(
@@ -32,7 +32,9 @@ export async function startServer(guest: Guest, once = ""): Promise<void> {
   );
 }
 
-/** From now on a member holds rows of its ring: it starts at boots, and never with an empty data folder. */
+/**
+ * Marks a member as holding the ring's data. From then on it starts at boot, but never with an empty data directory.
+ */
 export async function markAsMember(cluster: Cassandra, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   await noteFirstFiles(guest);
@@ -40,7 +42,7 @@ export async function markAsMember(cluster: Cassandra, member: Member): Promise<
   await writeOptions(cluster, member);
 }
 
-/** Begins a ring of one member, which is its own seed, once no other runs or has data. */
+/** Bootstraps a ring of one member, which is its own seed. No other member may be running or have data. */
 export const bootstrap: ActionHandler = async (cluster, member) => {
   await refuseWhileAnyIsUp(cluster, member.name);
   const guest = await cluster.guest(member.name);
@@ -54,7 +56,7 @@ export const bootstrap: ActionHandler = async (cluster, member) => {
   await markAsMember(cluster, member);
 };
 
-/** Refuses to begin a ring while another member runs or has rows: a second ring beside it would take writes. */
+/** Refuses to bootstrap while another member is running or has data, because two separate rings would accept writes. */
 async function refuseWhileAnyIsUp(cluster: Cassandra, first: string): Promise<void> {
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => name !== first)) {
     const guest = await cluster.guest(other.name);
@@ -62,14 +64,14 @@ async function refuseWhileAnyIsUp(cluster: Cassandra, first: string): Promise<vo
     const [{ hasHadData }] = await lookAtVolume(guest, cluster.spec.owner, other, ":");
     if (!hasEnded(state) || hasHadData)
       throw new Refused(
-        "no ring is begun while another member runs or has data",
-        `Cassandra on ${other.name} is ${state}${hasHadData ? ", and its volume has had data" : ""}`,
-        "run `pulumi up` again: it plans from what it then sees",
+        "cannot bootstrap a new ring while another member is running or has data",
+        `Cassandra on ${other.name} is ${state}${hasHadData ? ", and its volume has held data" : ""}`,
+        "run `pulumi up` again to plan from the current state",
       );
   }
 }
 
-/** Starts a member that has its rows. */
+/** Starts a member that already has its data, and waits until the ring sees it as up. */
 export const start: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await refuseOtherThanOthers(cluster, member, server);
@@ -79,12 +81,12 @@ export const start: ActionHandler = async (cluster, member) => {
   await waitForStart(guest);
   const others = allMemberNames(cluster).filter((name) => name !== member.name);
   await gate(cluster, [member.name], guest, { except: others });
-  // The others may take it for down for a while yet.
+  // The other members may still see it as down for a while.
   const present = await listening(cluster);
   await gate(cluster, present, guest, { except: others.filter((name) => !present.includes(name)) });
 };
 
-/** Waits until a server has opened its tables and replayed its commit log, for as long as its disk works. */
+/** Waits until a server has opened its tables and replayed its commit log, for as long as it shows disk activity. */
 const waitForStart = (guest: Guest): Promise<void> =>
   eventually(
     `Cassandra on ${guest.name} to start`,
@@ -95,7 +97,7 @@ const waitForStart = (guest: Guest): Promise<void> =>
     },
   );
 
-/** Stops a server: clients leave it first, and all that it has is on its disk. */
+/** Stops a server, after disconnecting its clients and flushing its data to disk with `nodetool drain`. */
 export async function stop(guest: Guest): Promise<void> {
   await guest.run(
     sh`systemctl is-active --quiet ${unit} && timeout ${startSeconds} sh -c 'nodetool disablebinary && nodetool drain' >/dev/null 2>&1 || true

@@ -9,41 +9,43 @@ import {
 
 export interface Prepared extends PreparedMember {
   held?: true;
-  /** It still has rows that later members hold in its place: they joined since it was last tidied. */
+  /** Set if the member needs `nodetool cleanup`, because other members have joined since its last cleanup. */
   surplus?: true;
-  /** Of a silent one: its server was drained, or has stopped serving. A restart takes nothing from the ring. */
+  /** Set if an unresponsive server was drained or has stopped serving. Restarting it does not affect the ring. */
   withdrawn?: true;
-  /** The oldest major version in whose format it has files. Left out where nobody looked. */
+  /** The oldest major version that may have written its SSTables. Absent if it was not observed. */
   files?: string;
 }
 
-/** What a server says of itself and of its ring, the members among which all rows are dealt. */
+/** A running server's view of itself and of its ring. */
 export interface View {
-  /** Cassandra's own id of the member: it stays with its data. */
+  /** Cassandra's host ID, which is stored with the member's data. */
   id: string;
   rack: string;
-  /** `gone`: it does not find itself in its ring. It has handed over all that it held, or has only just started. */
+  /**
+   * The member's own state. `gone` means that it is missing from its ring: it is decommissioned or has just started.
+   */
   state: "normal" | "joining" | "leaving" | "gone";
   /**
-   * How it sees each member of the ring, itself among them, in `nodetool`'s letters: `UN` is up and normal, `DN` down.
-   * One that is no member of the cluster stands here by its address.
+   * The `nodetool status` code of each node, including this one: `UN` is up and normal, `DN` is down. Members are keyed
+   * by name, and unmanaged nodes by address.
    */
   ring: Record<string, string>;
-  /** How many members hold each row, in the keyspace of clients that has most. */
+  /** The highest replication factor of the user keyspaces. */
   copies: number;
-  /** The same of the keyspace of clients that has fewest. Left out where clients have none, or nobody looked. */
+  /** The lowest replication factor of the user keyspaces. Absent if there are none, or if it was not observed. */
   fewest?: number;
-  /** How many hold each row of Cassandra's own keyspaces, such as that of the accounts. */
+  /** The lowest replication factor of the replicated system keyspaces, which include the accounts. */
   own: number;
-  /** Its administrators have the passwords that are wanted. */
+  /** Whether both superuser roles have their desired passwords. */
   secured: boolean;
-  /** Runs with all that is wanted: no setting waits for a restart. */
+  /** Whether the server runs with all desired settings, so that no restart is pending. */
   current: boolean;
-  /** Bytes: what it holds, and what is free on its volume. */
+  /** The size of the member's data and the free space on its volume, in bytes. */
   space?: { held: number; free: number };
 }
 
-/** What is seen of a member. Data that are there without `hasHadData` are those of a join that did not end. */
+/** A member's observed status. Data without `hasHadData` comes from an incomplete join. */
 export type Status = StatusOf<Prepared, View>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
@@ -52,37 +54,37 @@ export type Statuses = SightsOf<Status>;
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
-/** Holds its share of the rows, and answers clients. */
+/** Checks whether a member is up and in the normal state, so that it owns data and serves clients. */
 export const serves = (status: Status): boolean => status.is === "up" && status.state === "normal";
 
-/** What a member is to its ring. */
+/** A member's relation to its ring. */
 export type Standing =
-  /** Holds its share of the rows, and answers clients. */
+  /** The member owns its share of the data and serves clients. */
   | "serves"
-  /** Has its rows: it only has to be started, or to find the others. */
+  /** The member has its data, and only needs to start or to find the other members. */
   | "returns"
-  /** Hands its rows over, or has done so and still runs. */
+  /** The member is decommissioning, or is decommissioned and still running. */
   | "leaves"
-  /** Is down, and has handed its rows over; or the ring went on without it. */
+  /** The member is down, and was decommissioned or removed from the ring. */
   | "left"
-  /** Has its place in the ring, but not its rows, or not yet all of them. */
+  /** The member owns tokens, but some or all of its data is missing. */
   | "lost"
-  /** Was in no ring yet. */
+  /** The member has never been in a ring. */
   | "new"
-  /** Nobody can tell. */
+  /** The member's state is unknown. */
   | "hidden";
 
-/** How those that serve see the members of their ring, in all letters that any of them has for one. */
+/** Returns the status codes, such as `UN`, that the serving members report for one member. */
 export const lettersIn = (statuses: Statuses, name: string): string[] =>
   runningMembers(statuses).flatMap(([, view]) =>
     serves(view) && view.ring[name] !== undefined ? [view.ring[name]] : [],
   );
 
-/** Whether rows are dealt to a member: those that serve know it, and it does not just join. */
+/** Checks whether a member owns tokens: a serving member lists it in the ring, and not as joining. */
 export const hasPlace = (statuses: Statuses, name: string): boolean =>
   lettersIn(statuses, name).some((letters) => !letters.endsWith("J"));
 
-/** What each of these members is to the ring of those that serve. */
+/** Returns each member's relation to the ring that the serving members form. */
 export function standingsOf(statuses: Statuses): Map<string, Standing> {
   const isRunning = statuses.some(([, status]) => serves(status));
   return new Map(
@@ -95,20 +97,20 @@ function standingOf(status: Status, ring: { isRunning: boolean; hasPlace: boolea
   if (serves(status)) return "serves";
   if (isOut(status, ring)) return status.is === "down" ? "left" : "leaves";
   if (status.is === "up" && status.state === "leaving") return "leaves";
-  // One that has just started answers before it finds itself in its ring.
+  // A server that has just started responds before it appears in its own ring.
   if (status.hasHadData) return "returns";
   return ring.hasPlace ? "lost" : "new";
 }
 
-/** Whether a member had its place in the ring and has none any more. */
+/** Checks whether a member used to be in the ring and no longer is. */
 const isOut = ({ left, hasHadData }: Prepared, ring: { isRunning: boolean; hasPlace: boolean }): boolean =>
   left || (hasHadData && ring.isRunning && !ring.hasPlace);
 
-/** How many members hold each row, as far as any of them tells. */
+/** Returns the highest replication factor that any running member reports. */
 export const copiesOf = (statuses: Statuses): number =>
   Math.max(1, ...runningMembers(statuses).map(([, { copies }]) => copies));
 
-/** Says in words what was seen, a clause for each member. */
+/** Summarises the members' statuses for a message. */
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {

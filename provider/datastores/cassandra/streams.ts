@@ -5,43 +5,46 @@ import { stateOf } from "../../guest/unit";
 import { answerTo } from "./nodetool";
 import { unit } from "./unit";
 
-/** Seconds in which nothing moves of what may take hours, such as a join. */
+/** The seconds without progress after which a long operation, such as a join, times out. */
 export const stillSeconds = 1800;
 
 const netstats = (guest: Guest): Promise<string> => answerTo("netstats", guest);
 
-/** What a server says that it does, such as `NORMAL`, `JOINING` or `DECOMMISSION_FAILED`. Empty if it does not answer. */
+/**
+ * Returns a server's mode, such as `NORMAL`, `JOINING` or `DECOMMISSION_FAILED`. It is empty if there is no response.
+ */
 export const modeOf = async (guest: Guest): Promise<string> => /^Mode: (\S+)/m.exec(await netstats(guest))?.[1] ?? "";
 
 /**
- * Whether a server still gets its rows, or has failed to. `nodetool status` does not tell: a server that takes the place
- * of a lost member lists itself as up and normal before it has any.
+ * Checks whether a server is still joining, or has failed to join. `nodetool status` does not show this, because a
+ * server that replaces a lost member lists itself as up and normal before it has any data.
  */
 export const isJoining = async (guest: Guest): Promise<boolean> =>
   (await stateOf(guest, unit)) === "activating" && (await modeOf(guest)).startsWith("JOINING");
 
-/** How far a member's streams have come, and what its disk has done: it builds indexes once the streams have ended. */
+/** Returns a member's streaming progress and its disk activity, which shows the index builds that follow streaming. */
 export async function progressOn(guest: Guest): Promise<Progress> {
   const streams = [...(await netstats(guest)).matchAll(/(\d+) bytes total\. Already .*, (\d+) bytes total/g)];
   const mibIn = (group: number) => Math.round(streams.reduce((sum, each) => sum + Number(each[group]), 0) / 2 ** 20);
   return {
-    ...(streams.length > 0 && { "MiB streamed": mibIn(2), "MiB to stream in all": mibIn(1) }),
+    ...(streams.length > 0 && { "MiB streamed": mibIn(2), "MiB to stream in total": mibIn(1) }),
     ...(await traffic(guest)),
   };
 }
 
-/** Waits until a member neither sends nor receives rows, for as long as they move. */
+/** Waits until a member has no active streams, for as long as they make progress. */
 export const waitForStreams = (guest: Guest): Promise<void> =>
   eventually(
-    `the streams of ${guest.name} to end`,
+    `the streams on ${guest.name} to finish`,
     { seconds: stillSeconds, every: 5000, log: guest.log, progress: () => progressOn(guest) },
     async () => {
       const answer = await netstats(guest);
       if (answer === "")
         throw new Error(
-          `${guest.name} did not say whether it streams: run \`pulumi up\` again once nodetool answers there`,
+          `cannot determine whether ${guest.name} is streaming, because nodetool does not respond there. Run \`pulumi up\` again once it responds`,
         );
-      // A plan counts only with a peer below it. After a removal, members that got nothing list an empty one until a restart.
+      // Count a stream plan only if a peer is listed below it. After `removenode`, members that received nothing list
+      // an empty plan until they restart.
       const [, plan] = /^(\S.*)\n +\S/m.exec(answer) ?? [];
       return plan === undefined || `\`nodetool netstats\` shows ${plan}`;
     },

@@ -7,22 +7,23 @@ import { mibOf } from "./options";
 import { installRetry } from "./retry";
 
 export const unit = `${server.name}.service`;
-/** Options of the server's JVM for one start alone. A boot knows them no more. */
+/** The file with JVM options for a single start. It is under /run, so a reboot removes it. */
 export const onceFile = "/run/datastores/once";
 
-/** Apache's script of 4.1 takes a heap only with the size of its young generation. That of 5.0 ignores the second. */
+/** Returns the heap variables. Cassandra 4.1 also requires the young generation's size, which 5.0 ignores. */
 const heapSizes = (heap: string | undefined): string =>
   heap === undefined ? "" : `MAX_HEAP_SIZE=${heap} HEAP_NEWSIZE=${Math.ceil(mibOf(heap) / 4)}M`;
 
 /**
- * Has a server reckon with two processors at least. With one it has a single thread for replies, and a repair of 5.0 waits
- * on that very thread for each line of its history until the write times out: minutes for a table of no rows.
+ * A shell expression that makes Cassandra assume at least two processors. With one, it has a single response thread. A
+ * repair in 5.0 then blocks that thread on each write to its history table until the write times out, so even an empty
+ * table takes minutes.
  */
 const twoProcessors = "$$([ $$(nproc) -gt 2 ] || echo -Dcassandra.available_processors=2)";
 
 /**
- * The unit that starts the server. Apache's package has an init script, which does not tell when a server is ready. This
- * one is `activating` until clients are answered: of a member that joins, for as long as it gets its rows.
+ * Returns the systemd unit. It replaces Apache's init script, which does not report when a server is ready. The unit
+ * stays `activating` until the client port is open, which for a joining member is after streaming ends.
  */
 const unitText = (heap: string | undefined, address: string): string => `[Unit]
 Description=Apache Cassandra
@@ -48,7 +49,9 @@ SuccessExitStatus=143
 WantedBy=multi-user.target
 `;
 
-/** Writes the unit, which starts a server only where it may. On one that runs it changes nothing until then. */
+/**
+ * Installs the systemd unit, its start guard and the retry service. A running server is unaffected until it restarts.
+ */
 export async function guarded(cluster: Cassandra, guest: Guest, address: string): Promise<void> {
   await guest.write(`/etc/systemd/system/${unit}`, unitText(cluster.spec.options.heap, address));
   const first = `mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}`;

@@ -1,7 +1,7 @@
 import { doubtsAbout, knownIn, type Doubt } from "../../member/known";
 import type { Software } from "../../planning/versions";
 
-/** Settings that the wanted server may not know. It takes names as they stand, and former ones too. */
+/** Returns the settings that the desired version may not know. Names must match exactly; legacy names are accepted. */
 export const unknownSettings = (settings: string[], { version }: Software): Doubt[] =>
   doubtsAbout(
     settings,

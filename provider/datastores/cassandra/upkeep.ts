@@ -11,39 +11,40 @@ import { progressOn, stillSeconds } from "./streams";
 
 const job = "datastores-upkeep.service";
 
-/** Waits until nothing of ours works on a member: a run that was cut may have left something. */
+/** Waits until no `nodetool` job is running on a member, including one left by an interrupted run. */
 const toRest = (guest: Guest, what: string): Promise<void> =>
   eventually(
     `${guest.name} to ${what}`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
-    async () => (["active", "activating"].includes(await stateOf(guest, job)) ? "it is at it" : true),
+    async () => (["active", "activating"].includes(await stateOf(guest, job)) ? "the job is still running" : true),
   );
 
 /**
- * Has a member do what may take hours, in a unit that a lost connection does not cut. What an earlier run left there ends
- * first, and does not count: it may be another job, or have begun before a write that this one is to find.
+ * Runs a `nodetool` command that may take hours, in a systemd unit that survives a dropped connection. A job from an
+ * earlier run is awaited first but not reused: it may be a different command, or predate a write that this one must
+ * cover.
  */
 export async function finish(guest: Guest, what: string, words: string[]): Promise<void> {
-  await toRest(guest, "end what an earlier run began");
+  await toRest(guest, "finish a job from an earlier run");
   await guest.run(sh`systemctl reset-failed ${job} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${job} --service-type=oneshot nodetool ${words}`);
   await toRest(guest, what);
   if ((await stateOf(guest, job)) !== "failed") return;
-  // `nodetool` says why it failed before its stack trace.
+  // `nodetool` prints the cause of a failure before the stack trace.
   const noise = `^\\s|^-- StackTrace|^$|${job}`;
   const log = await guest.probe(sh`journalctl -q -o cat -n 200 -u ${job} | grep -vE ${noise} | tail -n 3 || true`);
-  throw new Error(`${guest.name} could not ${what}: ${log.trim()}. Run \`pulumi up\` again once that is mended`);
+  throw new Error(`${guest.name} could not ${what}: ${log.trim()}. Fix the cause, then run \`pulumi up\` again`);
 }
 
 export const compareRows = (guest: Guest): Promise<void> =>
-  finish(guest, "compare its rows with the others", ["repair", "--full", "--force", "-iuk"]);
+  finish(guest, "complete a full repair", ["repair", "--full", "--force", "-iuk"]);
 
 export const dropSurplus = (guest: Guest): Promise<void> =>
-  finish(guest, "drop rows that are not its own any more", ["cleanup"]);
+  finish(guest, "clean up data that it no longer owns", ["cleanup"]);
 
 /**
- * Compares a member's rows with those of all others that are up, and gives each what it missed. One that another takes
- * for down would be left out without a word, so they all see each other first.
+ * Runs a full repair between a member and all other members that are up. It first waits until they all see each other,
+ * because the repair silently skips a member that appears to be down.
  */
 export const repair: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
@@ -52,7 +53,7 @@ export const repair: ActionHandler = async (cluster, { name }) => {
   await compareRows(guest);
 };
 
-/** Drops the rows that later members hold now. */
+/** Runs `nodetool cleanup`, which drops the data that now belongs to members that joined later. */
 export const tidy: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await gate(cluster, await serving(cluster), guest);
@@ -60,24 +61,26 @@ export const tidy: ActionHandler = async (cluster, { name }) => {
   await guest.run(sh`rm -f ${surplusFile}`);
 };
 
-/** Writes a member's files anew, in the format of its version. */
+/** Rewrites a member's SSTables in the format of its current version. */
 export const upgrade: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
-  await finish(guest, "write its files in the format of its version", ["upgradesstables"]);
+  await finish(guest, "upgrade its SSTables", ["upgradesstables"]);
   await noteUpgradedFiles(guest);
 };
 
-/** Gives the place of a member that is gone for good to the others. */
+/**
+ * Removes a permanently dead member from the ring with `nodetool removenode`. The others take over its token ranges.
+ */
 export const remove: ActionHandler = async (cluster, { name }, { argument: what = "" }) => {
   const guest = await cluster.guest(name);
-  await toRest(guest, "end what an earlier run began");
+  await toRest(guest, "finish a job from an earlier run");
   const { address } = [...cluster.spec.members, ...cluster.leaving].find((member) => member.name === what)!;
   const line = await guest.probe(sh`nodetool status | grep -E "^[UD?][NLJM] +${address} " || true`);
   const [id] = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/.exec(line) ?? [];
   if (id === undefined) return;
   if (!line.startsWith("D"))
-    throw new Error(`${what} is up, as ${name} sees it: only a member that is down is taken out`);
-  await finish(guest, `take ${what} out of the ring`, ["removenode", id]);
+    throw new Error(`cannot remove ${what} from the ring, because ${name} still sees it as up`);
+  await finish(guest, `remove ${what} from the ring`, ["removenode", id]);
   await gate(
     cluster,
     (await serving(cluster)).filter((each) => allMemberNames(cluster).includes(each) && each !== what),
