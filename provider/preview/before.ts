@@ -10,7 +10,7 @@ import { plain } from "../document/unknowns";
 import { volumeOf } from "../document/volumes";
 
 /** The part of the request that is known before the cluster's first resource is registered. */
-interface Asked {
+interface EarlyRequest {
   cluster: string;
   members: string[];
   /** The members whose servers are to be replaced. */
@@ -23,22 +23,22 @@ interface Asked {
  * resource would refuse the change too, but it is updated last: without a preview, its servers would already have
  * changed by then.
  */
-export async function refusedChange(before: Before, asked: Asked, document: Raw): Promise<string | undefined> {
+export async function refusedChange(before: Before, request: EarlyRequest, document: Raw): Promise<string | undefined> {
   const olds = before.cluster as Outputs | undefined;
   if (olds?.status === undefined) return undefined;
-  const renamed = otherName(before.resource, olds, asked) ?? otherServers(before, olds);
-  if (renamed !== undefined) return renamed;
-  const news = documentOf(before, olds, asked, document);
+  const renameRefusal = checkClusterName(before.resource, olds, request) ?? checkServerResourceNames(before, olds);
+  if (renameRefusal !== undefined) return renameRefusal;
+  const news = predictInputs(before, olds, request, document);
   // After a failed run, the engine compares against the inputs of the last successful run, which are unknown here.
-  const [wrong] = olds.status !== "failed" ? await wrongChange(olds, news) : [];
-  if (wrong) return `${wrong.property}: ${wrong.reason}`;
+  const [firstFailure] = olds.status !== "failed" ? await wrongChange(olds, news) : [];
+  if (firstFailure) return `${firstFailure.property}: ${firstFailure.reason}`;
   const keys = changed(olds, news);
-  const forbidden = forbiddenChange(olds, news, keys) ?? replacedAfterInterruption(olds, news, asked);
-  return forbidden ?? (wasRefreshed(olds.owner.cluster) ? undefined : unsafeChange(olds, news, keys));
+  const forbidden = forbiddenChange(olds, news, keys) ?? checkReplaceAfterInterruption(olds, news, request);
+  return forbidden ?? (wasRefreshed(olds.owner.cluster) ? undefined : checkAgainstStoredState(olds, news, keys));
 }
 
 /** Refuses a new name in `replace` after an interrupted run. Pulumi deletes that server before any member is observed. */
-function replacedAfterInterruption(olds: Outputs, news: Raw, { replace = [] }: Asked): string | undefined {
+function checkReplaceAfterInterruption(olds: Outputs, news: Raw, { replace = [] }: EarlyRequest): string | undefined {
   const runs = interruptedRuns(olds, news);
   const added = replace.filter((name) => !runs.at(-1)?.replace?.includes(name));
   if (runs.length === 0 || added.length === 0) return undefined;
@@ -52,12 +52,16 @@ function replacedAfterInterruption(olds: Outputs, news: Raw, { replace = [] }: A
  * Refuses to drop members that a release without a journal may have added in a killed run. They have no guards, and
  * the cluster does not know them. `registered` are the members of the last run that began.
  */
-export function unguardedMembers(before: Before, registered: Partial<Asked>, asked: Asked): string | undefined {
+export function unguardedMembers(
+  before: Before,
+  registered: Partial<EarlyRequest>,
+  request: EarlyRequest,
+): string | undefined {
   const { known } = (before.cluster ?? {}) as Partial<Outputs>;
   const { members = [], servers = {} } = registered;
   if (known === undefined || before.attached === undefined) return undefined;
   const added = members.filter((name) => volumeOf(servers, name).size !== 0 && !known.some((old) => old.name === name));
-  const dropped = added.filter((name) => !asked.members.includes(name));
+  const dropped = added.filter((name) => !request.members.includes(name));
   // The cluster's update begins only when all volumes are attached.
   if (dropped.length === 0 || !added.every((name) => before.attached!.includes(name))) return undefined;
   return (
@@ -67,7 +71,7 @@ export function unguardedMembers(before: Before, registered: Partial<Asked>, ask
 }
 
 /** Returns the reason why the members' last observed state does not allow a change of arguments. */
-function unsafeChange(olds: Outputs, news: Raw, keys: string[]): string | undefined {
+function checkAgainstStoredState(olds: Outputs, news: Raw, keys: string[]): string | undefined {
   // A member may have recovered since the state was stored, so never block a run that only resumes or repairs.
   if (keys.length === 0 || needsNoGuest(olds, news, keys)) return undefined;
   const { refused } = forecast(olds, news as unknown as Document);
@@ -75,15 +79,19 @@ function unsafeChange(olds: Outputs, news: Raw, keys: string[]): string | undefi
 }
 
 /** Refuses to rename a cluster, because Pulumi would create new servers and delete the existing ones. */
-function otherName(resource: string, { owner, members }: Outputs, { cluster }: Asked): string | undefined {
+function checkClusterName(
+  resource: string,
+  { owner, members }: Outputs,
+  { cluster }: EarlyRequest,
+): string | undefined {
   if (owner.cluster === cluster) return undefined;
   return `${keepsItsName(resource, owner.cluster, cluster)}. The existing servers are ${members.map(({ name }) => name).join(", ")}`;
 }
 
 /** Returns the error message for a resource that would rename an existing cluster. */
-export function keepsItsName(resource: string, former: string, cluster: string): string {
-  const instead = former === resource ? "Remove `aliases`" : `Set \`aliases: [{ name: "${former}" }]\``;
-  return `name: cannot rename the cluster of ${resource} from ${former} to ${cluster}, because it would get new, empty servers. ${instead}`;
+export function keepsItsName(resource: string, previousName: string, cluster: string): string {
+  const remedy = previousName === resource ? "Remove `aliases`" : `Set \`aliases: [{ name: "${previousName}" }]\``;
+  return `name: cannot rename the cluster of ${resource} from ${previousName} to ${cluster}, because it would get new, empty servers. ${remedy}`;
 }
 
 /**
@@ -111,29 +119,34 @@ export function madeAnew({ resource, cluster, elsewhere, dropped }: Before): str
  * Refuses to continue if the state has the members' servers under other resource names. An interrupted rename leaves
  * them so, and Pulumi would create duplicates.
  */
-function otherServers({ servers }: Before, { owner, members }: Outputs): string | undefined {
-  const others = members
+function checkServerResourceNames({ servers }: Before, { owner, members }: Outputs): string | undefined {
+  const misnamed = members
     .map(({ name, server }) => servers[server] ?? name)
     .filter((name, index) => name !== members[index]!.name);
-  const [first] = others;
+  const [first] = misnamed;
   if (first === undefined) return undefined;
-  const names = `s/(::|")${first.replace(/(-\d+)+$/, "")}(["-])/\\1${owner.cluster}\\2/g`;
+  const sedScript = `s/(::|")${first.replace(/(-\d+)+$/, "")}(["-])/\\1${owner.cluster}\\2/g`;
   return (
     `name: cannot update ${owner.cluster}, because an interrupted rename left its servers in the state as ` +
-    `${others.join(", ")}, and Pulumi would create duplicates. ` +
-    `Restore their names with \`pulumi stack export | sed -E '${names}' | pulumi stack import\``
+    `${misnamed.join(", ")}, and Pulumi would create duplicates. ` +
+    `Restore their names with \`pulumi stack export | sed -E '${sedScript}' | pulumi stack import\``
   );
 }
 
 /** Predicts the inputs of the Cluster resource. Servers and volumes that do not exist yet get unknown values. */
-function documentOf({ servers, volumes, journal }: Before, olds: Outputs, asked: Asked, document: Raw): Raw {
+function predictInputs(
+  { servers, volumes, journal }: Before,
+  olds: Outputs,
+  request: EarlyRequest,
+  document: Raw,
+): Raw {
   const { unknownValue: unknown } = runtime;
-  const again = (asked.replace ?? []).filter((name) => !olds.replace?.includes(name));
-  const members = asked.members.map((name) => {
+  const newlyReplaced = (request.replace ?? []).filter((name) => !olds.replace?.includes(name));
+  const members = request.members.map((name) => {
     // `known` includes leaving members, because a failed shrink may be reverted.
     const old = olds.known.find((each) => each.name === name);
     if (!old) return { name, address: unknown, server: unknown, volume: unknown };
-    const isNew = again.includes(name) || servers[old.server] === undefined;
+    const isNew = newlyReplaced.includes(name) || servers[old.server] === undefined;
     if (!isNew) return old;
     const isLost = old.volume !== "" && !volumes.includes(old.volume);
     return { ...old, server: unknown, ...(isLost && { volume: unknown }) };
@@ -143,7 +156,7 @@ function documentOf({ servers, volumes, journal }: Before, olds: Outputs, asked:
     owner: olds.owner,
     rootPassword: document.rootPassword ?? olds.rootPassword,
     members,
-    servers: asked.servers,
+    servers: request.servers,
     unfinished: journal && entriesAfter(olds.revision, entriesOf(journal as Journal)),
   });
 }

@@ -21,7 +21,7 @@ export async function check(
   olds: Raw | undefined,
   news: Raw & { journal?: JournalView },
 ): Promise<dynamic.CheckResult> {
-  const isReplacement = formerOf(olds) === undefined && news.journal?.clusterExists;
+  const isReplacement = previousInputs(olds) === undefined && news.journal?.clusterExists;
   return isReplacement ? refuseReplacement(news as Document) : completeDocument(olds, news);
 }
 
@@ -31,31 +31,31 @@ export async function check(
  */
 async function completeDocument(
   olds: Raw | undefined,
-  { places, journal = {}, ...asked }: Raw & { places?: Record<string, Placed>; journal?: JournalView },
+  { places, journal = {}, ...requested }: Raw & { places?: Record<string, Placed>; journal?: JournalView },
 ): Promise<dynamic.CheckResult> {
-  const before = formerOf(olds);
-  const news = before ? { ...asked, owner: ownerOf(before as Document, asked as Document) } : asked;
+  const before = previousInputs(olds);
+  const news = before ? { ...requested, owner: originalOwner(before as Document, requested as Document) } : requested;
   const log = (lines: string[]) => print(news as Document, lines);
   for (const { property, reason } of wrongBefore(before, news))
     log([`${argument(news, property)} ${reason} (accepted, because this cluster already uses the value)`]);
 
   const rootPassword = news.rootPassword ?? before?.rootPassword ?? randomBytes(18).toString("base64url");
   const { revision, unfinished } = inputsFromJournal(before, journal);
-  const wanted = { ...news, rootPassword, ...plain({ revision, unfinished }) };
-  const pending = dueMoves(places);
-  const problems = await wrongChange(before, wanted);
+  const desired = { ...news, rootPassword, ...plain({ revision, unfinished }) };
+  const pending = pendingMoves(places);
+  const problems = await wrongChange(before, desired);
   problems.push(...(before ? unmoved(before, news, pending) : tooEarly(news)), ...unrecordedChange(journal, news));
   const complete = (authority: unknown, plan: Inputs["plan"]) => ({
-    inputs: { ...wanted, ...secretsOf({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
+    inputs: { ...desired, ...secretsOf({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
     failures: problems.map(failure),
   });
   // Do not create a CA for a change that is refused.
   if (before && problems.length > 0) return complete(before.authority, {});
-  const authority = await authorityOf(before, news as Document, journal);
+  const authority = await resolveAuthorities(before, news as Document, journal);
   if (problems.length > 0) return complete(authority, {});
 
-  const plan = planOf(before, wanted);
-  log(Object.entries(pending).map(([name, what]) => `${name} still has to move (${what}): ${oneByOne}`));
+  const plan = titledPlan(before, desired);
+  log(Object.entries(pending).map(([name, move]) => `${name} still has to move (${move}): ${oneByOne}`));
   if (!before) log([...doubtful(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
@@ -73,32 +73,32 @@ function refuseReplacement({ owner }: Document): dynamic.CheckResult {
 }
 
 /** Returns the previous inputs, or undefined for a new cluster, for which Pulumi may pass an empty object. */
-const formerOf = (olds: Raw | undefined): Raw | undefined =>
+const previousInputs = (olds: Raw | undefined): Raw | undefined =>
   olds !== undefined && Object.keys(olds).length > 0 ? olds : undefined;
 
 /** Returns each member's pending change of zone or volume type, as far as it is known. */
-const dueMoves = (places: Record<string, Placed> | undefined): Record<string, string> =>
+const pendingMoves = (places: Record<string, Placed> | undefined): Record<string, string> =>
   places === undefined || isUnknown(places) ? {} : moves(places);
 
 /**
  * Returns the owner that the cluster was created with, even if its project or stack has since been renamed. The
  * members' volumes are marked with that owner.
  */
-const ownerOf = ({ owner: before }: Document, { owner }: Document): Document["owner"] =>
+const originalOwner = ({ owner: before }: Document, { owner }: Document): Document["owner"] =>
   before.cluster === owner.cluster ? before : owner;
 
 /**
  * Returns the desired CAs. Existing ones are kept, new ones come from the journal or are created, and others are
  * dropped.
  */
-async function authorityOf(
+async function resolveAuthorities(
   before: Raw | undefined,
   { owner, authorities = defaultAuthorities }: Document,
   journal: JournalView,
 ): Promise<Authority> {
-  const { authorities: formerNames = defaultAuthorities, authority } = (before ?? {}) as Partial<Inputs>;
+  const { authorities: previousNames = defaultAuthorities, authority } = (before ?? {}) as Partial<Inputs>;
   const known = new Map(Object.entries(journal.authorities ?? {}));
-  if (authority) each(authority).forEach((one, index) => known.set(formerNames[index]!, one));
+  if (authority) each(authority).forEach((ca, index) => known.set(previousNames[index]!, ca));
   return ofThese(await Promise.all(authorities.map((name) => known.get(name) ?? newAuthority(owner.cluster, name))));
 }
 
@@ -106,15 +106,15 @@ async function authorityOf(
  * Returns the plan lines, keyed by the title of the change. If no argument changed, returns the stored plan as it is,
  * so that a second `pulumi up` shows no diff.
  */
-function planOf(olds: Raw | undefined, news: Raw): Inputs["plan"] {
+function titledPlan(olds: Raw | undefined, news: Raw): Inputs["plan"] {
   if (unknownMembers(news)) return {};
-  const wanted = news as Document;
-  if (!olds) return { [`create ${wanted.members.length} members`]: describe(stepsOfCreation(wanted)) };
-  const was = startingPoint(olds as Inputs, news);
-  const keys = changed(was, news);
+  const desired = news as Document;
+  if (!olds) return { [`create ${desired.members.length} members`]: describe(stepsOfCreation(desired)) };
+  const baseline = startingPoint(olds as Inputs, news);
+  const keys = changed(baseline, news);
   if (keys.length === 0) return olds.plan as Inputs["plan"];
-  const { lines } = planFromState({ ...was, known: was.members, seen: {}, unreached: [] }, wanted);
-  return { [titleOf(was, wanted, keys)]: lines };
+  const { lines } = planFromState({ ...baseline, known: baseline.members, seen: {}, unreached: [] }, desired);
+  return { [titleOf(baseline, desired, keys)]: lines };
 }
 
 /**

@@ -11,16 +11,16 @@ import { interruptedRuns } from "../document/journal";
 import { differing, hasUnknown, isUnknown } from "../document/unknowns";
 
 /** The inputs that may change while a cluster is in maintenance. */
-const whileMaintained = ["maintenance", "deletionProtection", "access", "rollout", "cloud", "resource"];
+const mutableInMaintenance = ["maintenance", "deletionProtection", "access", "rollout", "cloud", "resource"];
 
 /**
  * The inputs that may change while a cluster is stopped or being stopped. Any other change needs running databases to
  * verify it.
  */
-const whileStopped = ["state", ...whileMaintained];
+const mutableWhileStopped = ["state", ...mutableInMaintenance];
 
 /** The inputs that do not affect the members. */
-const besideGuests = ["deletionProtection", "rollout", "resource"];
+const irrelevantToMembers = ["deletionProtection", "rollout", "resource"];
 
 /**
  * Returns whether an update can be applied without connecting to any member. This is always true in maintenance. After
@@ -29,7 +29,7 @@ const besideGuests = ["deletionProtection", "rollout", "resource"];
 export function needsNoGuest(olds: Outputs, news: Raw, keys: string[]): boolean {
   if (news.maintenance === true) return true;
   if (interruptedRuns(olds, news).length > 0) return false;
-  const allowed = olds.status === "failed" ? besideGuests : [...besideGuests, "access", "cloud"];
+  const allowed = olds.status === "failed" ? irrelevantToMembers : [...irrelevantToMembers, "access", "cloud"];
   return keys.length > 0 && keys.every((key) => allowed.includes(key));
 }
 
@@ -48,21 +48,26 @@ export const wasRefreshed = (cluster: string): boolean => refreshed.has(cluster)
  * because `check` does not know the status: users must be able to correct an option that made the creation fail.
  */
 export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynamic.DiffResult> {
-  const ofRefresh = refreshed.get(id) === true;
-  if (ofRefresh) refreshed.set(id, false);
+  const isAfterRefresh = refreshed.get(id) === true;
+  if (isAfterRefresh) refreshed.set(id, false);
   if (unknownMembers(news)) return {};
   const cluster = olds.owner.cluster;
   const keys = changed(olds, news);
   const forbidden = forbiddenChange(olds, news, keys);
   if (forbidden) refuse(forbidden);
   const { lines, refused } = forecast(olds, news as Document);
-  const isUntouched = needsNoGuest(olds, news, keys);
-  if (refused && !ofRefresh && !isUntouched) refuse(refusedByPlan(cluster, refused));
-  const steps = isUntouched && !refused ? lines.map((line) => `deferred to the next run: ${line}`) : lines;
-  print(olds, [...unfinished(olds, news), ...doubtful(news, olds), ...steps, ...unknownYet(olds, news)]);
+  const skipsMembers = needsNoGuest(olds, news, keys);
+  if (refused && !isAfterRefresh && !skipsMembers) refuse(refusedByPlan(cluster, refused));
+  const steps = skipsMembers && !refused ? lines.map((line) => `deferred to the next run: ${line}`) : lines;
+  print(olds, [
+    ...lastRunNotices(olds, news),
+    ...doubtful(news, olds),
+    ...steps,
+    ...unknownArgumentNotices(olds, news),
+  ]);
   // The engine reports a refresh as a change only if the provider says so. Changed outputs are not enough.
-  if (ofRefresh && olds.status !== "ready") return { changes: true };
-  return news.maintenance === true ? {} : changesOf(olds, news, { keys, lines });
+  if (isAfterRefresh && olds.status !== "ready") return { changes: true };
+  return news.maintenance === true ? {} : diffOverride(olds, news, { keys, lines });
 }
 
 /** Returns whether the stored status alone requires a run. A stopped cluster's servers may be powered off. */
@@ -70,10 +75,14 @@ export const needsRun = ({ status, state }: Outputs): boolean =>
   status === "failed" || (status === "unreachable" && state !== "stopped");
 
 /** Returns the diff result for the cases in which the engine's own comparison of the inputs is not enough. */
-function changesOf(olds: Outputs, news: Raw, { keys, lines }: { keys: string[]; lines: string[] }): dynamic.DiffResult {
+function diffOverride(
+  olds: Outputs,
+  news: Raw,
+  { keys, lines }: { keys: string[]; lines: string[] },
+): dynamic.DiffResult {
   // A refresh clears the engine's record of a failed run, and the engine does not know that a member was found down.
-  const toDo = needsRun(olds) || (lines.length > 0 && keys.length === 0);
-  if (toDo) return { changes: true };
+  const hasWork = needsRun(olds) || (lines.length > 0 && keys.length === 0);
+  if (hasWork) return { changes: true };
   // A changed OpenStack login does not affect the cluster, but the engine compares all inputs and would update it.
   return keys.length === 0 && !isDeepStrictEqual(olds.login, news.login) ? { changes: false } : {};
 }
@@ -82,65 +91,67 @@ function changesOf(olds: Outputs, news: Raw, { keys, lines }: { keys: string[]; 
  * Returns a notice if the last run was interrupted or failed, or if the last refresh reached no member. It includes the
  * cause of a failure, which may fail the next run too.
  */
-function unfinished(olds: Outputs, news: Raw): string[] {
+function lastRunNotices(olds: Outputs, news: Raw): string[] {
   if (interruptedRuns(olds, news).length > 0)
     return ["the last run was interrupted; this one observes the members first, so its steps may differ from these"];
   const { status, failure = [] } = olds;
   if (status === "unreachable") return ["warning: the last refresh could not reach any member"];
   if (status !== "failed") return [];
-  const why = failure.length === 0 ? "" : `: ${failure.join("; ").replace(/\s*\n\s*/g, " ")}`;
-  return [`the last run failed${why}; this run continues from the observed state`];
+  const cause = failure.length === 0 ? "" : `: ${failure.join("; ").replace(/\s*\n\s*/g, " ")}`;
+  return [`the last run failed${cause}; this run continues from the observed state`];
 }
 
 /** Returns a notice that lists the arguments whose values are still unknown, so that the preview omits their steps. */
-function unknownYet(olds: Outputs, news: Raw): string[] {
-  const later = unknownArguments(olds, news);
-  return later.length === 0
+function unknownArgumentNotices(olds: Outputs, news: Raw): string[] {
+  const unknownNames = unknownArguments(olds, news);
+  return unknownNames.length === 0
     ? []
     : [
-        `${later.join(", ")}: unknown until other resources are created, ` +
+        `${unknownNames.join(", ")}: unknown until other resources are created, ` +
           "so this preview omits the resulting steps, which may include restarts",
       ];
 }
 
 /** Returns the reason for refusing a change that is forbidden regardless of the members' state. */
 export const forbiddenChange = (olds: Outputs, news: Raw, keys: string[]): string | undefined =>
-  changedForEver(olds, news) ?? changedInMaintenance(olds, news, keys) ?? changedWhileStopped(olds, news, keys);
+  checkImmutableOptions(olds, news) ??
+  checkChangeInMaintenance(olds, news, keys) ??
+  checkChangeWhileStopped(olds, news, keys);
 
 /** Returns the reason for refusing a change to options that are immutable once the cluster has been created. */
-function changedForEver(olds: Outputs, news: Raw): string | undefined {
+function checkImmutableOptions(olds: Outputs, news: Raw): string | undefined {
   if (olds.status === "failed") return undefined;
   const { cluster } = olds.owner;
   const { immutable, checkChange, schema } = byName(olds.datastore).options;
-  const why = hasUnknown(news.options)
+  const cause = hasUnknown(news.options)
     ? undefined
     : checkChange?.(optionsOf(schema, olds.options), optionsOf(schema, (news as Document).options));
-  if (why !== undefined) return `${cluster}: ${why}`;
+  if (cause !== undefined) return `${cluster}: ${cause}`;
   const changed = differing(olds.options, news.options).filter((key) => immutable.includes(key));
   if (changed.length === 0) return undefined;
-  const given = changed.map((key) => argument(olds, `options.${key}`)).join(", ");
-  return `${cluster}: cannot change ${given} on an existing cluster. Revert the change`;
+  const argumentList = changed.map((key) => argument(olds, `options.${key}`)).join(", ");
+  return `${cluster}: cannot change ${argumentList} on an existing cluster. Revert the change`;
 }
 
-function changedInMaintenance(olds: Outputs, news: Raw, keys: string[]): string | undefined {
-  const others = keys.filter((key) => !whileMaintained.includes(key));
-  if (news.maintenance !== true || others.length === 0) return undefined;
+function checkChangeInMaintenance(olds: Outputs, news: Raw, keys: string[]): string | undefined {
+  const forbiddenKeys = keys.filter((key) => !mutableInMaintenance.includes(key));
+  if (news.maintenance !== true || forbiddenKeys.length === 0) return undefined;
   return (
-    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, others).join(", ")} while the cluster is in maintenance. ` +
+    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, forbiddenKeys).join(", ")} while the cluster is in maintenance. ` +
     "Set maintenance to false together with this change, or revert the change"
   );
 }
 
-function changedWhileStopped(olds: Outputs, news: Raw, keys: string[]): string | undefined {
-  const others = keys.filter((key) => !whileStopped.includes(key));
-  if (news.state !== "stopped" || others.length === 0) return undefined;
-  const [now, instead] =
+function checkChangeWhileStopped(olds: Outputs, news: Raw, keys: string[]): string | undefined {
+  const forbiddenKeys = keys.filter((key) => !mutableWhileStopped.includes(key));
+  if (news.state !== "stopped" || forbiddenKeys.length === 0) return undefined;
+  const [condition, remedy] =
     olds.state === "stopped"
       ? ["stopped", "Set state to running together with this change"]
       : ["being stopped", "Apply this change first in a separate run"];
   return (
-    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, others).join(", ")} while the cluster is ${now}. ` +
-    `${instead}, or revert the change`
+    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, forbiddenKeys).join(", ")} while the cluster is ${condition}. ` +
+    `${remedy}, or revert the change`
   );
 }
 

@@ -7,9 +7,9 @@ import { madeAgain, planFromState, type Forecast, type Last } from "./storedPlan
 /** Predicts the steps of a run without connecting to any member. */
 export function forecast(olds: Last, news: Document): Forecast {
   const runs = interruptedRuns(olds, news);
-  if (runs.length > 0) return estimateAfter(runs, olds, news);
+  if (runs.length > 0) return estimateAfterInterruption(runs, olds, news);
   const stored = planFromState(olds, news);
-  return (stored.refused && assumingAnswers(olds, news)) ?? stored;
+  return (stored.refused && planAssumingRecovery(olds, news)) ?? stored;
 }
 
 /**
@@ -17,7 +17,7 @@ export function forecast(olds: Last, news: Document): Forecast {
  * refuses if they are still unresponsive. Returns undefined if there are no such members, or if Pulumi would delete a
  * server before that observation.
  */
-function assumingAnswers(olds: Last, news: Document): Forecast | undefined {
+function planAssumingRecovery(olds: Last, news: Document): Forecast | undefined {
   const statuses = Object.entries(sightsIn(olds));
   const silent = namesWhere(statuses, ({ is }) => is === "silent");
   if (silent.length === 0 || replacesServer(olds, news)) return undefined;
@@ -43,7 +43,7 @@ const replacesServer = ({ known }: Last, news: Document): boolean =>
  * A refusal based on either guess may be wrong, so it is left to the run, which observes the members. The exception is
  * `replace`, because Pulumi deletes that server before the run begins.
  */
-function estimateAfter(runs: RunArguments[], olds: Last, news: Document): Forecast {
+function estimateAfterInterruption(runs: RunArguments[], olds: Last, news: Document): Forecast {
   const fromState = planFromState(olds, news);
   if (fromState.refused && replacesServer(olds, news)) return fromState;
   const goal = withArguments(olds, runs.at(-1)!);

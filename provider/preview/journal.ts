@@ -41,10 +41,10 @@ async function newAuthorities(
   document: Raw,
   before: Before,
 ): Promise<Journal["authorities"]> {
-  const { owner, authorities: wanted = defaultAuthorities } = document as Inputs;
+  const { owner, authorities: desired = defaultAuthorities } = document as Inputs;
   const saved = new Map(Object.entries(stored?.authorities ?? {}));
   const existing = before.cluster ? ((before.cluster as Outputs).authorities ?? defaultAuthorities) : [];
-  const names = wanted.filter((name) => saved.has(name) || !existing.includes(name));
+  const names = desired.filter((name) => saved.has(name) || !existing.includes(name));
   const entries = names.map(
     async (name) => [name, saved.get(name) ?? (await newAuthority(owner.cluster, name))] as const,
   );
@@ -102,8 +102,8 @@ export function inputsFromJournal(
 
 /** Refuses a change that the journal has not recorded, because `--target` or `--exclude` left the journal out. */
 export function unrecordedChange({ current }: JournalView, document: Raw): dynamic.CheckFailure[] {
-  const wanted = runArgumentsOf(document);
-  if (current === undefined || hasUnknown([current, wanted]) || isDeepStrictEqual(current, wanted)) return [];
+  const desired = runArgumentsOf(document);
+  if (current === undefined || hasUnknown([current, desired]) || isDeepStrictEqual(current, desired)) return [];
   const { cluster } = (document as Inputs).owner;
   const reason =
     `cannot change ${cluster} without its Journal resource, which records the change in case this run is killed. ` +

@@ -7,56 +7,58 @@ const groupsOf = ({ cluster = "", members = [], groups }: Partial<Asked>): Recor
   groups ?? { [cluster]: members };
 
 /** Returns a failure for each kind of project quota that the change would exceed. `added` lists the new members. */
-export function exceeded(asked: Asked, added: string[], facts: Facts, olds: Partial<Asked> | undefined): Wrong {
-  const property = asked.groups ? "shards" : "members";
+export function exceeded(request: Asked, added: string[], facts: Facts, olds: Partial<Asked> | undefined): Wrong {
+  const property = request.groups ? "shards" : "members";
   const isNew = added.length > 0;
-  const lacks = Object.entries(needsOf(asked, added, facts, olds)).flatMap(([what, need]) => {
-    const { limit = -1, used } = facts.quotas[what] ?? {};
+  const shortfalls = Object.entries(requiredQuotas(request, added, facts, olds)).flatMap(([quota, need]) => {
+    const { limit = -1, used } = facts.quotas[quota] ?? {};
     if (limit < 0 || limit - (used ?? 0) >= need) return [];
     const left = used === undefined ? `the limit is ${limit}` : `${limit - used} of ${limit} left`;
-    return [`${need} ${what} (${left})`];
+    return [`${need} ${quota} (${left})`];
   });
-  const wrong: Wrong = [];
-  if (lacks.length > 0) {
-    const who = isNew ? "the new members need" : "the larger volumes need";
-    wrong.push({
+  const failures: Wrong = [];
+  if (shortfalls.length > 0) {
+    const subject = isNew ? "the new members need" : "the larger volumes need";
+    failures.push({
       property: isNew ? property : "volume.size",
       reason:
-        `cannot exceed the project's quota: ${who} ${lacks.join(", ")}. ` +
+        `cannot exceed the project's quota: ${subject} ${shortfalls.join(", ")}. ` +
         "Ask for a higher quota, or delete unused resources",
     });
   }
-  const { limit: most = 0 } = facts.quotas["members of a server group"] ?? {};
-  if (isNew && most > 0 && Object.values(groupsOf(asked)).some((group) => group.length > most))
-    wrong.push({
+  const { limit: maxGroupSize = 0 } = facts.quotas["members of a server group"] ?? {};
+  if (isNew && maxGroupSize > 0 && Object.values(groupsOf(request)).some((group) => group.length > maxGroupSize))
+    failures.push({
       property,
-      reason: `cannot put more than ${most} members in a server group. Ask for a higher server_group_members quota`,
+      reason: `cannot put more than ${maxGroupSize} members in a server group. Ask for a higher server_group_members quota`,
     });
-  return wrong;
+  return failures;
 }
 
 /** Returns the amount of each quota that a change needs. */
-function needsOf(
-  asked: Asked,
+function requiredQuotas(
+  request: Asked,
   added: string[],
   { flavors }: Facts,
   olds: Partial<Asked> | undefined,
 ): Record<string, number> {
-  const { servers, members } = asked;
+  const { servers, members } = request;
   const before = olds?.members === undefined ? {} : groupsOf(olds);
-  const sum = (needOf: (member: string) => number) => added.map(needOf).reduce((all, one) => all + one, 0);
-  const flavor = (key: "ram" | "vcpus") => sum((member) => thing(flavors[flavorOf(servers, member)!])?.[key] ?? 0);
+  const sumOverAdded = (needOf: (member: string) => number) =>
+    added.map(needOf).reduce((total, amount) => total + amount, 0);
+  const flavor = (key: "ram" | "vcpus") =>
+    sumOverAdded((member) => thing(flavors[flavorOf(servers, member)!])?.[key] ?? 0);
   const sizeOf = (member: string) => volumeOf(servers, member).size ?? 0;
-  const grown = members
+  const volumeGrowth = members
     .filter((member) => !added.includes(member))
-    .reduce((all, member) => all + Math.max(0, growthOf(olds?.servers ?? {}, servers, member)), 0);
+    .reduce((total, member) => total + Math.max(0, growthOf(olds?.servers ?? {}, servers, member)), 0);
   return {
     instances: added.length,
     cores: flavor("vcpus"),
     "MiB of RAM": flavor("ram"),
     volumes: added.filter((member) => sizeOf(member) > 0).length,
-    "GiB of volumes": sum(sizeOf) + grown,
-    "server groups": Object.keys(groupsOf(asked)).filter((group) => !(group in before)).length,
-    ports: sum((member) => 1 + (servers.memberOverrides?.[member]?.networks?.length ?? 0)),
+    "GiB of volumes": sumOverAdded(sizeOf) + volumeGrowth,
+    "server groups": Object.keys(groupsOf(request)).filter((group) => !(group in before)).length,
+    ports: sumOverAdded((member) => 1 + (servers.memberOverrides?.[member]?.networks?.length ?? 0)),
   };
 }

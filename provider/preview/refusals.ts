@@ -16,36 +16,36 @@ import { changesKey } from "../security/keys";
 import { misspelt } from "./unknownSettings";
 import { argument, byArgument } from "./words";
 
-type Wrong = dynamic.CheckFailure[];
+type Failures = dynamic.CheckFailure[];
 
 /** Validates the inputs of a new cluster, as far as each can be checked on its own. */
-export const wrongArguments = (document: Raw): Wrong =>
-  byArgument(document, [...wrongParts(document), ...misspelt(document), ...repeatedPasswords(document)]);
+export const wrongArguments = (document: Raw): Failures =>
+  byArgument(document, [...schemaFailures(document), ...misspelt(document), ...checkRepeatedPasswords(document)]);
 
 /** Validates a cluster's inputs and their change from the previous inputs, without using the members' state. */
-export async function wrongChange(before: Raw | undefined, news: Raw): Promise<Wrong> {
-  const wrong = [
-    ...wrongParts(news).filter((each) => !hasAlready(before, news, each)),
+export async function wrongChange(before: Raw | undefined, news: Raw): Promise<Failures> {
+  const problems = [
+    ...schemaFailures(news).filter((each) => !isPreexisting(before, news, each)),
     ...misspelt(news, before),
-    ...repeatedPasswords(news),
-    ...tooManyAway(news as Document),
+    ...checkRepeatedPasswords(news),
+    ...checkMaxUnavailable(news as Document),
   ];
-  if (before) wrong.push(...(await impossibleChanges(before, news)));
-  return byArgument(news, wrong);
+  if (before) problems.push(...(await checkUnsupportedChanges(before, news)));
+  return byArgument(news, problems);
 }
 
 /**
  * Returns the validation failures of inputs that have not changed. They are only warnings, because a rule added in a
  * new release must not break `pulumi up` for an existing cluster.
  */
-export const wrongBefore = (before: Raw | undefined, news: Raw): Wrong =>
-  wrongParts(news).filter((each) => hasAlready(before, news, each));
+export const wrongBefore = (before: Raw | undefined, news: Raw): Failures =>
+  schemaFailures(news).filter((each) => isPreexisting(before, news, each));
 
-const hasAlready = (before: Raw | undefined, news: Raw, { property }: dynamic.CheckFailure): boolean =>
+const isPreexisting = (before: Raw | undefined, news: Raw, { property }: dynamic.CheckFailure): boolean =>
   before !== undefined && unchanged(before, news, property.split(".")[0]!);
 
 /** Validates the inputs against their schemas. Values that are still unknown are validated later. */
-function wrongParts(news: Raw): Wrong {
+function schemaFailures(news: Raw): Failures {
   const schemas = {
     options: byName(news.datastore as string).options.schema,
     access: inputs.shape.access,
@@ -63,22 +63,24 @@ function wrongParts(news: Raw): Wrong {
 }
 
 /** Rejects a password that is listed twice. The rule has always applied, so existing clusters need no exemption. */
-function repeatedPasswords(document: Raw): Wrong {
-  const { rootPassword, formerPasswords: former } = document;
-  if (!Array.isArray(former) || hasUnknown([rootPassword, former])) return [];
-  const isRepeated = former.some((each, index) => [rootPassword, ...former.slice(0, index)].includes(each));
+function checkRepeatedPasswords(document: Raw): Failures {
+  const { rootPassword, formerPasswords } = document;
+  if (!Array.isArray(formerPasswords) || hasUnknown([rootPassword, formerPasswords])) return [];
+  const isRepeated = formerPasswords.some((each, index) =>
+    [rootPassword, ...formerPasswords.slice(0, index)].includes(each),
+  );
   if (!isRepeated) return [];
-  const present = argument(document, "rootPassword");
+  const passwordArgument = argument(document, "rootPassword");
   return [
     {
       property: "formerPasswords",
-      reason: `must not repeat a password or include the current ${present}. Remove the duplicate`,
+      reason: `must not repeat a password or include the current ${passwordArgument}. Remove the duplicate`,
     },
   ];
 }
 
 /** Rejects a `maxUnavailable` so high that one more failure would make the cluster lose its quorum. */
-function tooManyAway(news: Document): Wrong {
+function checkMaxUnavailable(news: Document): Failures {
   const { maxUnavailable = 1 } = news.rollout ?? {};
   if (maxUnavailable === 1 || unknownMembers(news as unknown as Raw)) return [];
   const { most, because } = byName(news.datastore).disruption.maxUnavailable(names(news));
@@ -92,38 +94,41 @@ function tooManyAway(news: Document): Wrong {
 }
 
 /** Rejects changes that are not supported on an existing cluster. Each is reported by name, never silently ignored. */
-async function impossibleChanges(olds: Raw, news: Raw): Promise<Wrong> {
-  const [was, wanted] = [olds, news] as unknown as [Document, Document];
-  const staying = names(was).filter((name) => unknownMembers(news) || names(wanted).includes(name));
-  const wrongAuthorities = wrongStep(was.authorities ?? defaultAuthorities, wanted.authorities ?? defaultAuthorities);
-  const wrong: Wrong = [];
-  if (wrongAuthorities !== undefined) wrong.push({ property: "authorities", reason: wrongAuthorities });
-  for (const { argument: property, why } of changedServers(was.servers as Raw, wanted.servers as Raw, staying))
-    wrong.push({ property, reason: `changing ${property} on an existing cluster ${why}. Revert the change` });
-  wrong.push(...(await unreachableNova(was.servers as Raw, wanted.servers as Raw, staying, news)));
+async function checkUnsupportedChanges(olds: Raw, news: Raw): Promise<Failures> {
+  const [previous, desired] = [olds, news] as unknown as [Document, Document];
+  const staying = names(previous).filter((name) => unknownMembers(news) || names(desired).includes(name));
+  const authoritiesError = wrongStep(
+    previous.authorities ?? defaultAuthorities,
+    desired.authorities ?? defaultAuthorities,
+  );
+  const problems: Failures = [];
+  if (authoritiesError !== undefined) problems.push({ property: "authorities", reason: authoritiesError });
+  for (const { argument: property, why } of changedServers(previous.servers as Raw, desired.servers as Raw, staying))
+    problems.push({ property, reason: `changing ${property} on an existing cluster ${why}. Revert the change` });
+  problems.push(...(await unreachableNova(previous.servers as Raw, desired.servers as Raw, staying, news)));
   if (!isDeepStrictEqual(olds.owner, news.owner) && !hasUnknown(news.owner)) {
-    const instead = `Give the resource \`aliases: [{ name: "${was.owner.cluster}" }]\``;
-    wrong.push({
+    const remedy = `Give the resource \`aliases: [{ name: "${previous.owner.cluster}" }]\``;
+    problems.push({
       property: "name",
-      reason: `cannot rename a cluster. ${instead}`,
+      reason: `cannot rename a cluster. ${remedy}`,
     });
   }
-  return wrong;
+  return problems;
 }
 
 /**
  * Rejects a change of zones or volume types that would move no member. A member moves only when it is replaced, and
  * members are replaced one at a time.
  */
-export function unmoved(olds: Raw, news: Raw, pending: Record<string, string>): Wrong {
+export function unmoved(olds: Raw, news: Raw, pending: Record<string, string>): Failures {
   if (unknownMembers(news)) return [];
-  const [was, wanted] = [olds, news] as unknown as [Document, Document];
-  const staying = names(wanted).filter((name) => names(was).includes(name));
-  const [property] = movedArguments(was.servers, wanted.servers, staying);
-  const replacesOne = wanted.replace?.some((name) => !was.replace?.includes(name));
+  const [previous, desired] = [olds, news] as unknown as [Document, Document];
+  const staying = names(desired).filter((name) => names(previous).includes(name));
+  const [property] = movedArguments(previous.servers, desired.servers, staying);
+  const replacesOne = desired.replace?.some((name) => !previous.replace?.includes(name));
   if (property === undefined || Object.keys(pending).length === 0 || replacesOne) return [];
   const list = Object.entries(pending)
-    .map(([name, what]) => `${name} (${what})`)
+    .map(([name, move]) => `${name} (${move})`)
     .join(", ");
   const reason =
     `cannot move members automatically, because they must be replaced one at a time: ${list}. ` +
@@ -132,27 +137,32 @@ export function unmoved(olds: Raw, news: Raw, pending: Record<string, string>): 
 }
 
 /** Rejects a change of flavor, image or SSH key if there are no credentials for Nova. It does not contact Nova. */
-export async function unreachableNova(was: Raw, wanted: Raw, staying: string[], { cloud, login }: Raw): Promise<Wrong> {
-  const others = Object.entries({
-    flavor: resized(was, wanted, staying),
-    image: rebuilt(was, wanted, staying),
-    "access.privateKey": changesKey({ servers: was }, { servers: wanted }) ? staying : [],
+export async function unreachableNova(
+  previous: Raw,
+  desired: Raw,
+  staying: string[],
+  { cloud, login }: Raw,
+): Promise<Failures> {
+  const changes = Object.entries({
+    flavor: resized(previous, desired, staying),
+    image: rebuilt(previous, desired, staying),
+    "access.privateKey": changesKey({ servers: previous }, { servers: desired }) ? staying : [],
   }).filter(([, members]) => members.length > 0);
-  if (others.length === 0 || hasUnknown([cloud, login])) return [];
-  const without = (why: string) =>
-    others.map(([property, members]) => ({
+  if (changes.length === 0 || hasUnknown([cloud, login])) return [];
+  const failuresFor = (why: string) =>
+    changes.map(([property, members]) => ({
       property,
       reason: `cannot be changed for ${members.join(", ")} without access to Nova: ${why}. Otherwise, revert the change`,
     }));
   try {
-    return (await credentials(cloud as string | undefined, login as Settings | undefined)) ? [] : without(noCloud);
+    return (await credentials(cloud as string | undefined, login as Settings | undefined)) ? [] : failuresFor(noCloud);
   } catch (error) {
-    return without(reason(error));
+    return failuresFor(reason(error));
   }
 }
 
 /** Rejects the arguments that apply only to an existing cluster. */
-export const tooEarly = (news: Raw): Wrong =>
+export const tooEarly = (news: Raw): Failures =>
   Object.entries({ maintenance: true, state: "stopped" })
     .filter(([property, value]) => news[property] === value)
     .map(([property]) => ({ property, reason: "cannot be set on a new cluster. Omit it until the cluster exists" }));

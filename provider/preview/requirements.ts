@@ -10,9 +10,9 @@ import { keepsItsName, madeAnew, refusedChange, unguardedMembers } from "./befor
 import { memoryOf } from "./memory";
 import { exceeded } from "./quota";
 import { unreachableNova, wrongArguments } from "./refusals";
-import { missing } from "./supply";
+import { missing, type ResourceRequest } from "./supply";
 
-interface News extends Asked {
+interface RequirementsInputs extends Asked {
   document: Raw;
   facts: Facts;
   late?: unknown;
@@ -26,68 +26,85 @@ interface News extends Asked {
  * Accepted parts are not checked again. A cluster keeps working after its image is deleted, and resources that an
  * interrupted run already created need no further quota.
  */
-export async function check(olds: Partial<Asked> | undefined, news: News): Promise<dynamic.CheckResult> {
-  const { document: _, facts: __, late: ___, before, ...asked } = news;
+export async function check(olds: Partial<Asked> | undefined, news: RequirementsInputs): Promise<dynamic.CheckResult> {
+  const { document: _, facts: __, late: ___, before, ...request } = news;
   const refusal =
-    before && (otherCluster(olds, asked, before) ?? madeAnew(before) ?? unguardedMembers(before, olds ?? {}, asked));
-  if (refusal !== undefined) return refused(asked, refusal);
-  const wrong = await wrongWith(olds, news, asked);
-  if (wrong.length > 0) return { inputs: asked, failures: wrong.map(failure) };
-  const change = before && (await changeRefused(news, asked, before));
-  if (change !== undefined) return refused(asked, change);
-  if (asked.members.some((name) => !olds?.members?.includes(name))) caution(asked, olds?.members === undefined);
-  return { inputs: asked, failures: [] };
+    before &&
+    (checkComponentRename(olds, request, before) ?? madeAnew(before) ?? unguardedMembers(before, olds ?? {}, request));
+  if (refusal !== undefined) return refusalResult(request, refusal);
+  const failures = await validateRequest(olds, news, request);
+  if (failures.length > 0) return { inputs: request, failures: failures.map(failure) };
+  const changeRefusal = before && (await checkChangeIfKnown(news, request, before));
+  if (changeRefusal !== undefined) return refusalResult(request, changeRefusal);
+  if (request.members.some((name) => !olds?.members?.includes(name)))
+    warnAboutLocality(request, olds?.members === undefined);
+  return { inputs: request, failures: [] };
 }
 
-const refused = (asked: Asked, reason: string): dynamic.CheckResult => ({
-  inputs: asked,
+const refusalResult = (request: Asked, reason: string): dynamic.CheckResult => ({
+  inputs: request,
   failures: [{ property: "", reason }],
 });
 
 /** Refuses to rename a component that contains a cluster, because the cluster would be renamed too. */
-const otherCluster = (olds: Partial<Asked> | undefined, { cluster }: Asked, before: Before): string | undefined =>
+const checkComponentRename = (
+  olds: Partial<Asked> | undefined,
+  { cluster }: Asked,
+  before: Before,
+): string | undefined =>
   olds?.cluster === undefined || olds.cluster === cluster
     ? undefined
     : keepsItsName(before.resource, olds.cluster, cluster);
 
 /** Returns the reason why the Cluster resource would refuse the change, if all the values that decide it are known. */
-const changeRefused = async ({ document, late }: News, asked: Asked, before: Before): Promise<string | undefined> =>
-  hasUnknown([before, asked, document, late]) ? undefined : refusedChange(before, asked, document);
+const checkChangeIfKnown = async (
+  { document, late }: RequirementsInputs,
+  request: Asked,
+  before: Before,
+): Promise<string | undefined> =>
+  hasUnknown([before, request, document, late]) ? undefined : refusedChange(before, request, document);
 
 /** Validates a request on its own and as a change. If the change is allowed, also checks it against the cloud. */
-async function wrongWith(olds: Partial<Asked> | undefined, news: News, asked: Asked): Promise<Wrong> {
+async function validateRequest(
+  olds: Partial<Asked> | undefined,
+  news: RequirementsInputs,
+  request: Asked,
+): Promise<Wrong> {
   const { document, facts, late, before } = news;
   const isNew = olds?.members === undefined;
-  const staying = asked.members.filter((name) => olds?.members?.includes(name));
-  const changes = [...ignored(olds, asked, staying, runs(before, staying)), ...parted(olds, asked)];
-  if (olds?.servers) changes.push(...(await unreachableNova(olds.servers, asked.servers, staying, document)));
-  const wrong = isNew ? [...wrongArguments(document), ...changes] : [...changes];
-  if (changes.length > 0 || hasUnknown([asked, facts, late])) return wrong;
+  const staying = request.members.filter((name) => olds?.members?.includes(name));
+  const changeFailures = [
+    ...checkIgnoredChanges(olds, request, staying, lastRunSucceededWith(before, staying)),
+    ...checkVolumeTypeChange(olds, request),
+  ];
+  if (olds?.servers) changeFailures.push(...(await unreachableNova(olds.servers, request.servers, staying, document)));
+  const failures = isNew ? [...wrongArguments(document), ...changeFailures] : [...changeFailures];
+  if (changeFailures.length > 0 || hasUnknown([request, facts, late])) return failures;
 
-  const added = asked.members.filter((name) => !staying.includes(name));
-  const isComing = (name: string) =>
-    added.includes(name) || (asked.replace?.includes(name) && !olds?.replace?.includes(name));
-  const demand = {
-    servers: asked.servers,
+  const added = request.members.filter((name) => !staying.includes(name));
+  const getsNewServer = (name: string) =>
+    added.includes(name) || (request.replace?.includes(name) && !olds?.replace?.includes(name));
+  const resources: ResourceRequest = {
+    servers: request.servers,
     was: olds?.servers,
-    come: asked.members.filter(isComing),
-    others: olds?.servers ? givenAnew(olds.servers, asked.servers, staying) : [],
+    come: request.members.filter(getsNewServer),
+    others: olds?.servers ? resizedOrRebuilt(olds.servers, request.servers, staying) : [],
     facts,
-    memory: memoryOf(document, asked.members, isNew),
+    memory: memoryOf(document, request.members, isNew),
   };
-  if (isNew) wrong.push(...taken(asked, facts));
-  return [...wrong, ...missing(demand), ...exceeded(asked, added, facts, olds)];
+  if (isNew) failures.push(...checkNameCollision(request, facts));
+  return [...failures, ...missing(resources), ...exceeded(request, added, facts, olds)];
 }
 
 /** Returns the members whose servers get a different flavor or image. */
-const givenAnew = (was: Asked["servers"], wanted: Asked["servers"], members: string[]): string[] => [
-  ...resized(was, wanted, members),
-  ...rebuilt(was, wanted, members),
+const resizedOrRebuilt = (was: Asked["servers"], desired: Asked["servers"], members: string[]): string[] => [
+  ...resized(was, desired, members),
+  ...rebuilt(was, desired, members),
 ];
 
-export const create = async (asked: Asked): Promise<dynamic.CreateResult> => ({ id: asked.cluster, outs: asked });
-export const update = async (_id: string, _olds: unknown, asked: Asked): Promise<dynamic.UpdateResult> => ({
-  outs: asked,
+export const create = async (request: Asked): Promise<dynamic.CreateResult> => ({ id: request.cluster, outs: request });
+export const update = async (_id: string, _olds: unknown, request: Asked): Promise<dynamic.UpdateResult> => ({
+  outs: request,
 });
 
 /**
@@ -96,18 +113,23 @@ export const update = async (_id: string, _olds: unknown, asked: Asked): Promise
  * does not know which resources exist, so it rejects every such change. If `isRunning` is true, the message does not
  * suggest destroying anything.
  */
-function ignored(olds: Partial<Asked> | undefined, { servers }: Asked, staying: string[], isRunning: boolean): Wrong {
+function checkIgnoredChanges(
+  olds: Partial<Asked> | undefined,
+  { servers }: Asked,
+  staying: string[],
+  isRunning: boolean,
+): Wrong {
   if (!olds?.servers) return [];
   return changedServers(olds.servers, servers, staying).map(({ argument, was, why }) => {
     const sentences = [
-      `the existing resources were created ${howMade(was)}, and changing it ${why}. Revert the change`,
+      `the existing resources were created ${describeOriginalValue(was)}, and changing it ${why}. Revert the change`,
     ];
-    if (!isRunning) sentences.push(`If the cluster has never been created successfully, ${makeAnew(argument)}`);
+    if (!isRunning) sentences.push(`If the cluster has never been created successfully, ${recreateAdvice(argument)}`);
     return { property: argument, reason: sentences.join(". ") };
   });
 }
 
-const makeAnew = (argument: string): string =>
+const recreateAdvice = (argument: string): string =>
   [
     "you can instead recreate everything with `pulumi destroy`, then `pulumi up`",
     argument === "memberOverrides" &&
@@ -120,7 +142,7 @@ const makeAnew = (argument: string): string =>
  * Returns whether the last run succeeded and included all of these members. If so, error messages must not suggest
  * destroying resources.
  */
-const runs = (before: Before | undefined, members: string[]): boolean => {
+const lastRunSucceededWith = (before: Before | undefined, members: string[]): boolean => {
   const { status, members: joined = [] } = (before?.cluster ?? {}) as Partial<Outputs>;
   return (
     status !== undefined && status !== "failed" && members.every((member) => joined.some(({ name }) => name === member))
@@ -131,26 +153,26 @@ const runs = (before: Before | undefined, members: string[]): boolean => {
  * Rejects a new volume type for a member that was already in `replace`. Its server is not replaced again, so the volume
  * would be swapped under a running server.
  */
-function parted(olds: Partial<Asked> | undefined, { servers, replace = [] }: Asked): Wrong {
+function checkVolumeTypeChange(olds: Partial<Asked> | undefined, { servers, replace = [] }: Asked): Wrong {
   if (!olds?.servers || hasUnknown(servers)) return [];
   const was = olds.servers;
-  const stay = replace.filter(
+  const alreadyReplaced = replace.filter(
     (name) => olds.replace?.includes(name) && volumeOf(was, name).type !== volumeOf(servers, name).type,
   );
-  if (stay.length === 0) return [];
+  if (alreadyReplaced.length === 0) return [];
   return [
     {
-      property: volumeArgument(servers, stay[0]!, "type"),
+      property: volumeArgument(servers, alreadyReplaced[0]!, "type"),
       reason:
-        `cannot change without replacing the server, and \`replace\` already listed ${stay.join(", ")} in the last run. ` +
+        `cannot change without replacing the server, and \`replace\` already listed ${alreadyReplaced.join(", ")} in the last run. ` +
         "Name a different member in `replace`. " +
-        `Alternatively, remove ${stay.join(", ")} from \`replace\`, run \`pulumi up\`, then restore the entry together with this change`,
+        `Alternatively, remove ${alreadyReplaced.join(", ")} from \`replace\`, run \`pulumi up\`, then restore the entry together with this change`,
     },
   ];
 }
 
 /** Describes the value that a resource was created with, for an error message. Long values are omitted. */
-function howMade(value: unknown): string {
+function describeOriginalValue(value: unknown): string {
   const text = JSON.stringify(value) as string | undefined;
   if (text === undefined) return "without it";
   return text.length <= 80 ? `with ${text}` : "with a different value";
@@ -161,18 +183,18 @@ function howMade(value: unknown): string {
  * hosts. If Nova finds no host, the OpenStack provider reports only that the server is in ERROR. The line has no
  * `[cluster]` prefix, so that it is not mistaken for a plan step.
  */
-function caution({ cluster, members, servers: { locality } }: Asked, isNew: boolean): void {
-  const needs = {
+function warnAboutLocality({ cluster, members, servers: { locality } }: Asked, isNew: boolean): void {
+  const requirement = {
     "anti-affinity": `a separate host for each of its ${members.length} members`,
     affinity: `one host with capacity for all of its ${members.length} members`,
   }[locality ?? ""];
-  if (needs === undefined) return;
-  const anew = isNew ? `, or run \`pulumi destroy\` and start over with soft-${locality}` : "";
+  if (requirement === undefined) return;
+  const startOver = isNew ? `, or run \`pulumi destroy\` and start over with soft-${locality}` : "";
   console.log(
-    `${cluster}: locality ${locality} needs ${needs}, which only the cloud's administrators can verify. ` +
+    `${cluster}: locality ${locality} needs ${requirement}, which only the cloud's administrators can verify. ` +
       'If a server ends up in ERROR and `openstack server show` reports "No valid host was found", ' +
       "ask for more hosts, then run `pulumi refresh` and `pulumi up`. " +
-      `Alternatively, reduce \`members\`${anew}`,
+      `Alternatively, reduce \`members\`${startOver}`,
   );
 }
 
@@ -180,7 +202,7 @@ function caution({ cluster, members, servers: { locality } }: Asked, isNew: bool
  * Rejects a new cluster whose name is already used by a cluster in another state, or in none. The keypair reveals this,
  * because keypair names are unique and server names are not.
  */
-const taken = ({ cluster }: Asked, { keyPair }: Facts): Wrong =>
+const checkNameCollision = ({ cluster }: Asked, { keyPair }: Facts): Wrong =>
   keyPair === undefined
     ? []
     : [

@@ -48,7 +48,7 @@ interface Change {
   was: string[];
   wanted: string[];
   /** The members whose servers are recreated. */
-  again: string[];
+  recreated: string[];
   /** The recreated members that the `replace` argument names. */
   replace: string[];
 }
@@ -59,11 +59,11 @@ interface Change {
  */
 export function planFromState(olds: Last, news: Document): Forecast {
   const [was, wanted] = [names({ members: olds.known }), names(news)];
-  const again = madeAgain(olds.known, news);
-  const replace = news.replace?.filter((name) => again.includes(name)) ?? [];
-  const change = { olds, news, was, wanted, again, replace };
+  const recreated = madeAgain(olds.known, news);
+  const replace = news.replace?.filter((name) => recreated.includes(name)) ?? [];
+  const change = { olds, news, was, wanted, recreated, replace };
 
-  const { steps, lines, refused } = withForgotten(change);
+  const { steps, lines, refused } = planWithForgottenMembers(change);
   if (refused || !changesKey(olds, news)) return { steps, lines, refused };
   return { steps, lines: [admission([...new Set([...wanted, ...was])]), ...lines, dismissal(wanted)] };
 }
@@ -86,29 +86,32 @@ const knownOptions = ({ datastore, options }: Document): unknown =>
  * gone if that plan is refused. A member that the last observation did not reach may be either. If losing it needs
  * different steps, those are listed first, followed by the steps that apply if it returns.
  */
-function withForgotten(change: Change): Forecast {
+function planWithForgottenMembers(change: Change): Forecast {
   const { olds, news, was, wanted } = change;
   const forgotten = was.filter((name) => news.forget?.includes(name) && !wanted.includes(name));
-  const asSeen = planned(change, []);
-  if (asSeen.refused) return forgotten.length > 0 ? planned(change, forgotten) : asSeen;
+  const asObserved = planAssumingGone(change, []);
+  if (asObserved.refused) return forgotten.length > 0 ? planAssumingGone(change, forgotten) : asObserved;
   const unreached = forgotten.filter((name) => olds.unreached.includes(name));
-  if (unreached.length === 0) return asSeen;
-  const { steps, lines, refused } = planned(change, unreached);
-  if (refused || lines.every((line) => asSeen.lines.includes(line))) return asSeen;
-  const otherwise = asSeen.lines.filter((line) => !lines.includes(line));
+  if (unreached.length === 0) return asObserved;
+  const { steps, lines, refused } = planAssumingGone(change, unreached);
+  if (refused || lines.every((line) => asObserved.lines.includes(line))) return asObserved;
+  const stepsIfReachable = asObserved.lines.filter((line) => !lines.includes(line));
   return {
-    steps: [...steps, ...asSeen.steps],
-    lines: [...lines, ...otherwise.map((line) => `${line} (only if ${unreached.join(", ")} can be reached again)`)],
+    steps: [...steps, ...asObserved.steps],
+    lines: [
+      ...lines,
+      ...stepsIfReachable.map((line) => `${line} (only if ${unreached.join(", ")} can be reached again)`),
+    ],
   };
 }
 
 /** Plans a change, assuming that the members in `gone` are permanently unreachable. */
-function planned(change: Change, gone: string[]): Forecast {
-  const last = lastSeen(change, gone);
-  const observed = expected(change, gone, last);
+function planAssumingGone(change: Change, gone: string[]): Forecast {
+  const last = assumedStatuses(change, gone);
+  const observed = predictStatuses(change, gone, last);
   try {
     refuseLostVolumes(change);
-    return stepsOf(change, afterLoss(change, last, observed));
+    return planWithCanary(change, statusesAfterVolumeLoss(change, last, observed));
   } catch (error) {
     if (error instanceof Refused) return { steps: [], lines: [error.message], refused: error };
     throw error;
@@ -116,13 +119,13 @@ function planned(change: Change, gone: string[]): Forecast {
 }
 
 /** Returns the statuses assumed from the stored state, for all members except those in `gone`. */
-function lastSeen({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberStatus> {
+function assumedStatuses({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberStatus> {
   const { model } = byName(news.datastore);
-  const there = was.filter((name) => !gone.includes(name));
-  const leaving = there.filter((name) => !wanted.includes(name));
+  const present = was.filter((name) => !gone.includes(name));
+  const leaving = present.filter((name) => !wanted.includes(name));
   const observed = sightsIn(olds);
-  const remembered = { ...(olds.state === "stopped" && stoppedStatuses(model, there)), ...observed };
-  const statuses = Object.entries(assumeStatuses(model, there, remembered, leaving)).map(([name, status]) => [
+  const stored = { ...(olds.state === "stopped" && stoppedStatuses(model, present)), ...observed };
+  const statuses = Object.entries(assumeStatuses(model, present, stored, leaving)).map(([name, status]) => [
     name,
     recalled(status, observed[name], olds.authorities ?? defaultAuthorities),
   ]);
@@ -134,31 +137,31 @@ const keepsVolume = ({ olds, news }: Change, name: string) =>
   volumeOf(olds.known, name) === volumeOf(news.members, name);
 
 /** Predicts the status of each desired and leaving member after Pulumi has created the servers and volumes. */
-function expected(change: Change, gone: string[], last: Record<string, MemberStatus>): Statuses<MemberStatus> {
-  const { olds, news, was, wanted, again, replace } = change;
+function predictStatuses(change: Change, gone: string[], last: Record<string, MemberStatus>): Statuses<MemberStatus> {
+  const { olds, news, was, wanted, recreated, replace } = change;
   const { newServer, afterServerReplaced } = byName(news.datastore).model;
-  const sightOf = (name: string) => {
+  const statusOf = (name: string) => {
     if (gone.includes(name)) return unreachable("listed in `forget`");
     if (!was.includes(name)) return newServer;
-    if (again.includes(name)) return keepsVolume(change, name) ? afterServerReplaced(last[name]!) : newServer;
+    if (recreated.includes(name)) return keepsVolume(change, name) ? afterServerReplaced(last[name]!) : newServer;
     // A server may be replaced only if all other members were observed running. An older status is not enough.
     if (replace.length > 0 && olds.unreached.includes(name)) return unreachable("not reached at the last observation");
     return last[name]!;
   };
-  const outdated = outdatedBy(olds, news);
+  const withPendingChanges = outdatedBy(olds, news);
   const all = [...new Set([...wanted, ...was])];
-  return all.map((name) => [name, wanted.includes(name) ? outdated(name, sightOf(name)) : sightOf(name)]);
+  return all.map((name) => [name, wanted.includes(name) ? withPendingChanges(name, statusOf(name)) : statusOf(name)]);
 }
 
 /** Refuses to replace a volume without its server, or a member whose data or role no other member has. */
 function refuseLostVolumes(change: Change): void {
   const { olds, news, wanted, replace } = change;
-  const parted = withSwappedVolume(olds.known, news.members);
-  if (parted.length > 0)
+  const swapped = withSwappedVolume(olds.known, news.members);
+  if (swapped.length > 0)
     throw new Refused(
       "cannot replace a member's volume without replacing its server",
-      `${parted.join(", ")} would get a new volume on the existing server`,
-      `add ${parted[0]} to \`replace\`. If it is already listed, remove it, run \`pulumi up\`, then add it again`,
+      `${swapped.join(", ")} would get a new volume on the existing server`,
+      `add ${swapped[0]} to \`replace\`. If it is already listed, remove it, run \`pulumi up\`, then add it again`,
     );
   if (wanted.length === 1 && replace.some((name) => !keepsVolume(change, name)))
     throw new Refused(
@@ -167,25 +170,25 @@ function refuseLostVolumes(change: Change): void {
       "add members first, or keep the current volume type",
     );
   const reached = replace.filter((name) => !olds.unreached.includes(name));
-  const needed = byName(news.datastore).disruption.checkReplaceable?.(reached, sightsIn(olds));
-  if (needed) throw needed;
+  const refusal = byName(news.datastore).disruption.checkReplaceable?.(reached, sightsIn(olds));
+  if (refusal) throw refusal;
 }
 
 /** Predicts the statuses after the replaced volumes are deleted. Other members may take over from the affected ones. */
-function afterLoss(
+function statusesAfterVolumeLoss(
   change: Change,
   last: Record<string, MemberStatus>,
-  expectedSights: Statuses<MemberStatus>,
+  predicted: Statuses<MemberStatus>,
 ): Record<string, MemberStatus> {
-  const isLost = (name: string) => change.again.includes(name) && !keepsVolume(change, name);
+  const isLost = (name: string) => change.recreated.includes(name) && !keepsVolume(change, name);
   const { model } = byName(change.news.datastore);
   const lost = Object.fromEntries(Object.entries(last).filter(([name]) => isLost(name)));
-  const others = Object.fromEntries(expectedSights.filter(([name]) => !(name in lost)));
-  return { ...Object.fromEntries(expectedSights), ...model.afterLoss?.(others, lost) };
+  const others = Object.fromEntries(predicted.filter(([name]) => !(name in lost)));
+  return { ...Object.fromEntries(predicted), ...model.afterLoss?.(others, lost) };
 }
 
 /** Plans the change. If a canary goes first, returns only its steps and names the members that follow. */
-function stepsOf({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): Forecast {
+function planWithCanary({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): Forecast {
   const datastore = byName(news.datastore);
   const pending = dueOf(wanted, givenBefore(news.members, olds), news.servers);
   const desired = desiredState({ ...news, options: knownOptions(news) }, { pending, replace });
@@ -194,7 +197,7 @@ function stepsOf({ olds, news, wanted, replace }: Change, observed: Record<strin
   const { steps, deferred } = planCluster(datastore, desired, observed);
   if (deferred.length > 0)
     return { steps, lines: [...describe(steps), `canary: the next run changes ${deferred.join(" ")}`] };
-  const isImpossible = desired.canary === true && steps.some(takesAway) && !isWell(wanted, observed);
-  const remark = isImpossible && "canary: skipped, because members are joining, leaving or unhealthy";
+  const isCanarySkipped = desired.canary === true && steps.some(takesAway) && !isWell(wanted, observed);
+  const remark = isCanarySkipped && "canary: skipped, because members are joining, leaving or unhealthy";
   return { steps, lines: [...describe(steps), remark].filter((line) => line !== false) };
 }

@@ -24,52 +24,55 @@ export interface ResourceRequest {
  * Checks that the requested image, flavors, networks, zones and volume types exist and are usable. Reports only the
  * first failure for each argument.
  */
-export function missing(demand: ResourceRequest): Wrong {
-  const { come, others } = demand;
-  const members = [...new Set([...come, ...others])];
-  const wrong = members.flatMap((member) => [...wrongFlavor(demand, member), ...wrongPlace(demand, member)]);
-  if (members.length > 0) wrong.unshift(...wrongImage(demand));
-  if (come.length > 0) wrong.push(...come.flatMap((member) => wrongVolumeType(demand, member)), ...wrongZones(demand));
-  return wrong.filter(({ property }, index) => wrong.findIndex((each) => each.property === property) === index);
+export function missing(request: ResourceRequest): Wrong {
+  const { come: created, others: changed } = request;
+  const members = [...new Set([...created, ...changed])];
+  const failures = members.flatMap((member) => [...checkFlavor(request, member), ...checkPlacement(request, member)]);
+  if (members.length > 0) failures.unshift(...checkImage(request));
+  if (created.length > 0)
+    failures.push(...created.flatMap((member) => checkVolumeType(request, member)), ...checkZones(request));
+  return failures.filter(({ property }, index) => failures.findIndex((each) => each.property === property) === index);
 }
 
-const wrongImage = ({ servers: { image }, facts }: ResourceRequest): Wrong =>
-  notFound("image", { what: "image", name: image }, facts.images[image]);
+const checkImage = ({ servers: { image }, facts }: ResourceRequest): Wrong =>
+  checkLookup("image", { kind: "image", name: image }, facts.images[image]);
 
 /** Returns a failure if a name matches no cloud resource or several, or if the lookup failed. */
-function notFound<T extends object>(
+function checkLookup<T extends object>(
   property: string,
-  { what, name }: { what: string; name: string },
+  { kind, name }: { kind: string; name: string },
   found: Named<T> | undefined,
 ): Wrong {
   const quoted = JSON.stringify(name);
-  const list = `Run \`openstack ${what} list\` to see`;
+  const listHint = `Run \`openstack ${kind} list\` to see`;
   if (found === "none")
-    return [{ property, reason: `cannot find the ${what} ${quoted} in this project. ${list} the available ones` }];
+    return [{ property, reason: `cannot find the ${kind} ${quoted} in this project. ${listHint} the available ones` }];
   if (found === "several")
-    return [{ property, reason: `must match exactly one ${what}, but several are named ${quoted}. ${list} them` }];
+    return [{ property, reason: `must match exactly one ${kind}, but several are named ${quoted}. ${listHint} them` }];
   if (typeof found === "object" && "unasked" in found)
-    return [{ property, reason: `cannot look up the ${what} ${quoted}: ${found.unasked}` }];
+    return [{ property, reason: `cannot look up the ${kind} ${quoted}: ${found.unasked}` }];
   return [];
 }
 
 /** Returns the name of the argument that sets `key` for a member: its override, or the cluster-wide argument. */
-const argumentOf = ({ memberOverrides }: Servers, member: string, key: string): string =>
+const argumentNameFor = ({ memberOverrides }: Servers, member: string, key: string): string =>
   key in (memberOverrides?.[member] ?? {}) ? `memberOverrides.${member}.${key}` : key;
 
-function wrongFlavor(demand: ResourceRequest, member: string): Wrong {
-  const { servers, facts } = demand;
+function checkFlavor(request: ResourceRequest, member: string): Wrong {
+  const { servers, facts } = request;
   const name = flavorOf(servers, member)!;
-  const property = argumentOf(servers, member, "flavor");
-  const unfit = [tooSmall(demand, name), smallerDisk(demand, member, name)].filter((reason) => reason !== undefined);
+  const property = argumentNameFor(servers, member, "flavor");
+  const reasons = [checkFlavorSize(request, name), checkDiskShrink(request, member, name)].filter(
+    (reason) => reason !== undefined,
+  );
   return [
-    ...notFound(property, { what: "flavor", name }, facts.flavors[name]),
-    ...unfit.map((reason) => ({ property, reason })),
+    ...checkLookup(property, { kind: "flavor", name }, facts.flavors[name]),
+    ...reasons.map((reason) => ({ property, reason })),
   ];
 }
 
 /** Returns the reason why a flavor cannot boot the image, or is too small for the database. */
-function tooSmall({ servers, facts, memory }: ResourceRequest, name: string): string | undefined {
+function checkFlavorSize({ servers, facts, memory }: ResourceRequest, name: string): string | undefined {
   const flavor = thing(facts.flavors[name]);
   const image = thing(facts.images[servers.image]);
   if (!flavor) return undefined;
@@ -93,33 +96,37 @@ function tooSmall({ servers, facts, memory }: ResourceRequest, name: string): st
 }
 
 /** Returns the reason why an existing server cannot be resized to this flavor, if its disk would have to shrink. */
-function smallerDisk({ was, come, facts }: ResourceRequest, member: string, name: string): string | undefined {
-  const formerName = was && !come.includes(member) ? flavorOf(was, member) : undefined;
-  const former = thing(formerName === undefined ? undefined : facts.flavors[formerName]);
+function checkDiskShrink(
+  { was, come: created, facts }: ResourceRequest,
+  member: string,
+  name: string,
+): string | undefined {
+  const previousName = was && !created.includes(member) ? flavorOf(was, member) : undefined;
+  const previous = thing(previousName === undefined ? undefined : facts.flavors[previousName]);
   const flavor = thing(facts.flavors[name]);
-  if (!flavor || !former || flavor.disk >= former.disk) return undefined;
+  if (!flavor || !previous || flavor.disk >= previous.disk) return undefined;
   return (
-    `cannot resize ${member} from ${formerName} (${former.disk} GiB of disk) to ${name} (${flavor.disk} GiB), ` +
-    `because Nova cannot shrink a disk. Choose a flavor with at least ${former.disk} GiB. ` +
+    `cannot resize ${member} from ${previousName} (${previous.disk} GiB of disk) to ${name} (${flavor.disk} GiB), ` +
+    `because Nova cannot shrink a disk. Choose a flavor with at least ${previous.disk} GiB. ` +
     "Alternatively, replace one member at a time: set its flavor in `memberOverrides` and add it to `replace` in the same run"
   );
 }
 
 /** Checks the networks and the availability zone of a member whose server is to be created. */
-function wrongPlace({ servers, come, facts }: ResourceRequest, member: string): Wrong {
-  if (!come.includes(member)) return [];
+function checkPlacement({ servers, come: created, facts }: ResourceRequest, member: string): Wrong {
+  if (!created.includes(member)) return [];
   const { networks = [], zone } = servers.memberOverrides?.[member] ?? {};
-  const wrong = wrongNetwork("network", servers.network, facts);
-  for (const network of networks) wrong.push(...wrongNetwork(`memberOverrides.${member}.networks`, network, facts));
+  const failures = checkNetwork("network", servers.network, facts);
+  for (const network of networks) failures.push(...checkNetwork(`memberOverrides.${member}.networks`, network, facts));
   if (zone !== undefined && facts.zones && !facts.zones.includes(zone))
-    wrong.push({ property: `memberOverrides.${member}.zone`, reason: noZone([zone], facts.zones) });
-  return wrong;
+    failures.push({ property: `memberOverrides.${member}.zone`, reason: missingZoneMessage([zone], facts.zones) });
+  return failures;
 }
 
-function wrongNetwork(property: string, name: string, { networks }: Facts): Wrong {
-  const wrong = notFound(property, { what: "network", name }, networks[name]);
+function checkNetwork(property: string, name: string, { networks }: Facts): Wrong {
+  const failures = checkLookup(property, { kind: "network", name }, networks[name]);
   const network = thing(networks[name]);
-  if (!network || network.subnets.includes(4)) return wrong;
+  if (!network || network.subnets.includes(4)) return failures;
   const missingSubnet = network.subnets.length > 0 ? "IPv4 subnet" : "subnet";
   return [
     {
@@ -129,7 +136,7 @@ function wrongNetwork(property: string, name: string, { networks }: Facts): Wron
   ];
 }
 
-function wrongVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, member: string): Wrong {
+function checkVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, member: string): Wrong {
   const { type: volumeType } = volumeOf(servers, member);
   // Cinder also accepts an ID.
   const isId = volumeType !== undefined && /^[0-9a-f-]{32,36}$/.test(volumeType);
@@ -138,10 +145,10 @@ function wrongVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, m
   return [{ property: volumeArgument(servers, member, "type"), reason }];
 }
 
-function wrongZones({ servers, facts: { zones: there } }: ResourceRequest): Wrong {
-  const zones = servers.availabilityZones?.filter((zone) => there && !there.includes(zone)) ?? [];
-  return zones.length > 0 ? [{ property: "availabilityZones", reason: noZone(zones, there!) }] : [];
+function checkZones({ servers, facts: { zones: available } }: ResourceRequest): Wrong {
+  const zones = servers.availabilityZones?.filter((zone) => available && !available.includes(zone)) ?? [];
+  return zones.length > 0 ? [{ property: "availabilityZones", reason: missingZoneMessage(zones, available!) }] : [];
 }
 
-const noZone = (zones: string[], there: string[]): string =>
-  `cannot find the availability zone ${zones.join(", ")}. The cloud's zones are ${there.join(", ")}`;
+const missingZoneMessage = (zones: string[], available: string[]): string =>
+  `cannot find the availability zone ${zones.join(", ")}. The cloud's zones are ${available.join(", ")}`;

@@ -3,7 +3,7 @@ import { byName } from "../datastores";
 import { softwareOf, type Versioned } from "../planning/versions";
 import type { Doubt } from "../member/known";
 
-interface Asked {
+interface SettingsSource {
   datastore?: unknown;
   options?: unknown;
   /** The members' last observed statuses. */
@@ -14,34 +14,34 @@ interface Asked {
  * Returns the newly added settings that the desired server version may not know. Existing settings are skipped, because
  * the cluster's servers have already judged them.
  */
-function doubtsAbout({ datastore, options }: Asked, before: Asked | undefined): Doubt[] {
-  const had = settingsIn(before?.options);
-  const settings = settingsIn(options).filter((setting) => !had.includes(setting));
+function findUnknownSettings({ datastore, options }: SettingsSource, before: SettingsSource | undefined): Doubt[] {
+  const existing = settingNames(before?.options);
+  const settings = settingNames(options).filter((setting) => !existing.includes(setting));
   if (settings.length === 0) return [];
-  const { vendor, version = versionIn(before?.seen) } = softwareOf(options);
+  const { vendor, version = commonVersion(before?.seen) } = softwareOf(options);
   return byName(datastore as string).options.unknownSettings?.(settings, { vendor, version }) ?? [];
 }
 
 /** Returns the names of the settings in `configuration`. They are known even while their values are not. */
-function settingsIn(options: unknown): string[] {
+function settingNames(options: unknown): string[] {
   const { configuration } = (options ?? {}) as { configuration?: unknown };
   return typeof configuration === "object" && configuration !== null ? Object.keys(configuration) : [];
 }
 
 /** Returns the major version that the members last reported, or undefined if they differ. */
-function versionIn(observed: Asked["seen"] = {}): string | undefined {
+function commonVersion(observed: SettingsSource["seen"] = {}): string | undefined {
   const versions = new Set(Object.values(observed).map((status) => (status as Versioned).version));
   return versions.size === 1 ? [...versions][0] : undefined;
 }
 
 /** Returns a failure for each new setting that can only be a misspelling of a known one. */
-export const misspelt = (document: Asked, before?: Asked): dynamic.CheckFailure[] =>
-  doubtsAbout(document, before)
+export const misspelt = (document: SettingsSource, before?: SettingsSource): dynamic.CheckFailure[] =>
+  findUnknownSettings(document, before)
     .filter(({ isMisspelt }) => isMisspelt)
     .map(({ setting, why }) => ({ property: `options.configuration.${setting}`, reason: why }));
 
 /** Returns a warning for each new, unrecognized setting that only the server can validate. */
-export const doubtful = (document: Asked, before?: Asked): string[] =>
-  doubtsAbout(document, before)
+export const doubtful = (document: SettingsSource, before?: SettingsSource): string[] =>
+  findUnknownSettings(document, before)
     .filter(({ isMisspelt }) => !isMisspelt)
     .map(({ setting, why }) => `warning: configuration.${setting} ${why}`);

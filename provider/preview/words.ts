@@ -20,8 +20,8 @@ export const argumentsOf = (olds: Pick<Document, "options">, news: Raw, keys: st
   );
 
 /** Returns the failures with each input property replaced by the user's argument name. */
-export const byArgument = (document: Raw, wrong: dynamic.CheckFailure[]): dynamic.CheckFailure[] =>
-  wrong.map((each) => ({ ...each, property: argument(document, each.property) }));
+export const byArgument = (document: Raw, failures: dynamic.CheckFailure[]): dynamic.CheckFailure[] =>
+  failures.map((each) => ({ ...each, property: argument(document, each.property) }));
 
 /** Prints preview lines, each prefixed with the cluster's name. */
 export const print = ({ owner }: Pick<Document, "owner">, lines: string[]): void => {

@@ -6,17 +6,17 @@ import type { Status, RunningStatus } from "./status";
 /** Returns the status that a member would report before it receives changed settings, release or password. */
 export function withPendingChange(status: Status, { options, passwords }: Change<Options>): Status {
   if (!("installed" in status)) return status;
-  const isTriggered = options !== undefined && options.was.restartTrigger !== options.wanted.restartTrigger;
+  const isRestartTriggered = options !== undefined && options.was.restartTrigger !== options.wanted.restartTrigger;
   const host = {
     ...(status.installed && options && { release: status.release ?? options.was.version }),
-    ...(isTriggered && { configured: false }),
+    ...(isRestartTriggered && { configured: false }),
   };
   if (status.is !== "up") return { ...status, ...host };
   return {
     ...status,
     ...host,
-    ...(options && settingsOf(status, options.was, options.wanted)),
-    ...(isTriggered && { current: false }),
+    ...(options && pendingSettingsStatus(status, options.was, options.wanted)),
+    ...(isRestartTriggered && { current: false }),
     ...(passwords !== undefined && { secured: false, passwords }),
   };
 }
@@ -25,17 +25,21 @@ export function withPendingChange(status: Status, { options, passwords }: Change
  * Returns the status fields of a running node that are affected by changed settings. It does not predict restarts,
  * because only Vertica knows which parameters need one.
  */
-function settingsOf({ kSafety }: RunningStatus, was: Options, wanted: Options): Partial<RunningStatus> {
-  const members = differing(was.memberConfiguration, wanted.memberConfiguration);
-  const names = [
-    ...differing(was.configuration, wanted.configuration),
-    ...members.flatMap((name) =>
-      differing(was.memberConfiguration[name] ?? {}, wanted.memberConfiguration[name] ?? {}),
+function pendingSettingsStatus(
+  { kSafety }: RunningStatus,
+  previous: Options,
+  desired: Options,
+): Partial<RunningStatus> {
+  const changedMembers = differing(previous.memberConfiguration, desired.memberConfiguration);
+  const changedParameters = [
+    ...differing(previous.configuration, desired.configuration),
+    ...changedMembers.flatMap((name) =>
+      differing(previous.memberConfiguration[name] ?? {}, desired.memberConfiguration[name] ?? {}),
     ),
   ];
   return {
-    kSafety: { is: kSafety?.is ?? was.kSafety, wanted: wanted.kSafety },
-    ...((names.length > 0 || was.license !== wanted.license) && { tuned: false }),
-    ...(names.length > 0 && { settings: [...new Set(names)].sort().join(", ") }),
+    kSafety: { is: kSafety?.is ?? previous.kSafety, wanted: desired.kSafety },
+    ...((changedParameters.length > 0 || previous.license !== desired.license) && { tuned: false }),
+    ...(changedParameters.length > 0 && { settings: [...new Set(changedParameters)].sort().join(", ") }),
   };
 }

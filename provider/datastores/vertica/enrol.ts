@@ -11,18 +11,18 @@ import { finish } from "./tools";
 /** The SSH key with which the installer logs in to all hosts as root. It exists only while the installer runs. */
 const keyFile = "/run/datastores/installer-key";
 const keyName = "datastores-installer";
-const rootKeys = "/root/.ssh/authorized_keys";
-const forgetKey = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootKeys} ] || sed -i '/ ${keyName}$/d' ${rootKeys}`;
+const rootAuthorizedKeys = "/root/.ssh/authorized_keys";
+const removeKeyScript = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootAuthorizedKeys} ] || sed -i '/ ${keyName}$/d' ${rootAuthorizedKeys}`;
 
 /** Runs the installer to add members as cluster hosts, or to set up hosts again after a new server or release. */
 export const enrol: ActionHandler = once(async (cluster, members) => {
   const { hosts, guest } = await initiatorOf(cluster);
   const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
   const all = membersOf(cluster).filter(({ address }) => [...hosts, ...added].includes(address));
-  const change =
+  const hostFlags =
     hosts.length > 0 && added.length > 0 ? ["--add-hosts", added.join()] : ["--hosts", [...hosts, ...added].join()];
-  await runInstaller(cluster, guest, all, change);
-  await trustEachOther(cluster, all);
+  await runInstaller(cluster, guest, all, hostFlags);
+  await setUpMutualSsh(cluster, all);
   for (const { name } of all) await (await cluster.guest(name)).write(enrolledFile, cluster.spec.options.version);
 });
 
@@ -31,7 +31,7 @@ export async function strikeOff(cluster: Vertica, member: Member): Promise<void>
   const { hosts, guest } = await initiatorOf(cluster);
   const all = membersOf(cluster).filter(({ address }) => hosts.includes(address));
   // Remove the key first: once the host is gone, no later plan would repeat this step.
-  await trustEachOther(
+  await setUpMutualSsh(
     cluster,
     all.filter(({ name }) => name !== member.name),
   );
@@ -42,26 +42,26 @@ export async function strikeOff(cluster: Vertica, member: Member): Promise<void>
  * Runs `install_vertica` on the initiator. The installer's system checks are ignored, because they require swap. This
  * package's preflight checks run instead.
  */
-async function runInstaller(cluster: Vertica, initiator: Guest, hosts: Member[], change: string[]): Promise<void> {
+async function runInstaller(cluster: Vertica, initiator: Guest, hosts: Member[], hostFlags: string[]): Promise<void> {
   const guests = await Promise.all(hosts.map(({ name }) => cluster.guest(name)));
   const license = await writeLicense(cluster, initiator);
   const { address } = membersOf(cluster).find(({ name }) => name === initiator.name)!;
-  await Promise.all(guests.map((guest) => guest.run(forgetKey)));
+  await Promise.all(guests.map((guest) => guest.run(removeKeyScript)));
   const key = await initiator.run(sh`ssh-keygen -q -t ed25519 -N '' -C ${keyName} -f ${keyFile}; cat ${keyFile}.pub`);
-  const admit = sh`install -d -m 700 /root/.ssh; umask 077
-echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" $(cat)" >>${rootKeys}`;
+  const authorizeKeyScript = sh`install -d -m 700 /root/.ssh; umask 077
+echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" $(cat)" >>${rootAuthorizedKeys}`;
   try {
-    await Promise.all(guests.map((guest) => guest.run(admit, key)));
+    await Promise.all(guests.map((guest) => guest.run(authorizeKeyScript, key)));
     await finish(initiator, "set up the hosts", [
       "/opt/vertica/sbin/install_vertica",
-      ...change,
+      ...hostFlags,
       ...["--deb", debFile, "--ssh-identity", keyFile, "--data-dir", dataPath, "--license", license],
       ...["--dba-user", dba, "--dba-group", dba, "--dba-user-password-disabled"],
       ...["--point-to-point", "--accept-eula", "--failure-threshold", "NONE"],
     ]);
   } finally {
     // An unreachable guest keeps the key until it expires.
-    await Promise.allSettled(guests.map((guest) => guest.run(forgetKey)));
+    await Promise.allSettled(guests.map((guest) => guest.run(removeKeyScript)));
   }
 }
 
@@ -69,17 +69,21 @@ echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" 
  * Sets up SSH between the hosts for Vertica's administrator account. Each host authorizes only the administrator keys
  * of these hosts, and knows their host keys.
  */
-async function trustEachOther(cluster: Vertica, hosts: Member[]): Promise<void> {
-  const ssh = `/home/${dba}/.ssh`;
-  const keysOf = async ({ name, address }: Member) => {
+async function setUpMutualSsh(cluster: Vertica, hosts: Member[]): Promise<void> {
+  const sshDirectory = `/home/${dba}/.ssh`;
+  const readKeys = async ({ name, address }: Member) => {
     const guest = await cluster.guest(name);
-    const own = await guest.probe(sh`cat ${ssh}/id_*.pub`);
-    return { guest, own, known: await guest.probe(sh`cat /etc/ssh/ssh_host_*_key.pub | sed 's/^/${address} /'`) };
+    const adminKeys = await guest.probe(sh`cat ${sshDirectory}/id_*.pub`);
+    return {
+      guest,
+      adminKeys,
+      hostKeys: await guest.probe(sh`cat /etc/ssh/ssh_host_*_key.pub | sed 's/^/${address} /'`),
+    };
   };
-  const all = await Promise.all(hosts.map(keysOf));
-  const file = { mode: "600", owner: `${dba}:${dba}` };
+  const all = await Promise.all(hosts.map(readKeys));
+  const fileOptions = { mode: "600", owner: `${dba}:${dba}` };
   for (const { guest } of all) {
-    await guest.write(`${ssh}/authorized_keys`, all.map(({ own }) => own).join(""), file);
-    await guest.write(`${ssh}/known_hosts`, all.map(({ known }) => known).join(""), file);
+    await guest.write(`${sshDirectory}/authorized_keys`, all.map(({ adminKeys }) => adminKeys).join(""), fileOptions);
+    await guest.write(`${sshDirectory}/known_hosts`, all.map(({ hostKeys }) => hostKeys).join(""), fileOptions);
   }
 }

@@ -17,13 +17,14 @@ export interface LastGoodEpoch {
 /** Reads the last good epoch from the members of a database that is down. */
 export async function lastGoodEpoch(cluster: Vertica, members: Member[]): Promise<LastGoodEpoch> {
   const { guest } = await initiatorOf(cluster);
-  const answer = await guest.run(sh`cd /; ${admintools("return_epoch", "-d", database)}`);
-  const [, epoch] = /(\d+)\s*$/.exec(answer) ?? [];
+  const output = await guest.run(sh`cd /; ${admintools("return_epoch", "-d", database)}`);
+  const [, epoch] = /(\d+)\s*$/.exec(output) ?? [];
   if (epoch === undefined)
-    throw new Error(`cannot find an epoch in the output of \`admintools -t return_epoch\` on ${guest.name}: ${answer}`);
-  const readLog = sh`cat ${databasePath}/*_catalog/Epoch.log 2>/dev/null || true`;
-  const logOf = async ({ name }: Member) => [name, await (await cluster.guest(name)).probe(readLog)] as const;
-  return { epoch: Number(epoch), logs: Object.fromEntries(await Promise.all(members.map(logOf))) };
+    throw new Error(`cannot find an epoch in the output of \`admintools -t return_epoch\` on ${guest.name}: ${output}`);
+  const printLogScript = sh`cat ${databasePath}/*_catalog/Epoch.log 2>/dev/null || true`;
+  const readMemberLog = async ({ name }: Member) =>
+    [name, await (await cluster.guest(name)).probe(printLogScript)] as const;
+  return { epoch: Number(epoch), logs: Object.fromEntries(await Promise.all(members.map(readMemberLog))) };
 }
 
 /** Returns the value of `recovery.evidence` that approves a recovery from this epoch with these members. */
@@ -31,17 +32,17 @@ export const evidenceOf = ({ epoch, logs }: LastGoodEpoch): string =>
   sumOf([epoch, ...Object.keys(logs).sort()].join(" ")).slice(0, 12);
 
 /** Describes the last good epoch and its end time, and lists the members that are ahead of it or behind it. */
-function wordsOf({ epoch, logs }: LastGoodEpoch): string {
-  const noted = Object.entries(logs).flatMap(([name, log]) => {
+function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
+  const memberEpochs = Object.entries(logs).flatMap(([name, log]) => {
     const [, hexadecimal, time] = /Last good epoch: (0x[\da-f]+) ended at '(.*?)'/i.exec(log) ?? [];
-    return time === undefined ? [] : [{ name, own: Number(hexadecimal), time }];
+    return time === undefined ? [] : [{ name, memberEpoch: Number(hexadecimal), time }];
   });
-  const same = noted.find(({ own }) => own === epoch);
-  const ended = same ? `which ended at ${same.time}` : "whose end time is not in any Epoch.log";
+  const matching = memberEpochs.find(({ memberEpoch }) => memberEpoch === epoch);
+  const endTime = matching ? `which ended at ${matching.time}` : "whose end time is not in any Epoch.log";
   return [
-    `the last good epoch of ${Object.keys(logs).join(", ")} is ${epoch}, ${ended}`,
-    ...noted.flatMap(({ name, own, time }) =>
-      own === epoch ? [] : `${name} has epoch ${own}, which ended at ${time}`,
+    `the last good epoch of ${Object.keys(logs).join(", ")} is ${epoch}, ${endTime}`,
+    ...memberEpochs.flatMap(({ name, memberEpoch, time }) =>
+      memberEpoch === epoch ? [] : `${name} has epoch ${memberEpoch}, which ended at ${time}`,
     ),
   ].join("; ");
 }
@@ -52,7 +53,7 @@ function wordsOf({ epoch, logs }: LastGoodEpoch): string {
 export const undecided = (observed: LastGoodEpoch): Refused =>
   new Refused(
     "cannot start from the last good epoch after an unclean shutdown without a `recovery` argument that matches the current state",
-    wordsOf(observed),
+    describeEpoch(observed),
     "if the database has other nodes, reattach their volumes, because they may hold later commits. " +
       "To discard all commits after that epoch, set " +
       `\`recovery: { from: "${Object.keys(observed.logs)[0]}", evidence: "${evidenceOf(observed)}" }\``,

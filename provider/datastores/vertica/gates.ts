@@ -5,7 +5,7 @@ import { membersOf, nameOf, type Vertica } from "./places";
 import { ask } from "./vsql";
 
 /** The timeout, in seconds, for waits during which no rows move. */
-const gateSeconds = 300;
+const gateTimeoutSeconds = 300;
 
 export const aboutNodes = "SELECT node_address, node_name, node_state, is_ephemeral FROM nodes";
 export const aboutSafety = "SELECT designed_fault_tolerance FROM system";
@@ -49,7 +49,7 @@ export async function tellerOf(cluster: Vertica): Promise<{ guest: Guest; nodes:
 /** Waits until every node reports all nodes as up, in two consecutive checks. */
 export async function gate(cluster: Vertica): Promise<void> {
   const { guest, nodes } = await tellerOf(cluster);
-  const complaintsOf = async (name: string): Promise<string[]> => {
+  const problemsReportedBy = async (name: string): Promise<string[]> => {
     try {
       const observed = Object.entries(await nodesBy(cluster, await cluster.guest(name)));
       return observed.flatMap(([other, { state }]) => (state === "UP" ? [] : [`${name} sees ${other} as ${state}`]));
@@ -58,10 +58,14 @@ export async function gate(cluster: Vertica): Promise<void> {
       return [reason(error)];
     }
   };
-  await eventually("all nodes to be up", { seconds: gateSeconds, steady: 2, every: 1000, log: guest.log }, async () => {
-    const complaints = (await Promise.all(Object.keys(nodes).map(complaintsOf))).flat();
-    return complaints.length === 0 || complaints.join("; ");
-  });
+  await eventually(
+    "all nodes to be up",
+    { seconds: gateTimeoutSeconds, steady: 2, every: 1000, log: guest.log },
+    async () => {
+      const problems = (await Promise.all(Object.keys(nodes).map(problemsReportedBy))).flat();
+      return problems.length === 0 || problems.join("; ");
+    },
+  );
 }
 
 /** Refuses to stop a node if it is critical to the database, or if a rebalance is running. */

@@ -12,7 +12,7 @@ const confFile = "/opt/vertica/config/admintools.conf";
 /**
  * The backup of admintools.conf on the data volume. It is needed to find the database after all servers were replaced.
  */
-const keptFile = `${dataPath}/admintools.conf`;
+const backupFile = `${dataPath}/admintools.conf`;
 
 /** The addresses in admintools.conf: `hosts` has all cluster hosts, and `listed` has the hosts with a database node. */
 export interface Hosts {
@@ -44,39 +44,40 @@ export const guestsOf = (cluster: Vertica): Promise<Guest[]> =>
  * No particular member is required otherwise, so any member can leave.
  */
 export async function initiatorOf(cluster: Vertica): Promise<Hosts & { guest: Guest }> {
-  const guests = await thoseThatStayed(cluster);
+  const guests = await remainingGuests(cluster);
   const all = await Promise.all(guests.map(async (guest) => ({ guest, ...(await hostsOn(guest)) })));
-  const knowing = all.find(({ listed }) => listed.length > 0);
-  return knowing ?? (await restored(guests)) ?? all.find(({ hosts }) => hosts.length > 0) ?? all[0]!;
+  const withDatabase = all.find(({ listed }) => listed.length > 0);
+  return withDatabase ?? (await restoreFromBackup(guests)) ?? all.find(({ hosts }) => hosts.length > 0) ?? all[0]!;
 }
 
 /** Returns the guests of the members that have not left. A member that has left has a stale admintools.conf. */
-async function thoseThatStayed(cluster: Vertica): Promise<Guest[]> {
+async function remainingGuests(cluster: Vertica): Promise<Guest[]> {
   const guests = await guestsOf(cluster);
   const hasLeft = async (guest: Guest) => {
     const member = membersOf(cluster).find(({ name }) => name === guest.name)!;
     return (await lookAtVolume(guest, cluster.spec.owner, member, ":"))[0].left;
   };
-  const answers = await Promise.all(guests.map(hasLeft));
-  return guests.filter((_, index) => !answers[index]);
+  const leftFlags = await Promise.all(guests.map(hasLeft));
+  return guests.filter((_, index) => !leftFlags[index]);
 }
 
 /** Deletes the stale admintools.conf of a member that has left the cluster. */
 export const forgetHosts = (guest: Guest): Promise<string> => guest.run(sh`rm -f ${confFile}`);
 
 /** Restores admintools.conf on the member that has the newest backup. Returns undefined if no volume has a backup. */
-async function restored(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | undefined> {
-  const timeOn = async (guest: Guest) => Number(await guest.probe(sh`stat -c %Y ${keptFile} 2>/dev/null || echo 0`));
-  const times = await Promise.all(guests.map(timeOn));
+async function restoreFromBackup(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | undefined> {
+  const backupTimeOn = async (guest: Guest) =>
+    Number(await guest.probe(sh`stat -c %Y ${backupFile} 2>/dev/null || echo 0`));
+  const times = await Promise.all(guests.map(backupTimeOn));
   const newest = Math.max(...times);
   if (newest === 0) return undefined;
   const guest = guests[times.indexOf(newest)]!;
-  await guest.run(sh`cp ${keptFile} ${confFile}; chown --reference=${dirname(confFile)} ${confFile}`);
+  await guest.run(sh`cp ${backupFile} ${confFile}; chown --reference=${dirname(confFile)} ${confFile}`);
   return { guest, ...(await hostsOn(guest)) };
 }
 
 /** Copies each desired member's admintools.conf to its data volume. */
 export async function keepHosts({ spec, guest }: Vertica): Promise<void> {
-  const copy = sh`mountpoint -q ${mountPoint}; cp ${confFile} ${keptFile}.new; sync ${keptFile}.new; mv ${keptFile}.new ${keptFile}; sync -f ${keptFile}`;
-  await Promise.all(spec.members.map(async ({ name }) => (await guest(name)).run(copy)));
+  const copyScript = sh`mountpoint -q ${mountPoint}; cp ${confFile} ${backupFile}.new; sync ${backupFile}.new; mv ${backupFile}.new ${backupFile}; sync -f ${backupFile}`;
+  await Promise.all(spec.members.map(async ({ name }) => (await guest(name)).run(copyScript)));
 }

@@ -6,10 +6,10 @@ import { holdsData, type Status, type RunningStatus } from "./status";
 export const model: Model<Status> = {
   ...defaultModel,
   healthy: (_, members, last) => ({
-    ...well(members),
+    ...healthyStatus(members),
     ...(last && "installed" in last && lastingOf(last, ["release"])),
   }),
-  stopped: (_, members) => ({ is: "down", data: true, ...enrolledWith(members), held: true }),
+  stopped: (_, members) => ({ is: "down", data: true, ...enrolledHostStatus(members), held: true }),
   holdsData,
   // An administration tool that is running now has ended by the next run.
   volatileFields: () => ["busy"],
@@ -17,17 +17,17 @@ export const model: Model<Status> = {
 };
 
 /** Returns the host status of a fully prepared member of a cluster with the given members. */
-const enrolledWith = (names: string[]) => ({ ...prepared, enrolled: true as const, hosts: names, listed: names });
+const enrolledHostStatus = (names: string[]) => ({ ...prepared, enrolled: true as const, hosts: names, listed: names });
 
 /** Returns the status of a healthy, up-to-date member of a database with the given members. */
-const well = (names: string[]): RunningStatus => ({
+const healthyStatus = (names: string[]): RunningStatus => ({
   is: "up",
   nodes: Object.fromEntries(names.map((name) => [name, "UP"])),
   ephemeral: [],
   tuned: true,
   secured: true,
   current: true,
-  ...enrolledWith(names),
+  ...enrolledHostStatus(names),
 });
 
 /** Makes the running nodes report each other as up. */

@@ -33,7 +33,7 @@ export async function markAsMembers(cluster: Vertica, members: Member[]): Promis
 }
 
 /** Kills Vertica and moves its database directory aside, because Vertica creates a node only where no files exist. */
-const clearFor = (guest: Guest): Promise<string> =>
+const moveDatabaseAside = (guest: Guest): Promise<string> =>
   guest.run(
     sh`pkill -KILL -x vertica || true; [ ! -e ${databasePath} ] || mv -T ${databasePath} ${databasePath}.unfinished-$(date +%s)`,
   );
@@ -50,17 +50,17 @@ export const bootstrap: ActionHandler = once(async (cluster, members) => {
         "run `pulumi up` again to plan from the current state",
       );
   }
-  await Promise.all((await guestsOf(cluster)).map(clearFor));
+  await Promise.all((await guestsOf(cluster)).map(moveDatabaseAside));
   const { guest, listed } = await initiatorOf(cluster);
   if (listed.length > 0) await finish(guest, "drop the partly created database", admintools("drop_db", "-d", database));
   await beforeStart(cluster, members);
-  const places = ["-s", members.map(({ address }) => address).join(), "-c", dataPath, "-D", dataPath];
+  const locationFlags = ["-s", members.map(({ address }) => address).join(), "-c", dataPath, "-D", dataPath];
   await finish(
     guest,
     "create the database",
-    admintools("create_db", "-d", database, ...places, "--skip-fs-checks", ...patiently),
+    admintools("create_db", "-d", database, ...locationFlags, "--skip-fs-checks", ...patiently),
   );
-  await markDesign(cluster, guest);
+  await markDesignKSafe(cluster, guest);
   await tune(cluster);
   await execute(guest, ["ALTER DATABASE DEFAULT SET EncryptSpreadComm = 'vertica'"]);
   await stopDatabase(cluster);
@@ -85,7 +85,7 @@ export const join: ActionHandler = async (cluster, member) => {
  * Refuses to redistribute rows if a desired member has too little free space. `factor` is the growth of the data when
  * K-safety is raised.
  */
-async function refuseWithoutRoom(cluster: Vertica, guest: Guest, factor = 1): Promise<void> {
+async function refuseIfSpaceIsShort(cluster: Vertica, guest: Guest, factor = 1): Promise<void> {
   const { tables } = await ask(guest, {
     tables: "SELECT sum(used_bytes) FROM projection_storage GROUP BY anchor_table_schema, anchor_table_name",
   });
@@ -94,14 +94,14 @@ async function refuseWithoutRoom(cluster: Vertica, guest: Guest, factor = 1): Pr
     [name, await spaceOn(await cluster.guest(name), databasePath, ["*_catalog"])] as const;
   const refusal = lackOfRoom({
     total: sizes.reduce((sum, bytes) => sum + bytes, 0),
-    largest: sizes.reduce((most, bytes) => Math.max(most, bytes), 0),
+    largest: sizes.reduce((largest, bytes) => Math.max(largest, bytes), 0),
     members: Object.fromEntries(await Promise.all(cluster.spec.members.map(spaceOf))),
   });
   if (refusal) throw refusal;
 }
 
 /** Returns a function that measures the progress of a rebalance. */
-const progressOn = (guest: Guest) => async (): Promise<Progress> => {
+const rebalanceProgress = (guest: Guest) => async (): Promise<Progress> => {
   const query = "SELECT sum(transferred_bytes), sum(to_transfer_bytes) FROM rebalance_table_status WHERE is_latest";
   const { rows } = await ask(guest, { rows: query }).catch(() => ({ rows: [] }));
   const [moved = 0, left = 0] = (rows[0] ?? []).map((bytes) => Number(bytes) / 2 ** 20);
@@ -109,10 +109,14 @@ const progressOn = (guest: Guest) => async (): Promise<Progress> => {
 };
 
 /** Sets the node type of the given members, then rebalances all rows across the nodes that are not ephemeral. */
-async function deal(cluster: Vertica, members: Member[], type: "PERMANENT" | "EPHEMERAL"): Promise<void> {
+async function setNodeTypeAndRebalance(
+  cluster: Vertica,
+  members: Member[],
+  type: "PERMANENT" | "EPHEMERAL",
+): Promise<void> {
   await gate(cluster);
   const { guest, nodes } = await tellerOf(cluster);
-  await refuseWithoutRoom(cluster, guest);
+  await refuseIfSpaceIsShort(cluster, guest);
   const changing = members
     .map(({ name }) => nodes[name]!)
     .filter(({ isEphemeral }) => isEphemeral !== (type === "EPHEMERAL"));
@@ -120,39 +124,44 @@ async function deal(cluster: Vertica, members: Member[], type: "PERMANENT" | "EP
     guest,
     changing.map(({ id }) => `ALTER NODE ${id} ${type}`),
   );
-  await finish(guest, "rebalance the database", [...vsql, "-c", "SELECT rebalance_cluster()"], progressOn(guest));
+  await finish(
+    guest,
+    "rebalance the database",
+    [...vsql, "-c", "SELECT rebalance_cluster()"],
+    rebalanceProgress(guest),
+  );
 }
 
 export const rebalance: ActionHandler = once(async (cluster, members) => {
-  await deal(cluster, members, "PERMANENT");
+  await setNodeTypeAndRebalance(cluster, members, "PERMANENT");
   await markAsMembers(cluster, members);
 });
 
-export const drain: ActionHandler = once((cluster, members) => deal(cluster, members, "EPHEMERAL"));
+export const drain: ActionHandler = once((cluster, members) => setNodeTypeAndRebalance(cluster, members, "EPHEMERAL"));
 
-const kSafetyBy = async (guest: Guest): Promise<number> => Number((await ask(guest, { k: aboutSafety })).k[0]![0]);
+const queryKSafety = async (guest: Guest): Promise<number> => Number((await ask(guest, { k: aboutSafety })).k[0]![0]);
 
 /**
  * Marks the design with the desired K-safety and verifies the result. If tables lack buddy projections, Vertica only
  * prints a message and raises no error.
  */
-async function markDesign({ spec }: Vertica, guest: Guest): Promise<void> {
-  const answer = await execute(guest, [`SELECT mark_design_ksafe(${spec.options.kSafety})`]);
-  if ((await kSafetyBy(guest)) !== spec.options.kSafety)
-    throw new Error(`cannot set \`kSafety\` to ${spec.options.kSafety}: ${answer.trim()}`);
+async function markDesignKSafe({ spec }: Vertica, guest: Guest): Promise<void> {
+  const output = await execute(guest, [`SELECT mark_design_ksafe(${spec.options.kSafety})`]);
+  if ((await queryKSafety(guest)) !== spec.options.kSafety)
+    throw new Error(`cannot set \`kSafety\` to ${spec.options.kSafety}: ${output.trim()}`);
 }
 
 export async function protect(cluster: Vertica): Promise<void> {
   const { kSafety } = cluster.spec.options;
   await gate(cluster);
   const { guest } = await tellerOf(cluster);
-  const present = await kSafetyBy(guest);
-  if (kSafety > present) {
-    await refuseWithoutRoom(cluster, guest, (kSafety + 1) / (present + 1));
-    const words = admintools("rebalance_data", "-d", database, "-k", String(kSafety));
-    await finish(guest, "replicate all rows for the higher K-safety", words, progressOn(guest));
+  const currentKSafety = await queryKSafety(guest);
+  if (kSafety > currentKSafety) {
+    await refuseIfSpaceIsShort(cluster, guest, (kSafety + 1) / (currentKSafety + 1));
+    const commandLine = admintools("rebalance_data", "-d", database, "-k", String(kSafety));
+    await finish(guest, "replicate all rows for the higher K-safety", commandLine, rebalanceProgress(guest));
   }
-  await markDesign(cluster, guest);
+  await markDesignKSafe(cluster, guest);
 }
 
 /** Removes a member's node from the database and its host from the cluster. The files on its volume are kept. */
@@ -160,7 +169,7 @@ export const leave: ActionHandler = async (cluster, member) => {
   const { guest } = await tellerOf(cluster);
   if ((await hostsOn(guest)).listed.includes(member.address)) {
     await gate(cluster);
-    const words = admintools(
+    const commandLine = admintools(
       "db_remove_node",
       "-d",
       database,
@@ -169,7 +178,7 @@ export const leave: ActionHandler = async (cluster, member) => {
       "--skip-directory-cleanup",
       ...patiently,
     );
-    await finish(guest, `remove ${member.name}`, words, progressOn(guest));
+    await finish(guest, `remove ${member.name}`, commandLine, rebalanceProgress(guest));
   }
   if (member.name in (await tellerOf(cluster)).nodes)
     throw new Error(

@@ -9,18 +9,18 @@ import { dataPath, type Vertica } from "./places";
  */
 type Note = "password" | "license" | "parameters";
 
-const fileOf = (note: Note): string => `${dataPath}/${note}.note`;
+const notePath = (note: Note): string => `${dataPath}/${note}.note`;
 
 /** Returns a salted hash of a secret, which detects a change without revealing the secret. */
 export const digestOf = ({ spec }: Vertica, secret: string): string =>
   scryptSync(secret, JSON.stringify([spec.owner.project, spec.owner.stack, spec.owner.cluster]), 16).toString("hex");
 
 export const noteOn = (guest: Guest, note: Note): Promise<string> =>
-  guest.probe(sh`cat ${fileOf(note)} 2>/dev/null || true`);
+  guest.probe(sh`cat ${notePath(note)} 2>/dev/null || true`);
 
 /** Writes a note to the volumes of all desired members. */
 export async function noteOnAll({ spec, guest }: Vertica, note: Note, text: string): Promise<void> {
   await Promise.all(
-    spec.members.map(async ({ name }) => (await guest(name)).write(fileOf(note), text, { mode: "600" })),
+    spec.members.map(async ({ name }) => (await guest(name)).write(notePath(note), text, { mode: "600" })),
   );
 }

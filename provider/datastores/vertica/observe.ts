@@ -25,60 +25,60 @@ import { isBusy } from "./tools";
 import { ask } from "./vsql";
 
 /** A shell command that prints `data` if the volume mounted at `$root` contains a Vertica catalog. */
-const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}/${database}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
+const detectCatalogScript = `[ -z "$(ls -A "$root/${dataDirectory}/${database}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
 
 /** Observes a member's package, volume, data and node. Changes nothing. */
 export async function observe(cluster: Vertica, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   // Check this first: the later observations are valid only if no tool was running when they began.
   const busy = await isBusy(guest);
-  const runs = await runsOn(guest);
+  const isRunning = await runsOn(guest);
   const volume = await lookAtOwnVolume(guest, cluster, member, {
-    below: lookAtData,
-    ...(runs && { server: "Vertica is running" }),
+    below: detectCatalogScript,
+    ...(isRunning && { server: "Vertica is running" }),
   });
   if ("is" in volume) return volume;
-  const { isStartedAnew, ...host } = await hostOf(cluster, guest);
+  const { runsWithDesiredOptions, ...host } = await observeHost(cluster, guest);
   const prepared: Prepared = { ...host, ...volume.marks, ...(busy && { busy }) };
-  if (!runs) return { is: "down", data: volume.answer !== "", ...prepared };
+  if (!isRunning) return { is: "down", data: volume.answer !== "", ...prepared };
   try {
-    const view = await viewOf(cluster, guest);
+    const view = await queryDatabaseView(cluster, guest);
     const authorities = cluster.spec.authorities ?? defaultAuthorities;
     return {
       is: "up",
       ...view,
-      current: view.current && isStartedAnew,
+      current: view.current && runsWithDesiredOptions,
       ...(view.secured && { authorities }),
       ...prepared,
     };
   } catch (error) {
     // A starting node accepts no connections yet. A rejected login or query, however, will not resolve by itself.
-    const refuses = error instanceof CommandFailed && /password|authenticat|^ERROR/im.test(error.stderr);
-    return refuses ? { is: "silent", why: reason(error), ...prepared } : { is: "starting", ...prepared };
+    const isRejected = error instanceof CommandFailed && /password|authenticat|^ERROR/im.test(error.stderr);
+    return isRejected ? { is: "silent", why: reason(error), ...prepared } : { is: "starting", ...prepared };
   }
 }
 
 /** Queries a node for its view of the database. Throws if the node does not accept connections. */
-async function viewOf(cluster: Vertica, guest: Guest): Promise<View> {
-  const told = await ask(guest, {
+async function queryDatabaseView(cluster: Vertica, guest: Guest): Promise<View> {
+  const results = await ask(guest, {
     nodes: aboutNodes,
     safety: aboutSafety,
     parameters: aboutParameters,
     ...aboutSecurity,
   });
-  const nodes = Object.entries(nodesIn(cluster, told.nodes));
+  const nodes = Object.entries(nodesIn(cluster, results.nodes));
   return {
     nodes: Object.fromEntries(nodes.map(([name, { state }]) => [name, state])),
     ephemeral: nodes.flatMap(([name, { isEphemeral }]) => (isEphemeral ? [name] : [])),
-    kSafety: { is: Number(told.safety[0]![0]), wanted: cluster.spec.options.kSafety },
-    tuned: await isTuned(cluster, guest, told.parameters),
-    secured: await isSecured(cluster, guest, told),
-    current: !waitsForRestart(told.parameters),
+    kSafety: { is: Number(results.safety[0]![0]), wanted: cluster.spec.options.kSafety },
+    tuned: await isTuned(cluster, guest, results.parameters),
+    secured: await isSecured(cluster, guest, results),
+    current: !waitsForRestart(results.parameters),
   };
 }
 
 /** Observes a member's installed package and configuration files. */
-async function hostOf(cluster: Vertica, guest: Guest) {
+async function observeHost(cluster: Vertica, guest: Guest) {
   const missing = await missingPackages(guest, ["vertica", "xfsprogs"]);
   const { release, guarded, unheld, enrolled, options, running } = assignments(
     await guest.probe(`echo "release=$(${installedVersion("vertica")} || true)"
@@ -90,14 +90,14 @@ echo "running=$(cat ${runningFile} 2>/dev/null)"`),
   );
   const { hosts, listed } = await hostsOn(guest);
   const namesAt = (addresses: string[]) => addresses.map((address) => nameOf(cluster, address));
-  const wanted = optionsText(cluster.spec.options).trim();
+  const desiredOptions = optionsText(cluster.spec.options).trim();
   return {
     installed: missing.length === 0 && guarded === "yes",
     ...(release && { release }),
     ...(unheld && { unheld: true as const }),
     ...(release && enrolled === release && { enrolled: true as const }),
     ...(hosts.length > 0 && { hosts: namesAt(hosts), listed: namesAt(listed) }),
-    configured: options === wanted,
-    isStartedAnew: running === wanted,
+    configured: options === desiredOptions,
+    runsWithDesiredOptions: running === desiredOptions,
   };
 }

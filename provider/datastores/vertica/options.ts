@@ -2,7 +2,7 @@ import { z } from "zod";
 import { must, restartTrigger } from "../options";
 
 /** Patterns of the configuration parameters that users may not set, each with its error message. */
-const refused: [RegExp, string][] = [
+const forbiddenParameters: [RegExp, string][] = [
   [
     /^(AWS|GCS|Azure|S3|Communal|Depot|UseDepot|EnableDepot|CatalogSync|Subcluster)/i,
     "cannot be set, because it is for Eon mode or object storage and this package supports only Enterprise mode. Remove it",
@@ -13,13 +13,14 @@ const refused: [RegExp, string][] = [
   ],
 ];
 
-const whyRefused = (name: string): string | undefined => refused.find(([pattern]) => pattern.test(name))?.[1];
+const forbiddenReason = (name: string): string | undefined =>
+  forbiddenParameters.find(([pattern]) => pattern.test(name))?.[1];
 
 const parameters = z.record(
   z
     .string()
     .regex(/^[A-Za-z]\w{0,79}$/, { error: "must be the name of a configuration parameter, such as MaxClientSessions" })
-    .refine((name) => whyRefused(name) === undefined, { error: ({ input }) => whyRefused(String(input)) }),
+    .refine((name) => forbiddenReason(name) === undefined, { error: ({ input }) => forbiddenReason(String(input)) }),
   z.union(
     [z.string().regex(/^[^\n\t]*$/), z.number().int()],
     must("an integer or a single-line string (use 1 for true)"),
@@ -27,13 +28,13 @@ const parameters = z.record(
   must("an object keyed by configuration parameter name"),
 );
 
-const release = must('the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"');
-const place = must("the path of a .deb on the image, or its http(s) URL");
+const releaseError = must('the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"');
+const locationError = must("the path of a .deb on the image, or its http(s) URL");
 
 export const options = z.strictObject({
   restartTrigger,
-  version: z.string(release).regex(/^\d+\.\d+\.\d+-\d+$/, release),
-  deb: z.string(place).regex(/^(\/|https?:\/\/)[^\s$%]\S*$/, place),
+  version: z.string(releaseError).regex(/^\d+\.\d+\.\d+-\d+$/, releaseError),
+  deb: z.string(locationError).regex(/^(\/|https?:\/\/)[^\s$%]\S*$/, locationError),
   sha256: z
     .string()
     .regex(/^[0-9a-f]{64}$/, must("the 64 hex digits that `sha256sum` prints for the .deb"))

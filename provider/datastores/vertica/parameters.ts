@@ -33,24 +33,28 @@ const settingsOf = ({ configuration, memberConfiguration }: Options): Setting[] 
  * Returns one `member:name` line for each parameter that this package sets, to be stored in the `parameters` note.
  * Parameters that are not in the note were set by users and are never cleared.
  */
-const linesOf = (options: Options): string[] =>
+const parameterNoteLines = (options: Options): string[] =>
   settingsOf(options)
     .map(([member, name]) => `${member}:${name}`)
     .sort();
 
 /** Describes each parameter whose value on a member's node differs from the desired value. */
-function differencesOn({ configuration, memberConfiguration }: Options, member: string, rows: string[][]): string[] {
-  const shown = new Map(rows.map(([name, value]) => [name, value]));
+function describeDifferences(
+  { configuration, memberConfiguration }: Options,
+  member: string,
+  rows: string[][],
+): string[] {
+  const reported = new Map(rows.map(([name, value]) => [name, value]));
   return Object.entries({ ...configuration, ...memberConfiguration[member] })
-    .filter(([name, value]) => shown.get(name.toLowerCase()) !== String(value))
-    .map(([name]) => `${member} reports ${name} as ${shown.get(name.toLowerCase())}`);
+    .filter(([name, value]) => reported.get(name.toLowerCase()) !== String(value))
+    .map(([name]) => `${member} reports ${name} as ${reported.get(name.toLowerCase())}`);
 }
 
 /** Returns whether a member has the desired licence and parameters. `rows` is the result of `parametersQuery`. */
 export async function isTuned(cluster: Vertica, guest: Guest, rows: string[][]): Promise<boolean> {
   const { options } = cluster.spec;
-  if (differencesOn(options, guest.name, rows).length > 0) return false;
-  return (await noteOn(guest, "parameters")) === linesOf(options).join("\n") && isLicensed(cluster, guest);
+  if (describeDifferences(options, guest.name, rows).length > 0) return false;
+  return (await noteOn(guest, "parameters")) === parameterNoteLines(options).join("\n") && isLicensed(cluster, guest);
 }
 
 async function isLicensed(cluster: Vertica, guest: Guest): Promise<boolean> {
@@ -75,15 +79,15 @@ export async function tune(cluster: Vertica): Promise<void> {
   const { guest, nodes } = await tellerOf(cluster);
   if (!(await isLicensed(cluster, guest))) {
     await noteOnAll(cluster, "license", "");
-    const words = admintools("upgrade_license_key", "-d", database, "-l", await writeLicense(cluster, guest));
-    await finish(guest, "install the licence", words);
+    const commandLine = admintools("upgrade_license_key", "-d", database, "-l", await writeLicense(cluster, guest));
+    await finish(guest, "install the licence", commandLine);
   }
   if (options.license !== undefined) await noteOnAll(cluster, "license", digestOf(cluster, options.license));
 
   const guests = await Promise.all(cluster.spec.members.map(({ name }) => cluster.guest(name)));
-  const noted = (await Promise.all(guests.map((each) => noteOn(each, "parameters")))).join("\n").split("\n");
-  const lines = linesOf(options);
-  const former = [...new Set(noted)].filter((line) => line !== "" && !lines.includes(line));
+  const recorded = (await Promise.all(guests.map((each) => noteOn(each, "parameters")))).join("\n").split("\n");
+  const lines = parameterNoteLines(options);
+  const removed = [...new Set(recorded)].filter((line) => line !== "" && !lines.includes(line));
   const { known } = await ask(guest, { known: aboutParameters });
   const isKnown = (name: string) => known.some(([each]) => each === name.toLowerCase());
   const alter = (member: string, change: string): string[] => {
@@ -91,9 +95,9 @@ export async function tune(cluster: Vertica): Promise<void> {
     return member in nodes ? [`ALTER NODE ${nodes[member]!.id} ${change}`] : [];
   };
   // Record the parameters before setting them, so that an interrupted run leaves none untracked.
-  await noteOnAll(cluster, "parameters", [...former, ...lines].join("\n"));
+  await noteOnAll(cluster, "parameters", [...removed, ...lines].join("\n"));
   await execute(guest, [
-    ...former
+    ...removed
       .map((line) => line.split(":"))
       .flatMap(([member = "", name = ""]) => (isKnown(name) ? alter(member, `CLEAR ${name}`) : [])),
     ...settingsOf(options).flatMap(([member, name, value]) =>
@@ -101,17 +105,17 @@ export async function tune(cluster: Vertica): Promise<void> {
     ),
   ]);
   await noteOnAll(cluster, "parameters", lines.join("\n"));
-  await refuseOtherValues(
+  await verifyReportedValues(
     options,
     guests.filter(({ name }) => nodes[name]?.state === "UP"),
   );
 }
 
 /** Throws if a node reports a different value than the one that was set. Every later run would set it again. */
-async function refuseOtherValues(options: Options, guests: Guest[]): Promise<void> {
-  const of = async (guest: Guest) =>
-    differencesOn(options, guest.name, (await ask(guest, { rows: aboutParameters })).rows);
-  const differences = (await Promise.all(guests.map(of))).flat();
+async function verifyReportedValues(options: Options, guests: Guest[]): Promise<void> {
+  const differencesFor = async (guest: Guest) =>
+    describeDifferences(options, guest.name, (await ask(guest, { rows: aboutParameters })).rows);
+  const differences = (await Promise.all(guests.map(differencesFor))).flat();
   if (differences.length === 0) return;
   throw new Error(
     `cannot apply the configuration: ${differences.join("; ")}. ` +

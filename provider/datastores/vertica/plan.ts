@@ -59,7 +59,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   const { counted } = membership;
   // While a tool is running or a node is starting, the observed state is too unstable to plan from.
   const unsettled = namesWhere(answering(counted), ({ is, busy }) => busy === true || is === "starting");
-  if (unsettled.length > 0) return [...together("wait", unsettled), ...lookAgain(membership)];
+  if (unsettled.length > 0) return [...together("wait", unsettled), ...placeholderSteps(membership)];
   if (desired.state === "stopped") {
     const isIn = ({ is }: Status) => is === "up";
     return planShutdown({
@@ -72,24 +72,24 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   }
   const refusal = checkSafety(membership);
   if (refusal) throw refusal;
-  if (!isBegun(counted)) return create(membership);
+  if (!isBegun(counted)) return planCreation(membership);
   const [up] = runningMembers(counted);
-  return up ? change(membership, up) : startAll(membership);
+  return up ? planChanges(membership, up) : planDatabaseStart(membership);
 }
 
 /** Returns placeholder steps, without members, for the work that can be planned only after the next observation. */
-function lookAgain(membership: Case): Step<Action>[] {
+function placeholderSteps(membership: Case): Step<Action>[] {
   const { wanted: desired, staying, leaving, counted } = membership;
   const { pending = noServerChanges } = desired;
-  const runs = (name: string) => runningMembers(staying).some(([other]) => other === name);
+  const isRunning = (name: string) => runningMembers(staying).some(([other]) => other === name);
   return announced({
     verify: true,
     bootstrap: !isBegun(counted),
     hold: desired.state === "stopped" || (!isHeld(counted) && outdatedOf(membership).length > 0),
     clean: answering(staying).some(([, { left }]) => left),
     restart: runningMembers(staying).some(([, { current, settings }]) => !current || settings !== undefined),
-    resize: Object.keys(pending.resize).some(runs),
-    rebuild: Object.keys(pending.rebuild).some(runs),
+    resize: Object.keys(pending.resize).some(isRunning),
+    rebuild: Object.keys(pending.rebuild).some(isRunning),
     leave: leaving.length > 0,
   });
 }
@@ -99,48 +99,54 @@ function lookAgain(membership: Case): Step<Action>[] {
  * `upgraded` lists the members that get a different release, and `toClean` those whose old data is moved aside. Leaving
  * members are included, because the installer needs all hosts.
  */
-function prepare(membership: Case, upgraded: string[], out: string[]): Step<Action>[] {
+function planHostPreparation(membership: Case, upgraded: string[], toClean: string[]): Step<Action>[] {
   const { wanted: desired, counted, idle: down } = membership;
   const { pending = noServerChanges } = desired;
   const hosts = hostsOf(membership.counted);
-  const guests = answering(counted).filter(
+  const reachable = answering(counted).filter(
     ([name, status]) => desired.members.includes(name) || hosts.includes(name) || holdsData(status),
   );
-  const bare = namesWhere(guests, ({ installed, unheld }, name) => !installed || !!unheld || upgraded.includes(name));
-  const isEnrolled = ({ enrolled, hosts: known = [] }: (typeof guests)[number][1], name: string) =>
-    enrolled && known.includes(name) && ![...upgraded, ...out].includes(name);
+  const toInstall = namesWhere(
+    reachable,
+    ({ installed, unheld }, name) => !installed || !!unheld || upgraded.includes(name),
+  );
+  const isEnrolled = ({ enrolled, hosts: known = [] }: (typeof reachable)[number][1], name: string) =>
+    enrolled && known.includes(name) && ![...upgraded, ...toClean].includes(name);
   return [
     ...offlineServerSteps("rebuild", down.toRebuild, pending.rebuild),
     ...offlineServerSteps("resize", down.toResize, pending.resize),
-    ...together("install", bare).map((step) => ({ ...step, ...(upgraded.length > 0 && { note: desired.version }) })),
+    ...together("install", toInstall).map((step) => ({
+      ...step,
+      ...(upgraded.length > 0 && { note: desired.version }),
+    })),
     ...together(
       "mount",
-      namesWhere(guests, ({ mounted }) => !mounted),
+      namesWhere(reachable, ({ mounted }) => !mounted),
     ).map((step) => ({ ...step, ...noteFor("volume", counted) })),
     ...together(
       "configure",
-      namesWhere(guests, ({ configured }) => !configured),
+      namesWhere(reachable, ({ configured }) => !configured),
     ),
-    ...together("clean", out),
+    ...together("clean", toClean),
     ...together(
       "enrol",
-      namesWhere(guests, (status, name) => !isEnrolled(status, name)),
+      namesWhere(reachable, (status, name) => !isEnrolled(status, name)),
     ),
   ];
 }
 
 /** Returns the desired members whose volumes are marked as having left the cluster. */
-const returned = ({ staying }: Case): string[] => namesWhere(answering(staying), ({ left }) => left);
+const returningMembers = ({ staying }: Case): string[] => namesWhere(answering(staying), ({ left }) => left);
 
 /**
  * Plans the creation of the database. A partial database from an interrupted run is moved aside, which is safe because
  * no client could have logged in to it.
  */
-function create(membership: Case): Step<Action>[] {
+function planCreation(membership: Case): Step<Action>[] {
   const { members } = membership.wanted;
   const hosts = hostsOf(membership.counted);
   return [
-    ...prepare(membership, outdatedOf(membership), returned(membership)),
+    ...planHostPreparation(membership, outdatedOf(membership), returningMembers(membership)),
     { do: "bootstrap", on: members },
     { do: "secure", on: members.slice(0, 1) },
     ...oneByOne(
@@ -152,7 +158,7 @@ function create(membership: Case): Step<Action>[] {
 }
 
 /** Plans the start of a database that is down, on all nodes that have data. Other changes are planned once it runs. */
-function startAll(membership: Case): Step<Action>[] {
+function planDatabaseStart(membership: Case): Step<Action>[] {
   const { wanted: desired, counted } = membership;
   const nodes = nodesOf(counted);
   const on = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
@@ -162,26 +168,30 @@ function startAll(membership: Case): Step<Action>[] {
       ? { do: "recover", on, note: "only if a normal start fails; discards commits after the last good epoch" }
       : { do: "start", on, argument: "all" };
   // An upgrade needs a clean shutdown first. Skip host preparation here, because it would install the new release.
-  if (outdated.length > 0 && !isHeld(counted)) return [start, ...lookAgain(membership)];
-  return [...prepare(membership, outdated, returned(membership)), start, ...lookAgain(membership)];
+  if (outdated.length > 0 && !isHeld(counted)) return [start, ...placeholderSteps(membership)];
+  return [
+    ...planHostPreparation(membership, outdated, returningMembers(membership)),
+    start,
+    ...placeholderSteps(membership),
+  ];
 }
 
 /**
  * Plans the changes to a running database. Nodes that are down are started first, because Vertica adds and removes
  * nodes only while all nodes are up.
  */
-function change(membership: Case, [teller, view]: [string, RunningStatus]): Step<Action>[] {
+function planChanges(membership: Case, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, staying, counted } = membership;
   const nodes = Object.keys(view.nodes);
   const joining = desired.members.filter((name) => !nodes.includes(name));
-  const halfOut = joining.filter((name) => view.listed?.includes(name));
-  if (halfOut.length > 0)
+  const partlyRemoved = joining.filter((name) => view.listed?.includes(name));
+  if (partlyRemoved.length > 0)
     return [
-      ...oneByOne("leave", halfOut).map((step) => ({ ...step, note: "rejoins afterwards" })),
+      ...oneByOne("leave", partlyRemoved).map((step) => ({ ...step, note: "rejoins afterwards" })),
       ...announced({ clean: true, verify: true }),
     ];
 
-  const out = namesWhere(
+  const toClean = namesWhere(
     answering(staying),
     (status, name) => joining.includes(name) && (status.hasHadData || holdsData(status)),
   );
@@ -196,72 +206,72 @@ function change(membership: Case, [teller, view]: [string, RunningStatus]): Step
     ...noteFor("passwords", counted),
   }));
   const steps = [
-    ...bringUp(membership, nodes, out),
+    ...planPreparationAndStart(membership, nodes, toClean),
     ...oneByOne("join", lost).map((step) => ({ ...step, note: "recovers all rows from its buddies" })),
-    ...grow(membership, [teller, view], { joining, lost }),
-    ...secure.filter(() => isAnyNew || (!isAnyLeaving && isUnsecured(membership))),
+    ...planGrowth(membership, [runningMember, view], { joining, lost }),
+    ...secure.filter(() => isAnyNew || (!isAnyLeaving && needsSecureStep(membership))),
     ...changeInTurn(membership, [...nodes, ...joining], kSafety),
-    ...shrink(membership, [teller, view]),
+    ...planShrink(membership, [runningMember, view]),
     ...secure.filter(() => !isAnyNew && isAnyLeaving),
   ];
-  const isUntidy = answering(staying).some(([, { held }]) => held);
-  return steps.length > 0 || isUntidy ? [...steps, { do: "verify", on: desired.members }] : [];
+  const hasStaleMarker = answering(staying).some(([, { held }]) => held);
+  return steps.length > 0 || hasStaleMarker ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
-const isUnsecured = ({ wanted: desired, staying }: Case): boolean =>
+const needsSecureStep = ({ wanted: desired, staying }: Case): boolean =>
   runningMembers(staying).some(
     ([, { secured, authorities = defaultAuthorities }]) =>
       !secured || authorities.join() !== (desired.authorities ?? defaultAuthorities).join(),
   );
 
 /** Plans host preparation and the start of nodes that are down. A new release is installed on all nodes at once. */
-function bringUp(membership: Case, nodes: string[], out: string[]): Step<Action>[] {
+function planPreparationAndStart(membership: Case, nodes: string[], toClean: string[]): Step<Action>[] {
   const { wanted: desired, counted } = membership;
   const down = namesWhere(counted, (status, name) => nodes.includes(name) && status.is === "down" && holdsData(status));
   const outdated = outdatedOf(membership);
   if (!outdated.some((name) => nodes.includes(name)))
-    return [...prepare(membership, outdated, out), ...together("start", down)];
+    return [...planHostPreparation(membership, outdated, toClean), ...together("start", down)];
   return [
     ...together("start", down),
     ...together("fetch", outdated),
     ...outage(nodes, `all nodes have ${desired.version}`),
-    ...prepare(membership, outdated, out),
+    ...planHostPreparation(membership, outdated, toClean),
     { do: "start", on: nodes, argument: "all" },
   ];
 }
 
 /** Plans the addition of new nodes and a rebalance. The licence is applied first, because it limits the node count. */
-function grow(
+function planGrowth(
   { staying, counted }: Case,
-  [teller, view]: [string, RunningStatus],
+  [runningMember, view]: [string, RunningStatus],
   { joining, lost }: Record<"joining" | "lost", string[]>,
 ): Step<Action>[] {
-  const on = [teller];
+  const on = [runningMember];
   const isAnyNew = joining.length + lost.length > 0;
-  const unfilled = namesWhere(
+  const toRebalance = namesWhere(
     answering(staying),
     ({ hasHadData }, name) => !hasHadData || joining.includes(name) || view.ephemeral.includes(name),
   );
-  const isUntuned = runningMembers(staying).some(([, { tuned }]) => !tuned);
+  const needsTuneStep = runningMembers(staying).some(([, { tuned }]) => !tuned);
   const tune: Step<Action> = { do: "tune", on, ...noteFor("settings", counted) };
   return [
-    isUntuned && tune,
+    needsTuneStep && tune,
     ...oneByOne("join", joining),
     isAnyNew && { do: "tune" as const, on },
-    ...together("rebalance", unfilled),
+    ...together("rebalance", toRebalance),
   ].filter((step) => step !== false);
 }
 
 /** Plans the draining and removal of leaving members. K-safety is lowered before that, or raised after it. */
-function shrink(membership: Case, [teller, view]: [string, RunningStatus]): Step<Action>[] {
+function planShrink(membership: Case, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, leaving } = membership;
   const hosts = hostsOf(membership.counted);
   const leavers = namesOf(leaving).filter((name) => name in view.nodes || hosts.includes(name));
   const { is = 0, wanted: to = is } = view.kSafety ?? {};
-  const protect = (isDue: boolean, on: string): Step<Action>[] =>
-    isDue ? [{ do: "protect", on: [on], note: `K-safety from ${is} to ${to}` }] : [];
+  const protect = (isNeeded: boolean, on: string): Step<Action>[] =>
+    isNeeded ? [{ do: "protect", on: [on], note: `K-safety from ${is} to ${to}` }] : [];
   return [
-    ...protect(to < is, teller),
+    ...protect(to < is, runningMember),
     ...together(
       "drain",
       leavers.filter((name) => name in view.nodes),

@@ -26,16 +26,16 @@ import type { Action } from "./plan";
 /** A function that performs one plan step on one member. */
 export type ActionHandler = (cluster: Vertica, member: Member, step: Planned<Action>) => Promise<void>;
 
-const aptSeconds = 1800;
+const aptTimeoutSeconds = 1800;
 
 /** Returns the reason why the .deb on a guest is not the desired package, or undefined if it is. */
-async function wrongPackage(guest: Guest, { version, sha256 }: Options): Promise<string | undefined> {
-  const answer = await guest.run(
+async function findPackageMismatch(guest: Guest, { version, sha256 }: Options): Promise<string | undefined> {
+  const output = await guest.run(
     sh`[ -s ${debFile} ] || exit 0; sha256sum <${debFile} | cut -d ' ' -f 1; dpkg-deb --show ${debFile} 2>/dev/null || true`,
   );
-  const [sum, name, release] = answer.split(/\s+/);
-  if (!sum) return "the file does not exist or could not be downloaded";
-  if (sha256 !== undefined && sum !== sha256) return `its SHA-256 is ${sum}`;
+  const [checksum, name, release] = output.split(/\s+/);
+  if (!checksum) return "the file does not exist or could not be downloaded";
+  if (sha256 !== undefined && checksum !== sha256) return `its SHA-256 is ${checksum}`;
   if (!name) return "the file is not a Debian package";
   return name === "vertica" && release === version ? undefined : `the file contains ${name} ${release}`;
 }
@@ -44,16 +44,20 @@ async function wrongPackage(guest: Guest, { version, sha256 }: Options): Promise
 export const fetch: ActionHandler = async (cluster, { name }) => {
   const { options } = cluster.spec;
   const guest = await cluster.guest(name);
-  await ended(guest, aptSeconds);
-  if ((await wrongPackage(guest, options)) === undefined) return;
+  await ended(guest, aptTimeoutSeconds);
+  if ((await findPackageMismatch(guest, options)) === undefined) return;
   await guest.run(sh`mkdir -p ${dirname(debFile)}; rm -f ${debFile} ${debFile}.part`);
-  const copy = options.deb.startsWith("/") ? ["cp"] : ["/usr/lib/apt/apt-helper", "download-file"];
-  await runApt(guest, sh`\n${copy} ${options.deb} ${debFile}.part && mv ${debFile}.part ${debFile}`, aptSeconds);
-  const wrong = await wrongPackage(guest, options);
-  if (wrong === undefined) return;
+  const copyCommand = options.deb.startsWith("/") ? ["cp"] : ["/usr/lib/apt/apt-helper", "download-file"];
+  await runApt(
+    guest,
+    sh`\n${copyCommand} ${options.deb} ${debFile}.part && mv ${debFile}.part ${debFile}`,
+    aptTimeoutSeconds,
+  );
+  const mismatch = await findPackageMismatch(guest, options);
+  if (mismatch === undefined) return;
   throw new Refused(
     "cannot install a package that does not match `version` and `packages`",
-    `\`packages.deb\` on ${name}: ${wrong}`,
+    `\`packages.deb\` on ${name}: ${mismatch}`,
     "correct `packages.deb`, `packages.sha256` or `version`. For the download log, run `sudo journalctl -u datastores-install` on that member",
   );
 };
@@ -66,21 +70,21 @@ export const install: ActionHandler = async (cluster, member, step) => {
   await guest.run(
     sh`id ${dba} >/dev/null 2>&1 || useradd --create-home --user-group --shell /bin/bash --password '*' ${dba}`,
   );
-  const first = `/bin/sh -c "${noteOptions}"`;
+  const preStartCommand = `/bin/sh -c "${noteOptions}"`;
   await guardUnit(guest, unit, {
     server: "vertica",
     user: dba,
     configured: optionsFile,
     data: `${dataDirectory}/${database}`,
-    first,
+    first: preStartCommand,
   });
   await installPackages(guest, ["xfsprogs"]);
   await fetch(cluster, member, step);
-  const isThere = async () => (await versionOn(guest, "vertica")).trim() === version;
-  if (!(await isThere())) {
+  const isInstalled = async () => (await versionOn(guest, "vertica")).trim() === version;
+  if (!(await isInstalled())) {
     const script = sh`\ndpkg --configure -a; fetch 120 ${apt} update && ${apt} install --allow-change-held-packages --allow-downgrades ${debFile}`;
-    await runApt(guest, script, aptSeconds);
-    if (!(await isThere())) throw await failure(guest, "install", ["vertica"]);
+    await runApt(guest, script, aptTimeoutSeconds);
+    if (!(await isInstalled())) throw await failure(guest, "install", ["vertica"]);
   }
   await holdPackages(guest, ["vertica"]);
 };

@@ -27,10 +27,10 @@ export async function report(cluster: Vertica, { name }: Member): Promise<Report
   }
   try {
     const nodes = await nodesBy(cluster, guest);
-    const away = Object.entries(nodes).flatMap(([other, { state }]) =>
+    const nodesNotUp = Object.entries(nodes).flatMap(([other, { state }]) =>
       state === "UP" ? [] : [`${other} as ${state}`],
     );
-    const wrong = away.length > 0 ? { what: `${name} sees ${away.join(", ")}`, shownBy } : undefined;
+    const wrong = nodesNotUp.length > 0 ? { what: `${name} sees ${nodesNotUp.join(", ")}`, shownBy } : undefined;
     return { role: nodes[name]?.isEphemeral ? "ephemeral" : "node", state: "UP", version, wrong };
   } catch (error) {
     const wrong = { what: `Vertica on ${name} does not accept connections: ${reason(error)}`, shownBy };
@@ -38,11 +38,11 @@ export async function report(cluster: Vertica, { name }: Member): Promise<Report
   }
 }
 
-const client = sh`cd /; ${vsql}`;
+const clientCommand = sh`cd /; ${vsql}`;
 
 /** Runs SQL statements as the superuser and returns their output. Changes persist only if they include a COMMIT. */
-export const command = (_: Vertica, guest: Guest, words: string[]): Promise<string> =>
-  guest.run(client, `${words.join(" ").replace(/;?\s*$/, "")};\n`);
+export const command = (_: Vertica, guest: Guest, args: string[]): Promise<string> =>
+  guest.run(clientCommand, `${args.join(" ").replace(/;?\s*$/, "")};\n`);
 
 /** Returns the client command that runs SQL from standard input and stops at the first error. */
-export const reads = (): Promise<Reading> => Promise.resolve({ command: client });
+export const reads = (): Promise<Reading> => Promise.resolve({ command: clientCommand });

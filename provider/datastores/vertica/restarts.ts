@@ -4,7 +4,7 @@ import { noServerChanges, type PendingServerChanges } from "../../planning/spec"
 import type { Case } from "./rules";
 import { runningMembers } from "./status";
 
-type Act = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "enrol" | "start" | "hold";
+type RestartAction = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "enrol" | "start" | "hold";
 
 /** Returns the step that stops all nodes together. `until` describes the end of the outage, for the step's note. */
 export const outage = (nodes: string[], until: string): Step<"hold">[] => [
@@ -12,45 +12,51 @@ export const outage = (nodes: string[], until: string): Step<"hold">[] => [
 ];
 
 /** Returns the steps that set up members again after their servers were rebuilt from a new image. */
-const setUpAgain = (names: string[]): Step<Act>[] =>
-  (["install", "mount", "configure", "enrol"] as const).flatMap((act) => together(act, names));
+const stepsAfterRebuild = (names: string[]): Step<RestartAction>[] =>
+  (["install", "mount", "configure", "enrol"] as const).flatMap((action) => together(action, names));
 
 /**
  * Plans the pending restarts, resizes and rebuilds of running members. They happen one node at a time, or in a full
  * outage if K-safety is 0. `nodes` lists all nodes that the database has at that point in the plan.
  */
-export function changeInTurn({ wanted: desired, staying }: Case, nodes: string[], kSafety: number): Step<Act>[] {
+export function changeInTurn(
+  { wanted: desired, staying }: Case,
+  nodes: string[],
+  kSafety: number,
+): Step<RestartAction>[] {
   const { pending = noServerChanges } = desired;
   const running = runningMembers(staying);
-  const sure = namesWhere(
+  const mustRestart = namesWhere(
     running,
     ({ current }, name) => !current || name in pending.resize || name in pending.rebuild,
   );
-  const waiting = namesWhere(running, ({ settings }, name) => sure.includes(name) || settings !== undefined);
-  if (waiting.length === 0) return [];
-  const perhaps = "only if a parameter needs a restart";
+  const mayRestart = namesWhere(running, ({ settings }, name) => mustRestart.includes(name) || settings !== undefined);
+  if (mayRestart.length === 0) return [];
+  const condition = "only if a parameter needs a restart";
   if (kSafety > 0)
-    return waiting.flatMap((name) =>
-      sure.includes(name) ? roundOf(name, pending) : [{ do: "restart", on: [name], note: perhaps }],
+    return mayRestart.flatMap((name) =>
+      mustRestart.includes(name) ? planNodeRestart(name, pending) : [{ do: "restart", on: [name], note: condition }],
     );
-  const [resized, rebuilt] = [pending.resize, pending.rebuild].map((given) => waiting.filter((name) => name in given));
+  const [resized, rebuilt] = [pending.resize, pending.rebuild].map((changes) =>
+    mayRestart.filter((name) => name in changes),
+  );
   return [
-    ...outage(nodes, sure.length > 0 ? "all nodes have restarted" : `all nodes have restarted, ${perhaps}`),
+    ...outage(nodes, mustRestart.length > 0 ? "all nodes have restarted" : `all nodes have restarted, ${condition}`),
     ...offlineServerSteps("rebuild", rebuilt!, pending.rebuild),
     ...offlineServerSteps("resize", resized!, pending.resize),
-    ...setUpAgain(rebuilt!),
+    ...stepsAfterRebuild(rebuilt!),
     { do: "start", on: nodes, argument: "all" },
   ];
 }
 
 /** Returns the steps that restart, resize or rebuild one node and bring it back. */
-function roundOf(name: string, { resize, rebuild }: PendingServerChanges): Step<Act>[] {
+function planNodeRestart(name: string, { resize, rebuild }: PendingServerChanges): Step<RestartAction>[] {
   const on = [name];
   if (!(name in rebuild)) return [name in resize ? { do: "resize", on, note: resize[name] } : { do: "restart", on }];
   return [
     { do: "rebuild", on, note: rebuild[name] },
     ...offlineServerSteps("resize", name in resize ? on : [], resize),
-    ...setUpAgain(on),
+    ...stepsAfterRebuild(on),
     { do: "start", on },
   ];
 }

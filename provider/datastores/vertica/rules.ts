@@ -26,10 +26,11 @@ import {
 export type Case = Membership<Status> & { wanted: Desired };
 
 /** Returns the statuses whose admintools.conf can be trusted. A member that has left has a stale copy. */
-const confsOf = (statuses: Statuses): Prepared[] =>
+const statusesWithCurrentConf = (statuses: Statuses): Prepared[] =>
   answering(statuses).flatMap(([, status]) => (status.left ? [] : [status]));
 
-export const hostsOf = (statuses: Statuses): string[] => confsOf(statuses).flatMap(({ hosts = [] }) => hosts);
+export const hostsOf = (statuses: Statuses): string[] =>
+  statusesWithCurrentConf(statuses).flatMap(({ hosts = [] }) => hosts);
 
 /**
  * Returns the members that have a database node. The source is a running node if there is one, otherwise
@@ -38,7 +39,7 @@ export const hostsOf = (statuses: Statuses): string[] => confsOf(statuses).flatM
 export function nodesOf(statuses: Statuses): string[] {
   const [up] = runningMembers(statuses);
   if (up) return Object.keys(up[1].nodes);
-  const listed = confsOf(statuses).flatMap((conf) => conf.listed ?? []);
+  const listed = statusesWithCurrentConf(statuses).flatMap((conf) => conf.listed ?? []);
   return listed.length > 0 ? [...new Set(listed)] : namesWhere(statuses, holdsData);
 }
 
@@ -53,7 +54,7 @@ export const outdatedOf = ({ wanted: { version }, counted }: Case): string[] =>
 export const isHeld = (statuses: Statuses): boolean =>
   runningMembers(statuses).length === 0 && answering(statuses).some(([, { held }]) => held);
 
-const nobodyIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
+const noHostIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
   const hosts = hostsOf(counted);
   const names = forgotten.filter((name) => hosts.includes(name)).join(", ");
   return (
@@ -67,19 +68,19 @@ const nobodyIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
   );
 };
 
-const noStrangers: Rule<Case> = ({ counted }) => {
-  const strangers = nodesOf(counted).filter((name) => !namesOf(counted).includes(name));
+const noUnmanagedNodes: Rule<Case> = ({ counted }) => {
+  const unmanaged = nodesOf(counted).filter((name) => !namesOf(counted).includes(name));
   return (
-    strangers.length > 0 &&
+    unmanaged.length > 0 &&
     new Refused(
       "cannot manage a database that has nodes outside this cluster",
-      `the database has a node on ${strangers.join(", ")}`,
+      `the database has a node on ${unmanaged.join(", ")}`,
       "remove each such node with `admintools -t db_remove_node`, then run `pulumi up` again",
     )
   );
 };
 
-const mostHaveData: Rule<Case> = ({ counted }) => {
+const majorityHasData: Rule<Case> = ({ counted }) => {
   const nodes = nodesOf(counted);
   const holders = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
   return (
@@ -94,11 +95,14 @@ const mostHaveData: Rule<Case> = ({ counted }) => {
   );
 };
 
-const replacedHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted }) => {
+const replacedNodeHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted }) => {
   if (replace.length === 0) return undefined;
   const nodes = nodesOf(counted);
-  const away = namesWhere(counted, ({ is }, name) => is !== "up" && nodes.includes(name) && !replace.includes(name));
-  if (away.length > 0) return othersServe(away, describeMembers(counted));
+  const nodesNotUp = namesWhere(
+    counted,
+    ({ is }, name) => is !== "up" && nodes.includes(name) && !replace.includes(name),
+  );
+  if (nodesNotUp.length > 0) return othersServe(nodesNotUp, describeMembers(counted));
   return (
     (nodes.length < 3 || runningMembers(counted).some(([, { kSafety }]) => kSafety?.is === 0)) &&
     new Refused(
@@ -109,12 +113,12 @@ const replacedHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted }) => 
   );
 };
 
-const versionFollows: Rule<Case> = ({ wanted: { version }, counted }) => {
-  const opened = answering(counted).flatMap(([, status]) =>
+const upgradePathIsSupported: Rule<Case> = ({ wanted: { version }, counted }) => {
+  const dataVersions = answering(counted).flatMap(([, status]) =>
     holdsData(status) ? (status.writtenBy ?? (status.release && seriesOf(status.release)) ?? []) : [],
   );
   const to = version && seriesOf(version);
-  const from = to && opened.find((series) => series !== to && nextAfter(series) !== to);
+  const from = to && dataVersions.find((series) => series !== to && nextAfter(series) !== to);
   if (!to || !from) return undefined;
   return new Refused(
     "cannot skip a major version or return to an older one",
@@ -129,7 +133,7 @@ const versionFollows: Rule<Case> = ({ wanted: { version }, counted }) => {
  * Refuses an upgrade while a node needs repair. The repair would need the previous release, because all nodes must run
  * the same one, but only the desired release's package is available.
  */
-const upgradedWhole: Rule<Case> = (membership) => {
+const allNodesReadyForUpgrade: Rule<Case> = (membership) => {
   const { counted } = membership;
   if (outdatedOf(membership).length === 0 || isHeld(counted) || !isBegun(counted)) return undefined;
   const nodes = nodesOf(counted);
@@ -151,12 +155,12 @@ const rules: Rule<Case>[] = [
   (membership) => allAreSeen(membership, describeMembers),
   ({ counted }) => noVolumeIsForeign(counted, describeMembers),
   (membership) => noDataVanished(membership, describeMembers, namesOf(runningMembers(membership.counted))),
-  nobodyIsForgotten,
-  noStrangers,
-  mostHaveData,
-  replacedHasBuddy,
-  versionFollows,
-  upgradedWhole,
+  noHostIsForgotten,
+  noUnmanagedNodes,
+  majorityHasData,
+  replacedNodeHasBuddy,
+  upgradePathIsSupported,
+  allNodesReadyForUpgrade,
 ];
 
 /** Checks the safety rules in order and returns the first refusal, if any. */
@@ -172,7 +176,7 @@ export interface Room {
   members: Record<string, { held: number; free: number }>;
 }
 
-const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(2)} GiB`;
+const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(2)} GiB`;
 
 /**
  * Returns a refusal if a member has too little free space for a rebalance. Each member needs space for the rows that it
@@ -180,12 +184,16 @@ const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(2)} GiB`;
  */
 export function lackOfRoom({ total, largest, members }: Room): Refused | undefined {
   const count = Object.keys(members).length;
-  const needOf = (held: number) => Math.max(0, total / count - held) + (2 * largest) / count;
-  const short = Object.entries(members).filter(([, { held, free }]) => free < needOf(held));
-  if (short.length === 0) return undefined;
+  const requiredSpace = (held: number) => Math.max(0, total / count - held) + (2 * largest) / count;
+  const lackingSpace = Object.entries(members).filter(([, { held, free }]) => free < requiredSpace(held));
+  if (lackingSpace.length === 0) return undefined;
   return new Refused(
     "cannot rebalance unless every member has enough free space",
-    short.map(([name, { held, free }]) => `${name} needs ${gib(needOf(held))} but has ${gib(free)} free`).join("; "),
+    lackingSpace
+      .map(
+        ([name, { held, free }]) => `${name} needs ${formatGib(requiredSpace(held))} but has ${formatGib(free)} free`,
+      )
+      .join("; "),
     "increase `volume.size`, or keep more members",
   );
 }

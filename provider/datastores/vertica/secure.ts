@@ -13,13 +13,13 @@ export const aboutSecurity = {
   keys: "SELECT name FROM cryptographic_keys WHERE name LIKE 'datastores%'",
   records: "SELECT auth_name FROM client_auth",
 };
-type Told = Record<keyof typeof aboutSecurity, string[][]>;
+type SecurityRows = Record<keyof typeof aboutSecurity, string[][]>;
 
 /**
  * The client authentication records, by name. Local logins are trusted, because Vertica's tools accept a password only
  * as a command-line argument.
  */
-const records = {
+const authenticationRecords = {
   datastores_local: { method: "'trust' LOCAL", to: dba },
   datastores_tls: { method: "'hash' HOST TLS '0.0.0.0/0'", to: "public" },
   datastores_tls6: { method: "'hash' HOST TLS '::/0'", to: "public" },
@@ -28,31 +28,36 @@ const records = {
 };
 
 /** The TLS mode for client connections (`server`) and for connections between nodes (`data_channel`). */
-const modes = { server: "ENABLE", data_channel: "VERIFY_CA" };
-const year = 365 * 24 * 60 * 60 * 1000;
+const tlsModes = { server: "ENABLE", data_channel: "VERIFY_CA" };
+const yearMilliseconds = 365 * 24 * 60 * 60 * 1000;
 
 /** Returns the name prefix of the desired certificate. It changes when the CAs or the members' addresses change. */
-const prefixOf = ({ authority, spec }: Vertica): string =>
+const certificatePrefix = ({ authority, spec }: Vertica): string =>
   `datastores_${sumOf(bundle(authority) + spec.members.map(({ address }) => address).join()).slice(0, 12)}_`;
 
 /** Returns whether both TLS configurations use the desired certificate, and it is valid for at least another year. */
-function isCertified(cluster: Vertica, { tls, certificates }: Told): boolean {
-  const lasts = (name: string) =>
-    certificates.some(([other, end = ""]) => other === name && Date.parse(end.slice(0, 10)) > Date.now() + year);
-  return Object.entries(modes).every(([use, wanted]) =>
+function hasDesiredCertificate(cluster: Vertica, { tls, certificates }: SecurityRows): boolean {
+  const isValidForAYear = (name: string) =>
+    certificates.some(
+      ([other, expiry = ""]) => other === name && Date.parse(expiry.slice(0, 10)) > Date.now() + yearMilliseconds,
+    );
+  return Object.entries(tlsModes).every(([tlsName, desiredMode]) =>
     tls.some(
       ([name, certificate = "", , mode]) =>
-        name === use && mode === wanted && certificate.startsWith(prefixOf(cluster)) && lasts(certificate),
+        name === tlsName &&
+        mode === desiredMode &&
+        certificate.startsWith(certificatePrefix(cluster)) &&
+        isValidForAYear(certificate),
     ),
   );
 }
 
 /** Returns whether the password, the authentication records and the certificate are up to date. */
-export async function isSecured(cluster: Vertica, guest: Guest, told: Told): Promise<boolean> {
-  const hasRecords = Object.keys(records).every((name) => told.records.flat().includes(name));
+export async function isSecured(cluster: Vertica, guest: Guest, rows: SecurityRows): Promise<boolean> {
+  const hasRecords = Object.keys(authenticationRecords).every((name) => rows.records.flat().includes(name));
   return (
     hasRecords &&
-    isCertified(cluster, told) &&
+    hasDesiredCertificate(cluster, rows) &&
     (await noteOn(guest, "password")) === digestOf(cluster, cluster.passwords[0])
   );
 }
@@ -60,20 +65,20 @@ export async function isSecured(cluster: Vertica, guest: Guest, told: Told): Pro
 /** Sets the database's certificate, then its authentication records, and finally its password. */
 export async function secure(cluster: Vertica): Promise<void> {
   const { guest } = await tellerOf(cluster);
-  const told = await ask(guest, aboutSecurity);
-  if (!isCertified(cluster, told)) await execute(guest, await certifying(cluster, told));
+  const rows = await ask(guest, aboutSecurity);
+  if (!hasDesiredCertificate(cluster, rows)) await execute(guest, await certificateStatements(cluster, rows));
   const [password] = cluster.passwords;
   const digest = digestOf(cluster, password);
-  const isSet = (await noteOn(guest, "password")) === digest;
+  const isPasswordSet = (await noteOn(guest, "password")) === digest;
   // Clear the note first, so that an interrupted run does not leave the digest of a password that was replaced.
-  if (!isSet) await noteOnAll(cluster, "password", "");
-  const missing = Object.entries(records).filter(([name]) => !told.records.flat().includes(name));
+  if (!isPasswordSet) await noteOnAll(cluster, "password", "");
+  const missing = Object.entries(authenticationRecords).filter(([name]) => !rows.records.flat().includes(name));
   await execute(guest, [
     ...missing.map(([name, { method }]) => `CREATE AUTHENTICATION ${name} METHOD ${method}`),
-    ...Object.entries(records).map(([name, { to }]) => `GRANT AUTHENTICATION ${name} TO ${to}`),
+    ...Object.entries(authenticationRecords).map(([name, { to }]) => `GRANT AUTHENTICATION ${name} TO ${to}`),
     "ALTER AUTHENTICATION datastores_local PRIORITY 1000",
   ]);
-  if (!isSet) await execute(guest, [`ALTER USER ${dba} IDENTIFIED BY ${quoted(password)}`]);
+  if (!isPasswordSet) await execute(guest, [`ALTER USER ${dba} IDENTIFIED BY ${quoted(password)}`]);
   await noteOnAll(cluster, "password", digest);
 }
 
@@ -81,29 +86,31 @@ export async function secure(cluster: Vertica): Promise<void> {
  * Returns the SQL statements that switch all nodes to a new certificate. Vertica uses one certificate for all nodes and
  * accepts only RSA keys.
  */
-async function certifying(cluster: Vertica, { tls, certificates, keys }: Told): Promise<string[]> {
+async function certificateStatements(cluster: Vertica, { tls, certificates, keys }: SecurityRows): Promise<string[]> {
   const { authority, spec } = cluster;
   const leaf = await newSharedLeaf(authority, spec.owner.cluster, spec.members);
-  const name = prefixOf(cluster) + randomBytes(4).toString("hex");
+  const name = certificatePrefix(cluster) + randomBytes(4).toString("hex");
   const authorities = each(authority).map(
     ({ certificate }) => [`datastores_ca_${sumOf(certificate).slice(0, 12)}`, certificate] as const,
   );
-  const trusted = authorities.map(([known]) => known);
-  const present = certificates.map(([known]) => known!);
-  const inUse = tls.find(([use]) => use === "data_channel")?.[2]?.match(/datastores_ca_\w+/g) ?? [];
-  const added = trusted.filter((known) => !inUse.some((other) => other === known));
-  const adding = added.length > 0 ? ` ADD CA CERTIFICATES ${added.join(", ")}` : "";
-  const isFormer = (known: string) => !trusted.some((other) => other === known);
+  const trusted = authorities.map(([objectName]) => objectName);
+  const existing = certificates.map(([objectName]) => objectName!);
+  const inUse = tls.find(([tlsName]) => tlsName === "data_channel")?.[2]?.match(/datastores_ca_\w+/g) ?? [];
+  const added = trusted.filter((objectName) => !inUse.some((other) => other === objectName));
+  const addCaClause = added.length > 0 ? ` ADD CA CERTIFICATES ${added.join(", ")}` : "";
+  const isObsolete = (objectName: string) => !trusted.some((other) => other === objectName);
   return [
     ...authorities
-      .filter(([known]) => !present.includes(known))
-      .map(([known, text]) => `CREATE CA CERTIFICATE ${known} AS ${quoted(text)}`),
+      .filter(([objectName]) => !existing.includes(objectName))
+      .map(([objectName, text]) => `CREATE CA CERTIFICATE ${objectName} AS ${quoted(text)}`),
     `CREATE KEY ${name} TYPE 'RSA' AS ${quoted(leaf.key)}`,
     `CREATE CERTIFICATE ${name} AS ${quoted(leaf.certificate)} SIGNED BY ${trusted[0]} KEY ${name}`,
-    `ALTER TLS CONFIGURATION data_channel CERTIFICATE ${name}${adding} TLSMODE '${modes.data_channel}'`,
-    ...inUse.filter(isFormer).map((known) => `ALTER TLS CONFIGURATION data_channel REMOVE CA CERTIFICATES ${known}`),
-    `ALTER TLS CONFIGURATION server CERTIFICATE ${name} TLSMODE '${modes.server}'`,
-    ...keys.map(([known]) => `DROP KEY IF EXISTS ${known} CASCADE`),
-    ...present.filter(isFormer).map((known) => `DROP CERTIFICATE IF EXISTS ${known} CASCADE`),
+    `ALTER TLS CONFIGURATION data_channel CERTIFICATE ${name}${addCaClause} TLSMODE '${tlsModes.data_channel}'`,
+    ...inUse
+      .filter(isObsolete)
+      .map((objectName) => `ALTER TLS CONFIGURATION data_channel REMOVE CA CERTIFICATES ${objectName}`),
+    `ALTER TLS CONFIGURATION server CERTIFICATE ${name} TLSMODE '${tlsModes.server}'`,
+    ...keys.map(([objectName]) => `DROP KEY IF EXISTS ${objectName} CASCADE`),
+    ...existing.filter(isObsolete).map((objectName) => `DROP CERTIFICATE IF EXISTS ${objectName} CASCADE`),
   ];
 }

@@ -22,7 +22,7 @@ export async function beforeStart(cluster: Vertica, members: Member[]): Promise<
 }
 
 /** Waits until a node is up or has exited. The wait continues for as long as the member shows I/O activity. */
-const settled = (cluster: Vertica, guest: Guest): Promise<void> =>
+const waitUntilUpOrExited = (cluster: Vertica, guest: Guest): Promise<void> =>
   eventually(
     `the node on ${guest.name} to finish starting or exit`,
     { seconds: stillSeconds, log: guest.log, progress: () => traffic(guest) },
@@ -37,22 +37,22 @@ const settled = (cluster: Vertica, guest: Guest): Promise<void> =>
 export const wait: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await toRest(guest, "finish a command from an earlier run");
-  await settled(cluster, guest);
+  await waitUntilUpOrExited(cluster, guest);
 };
 
 /**
  * Starts one node of a running database, unless it already started at boot. Pass `--force` in `extraFlags` to start a
  * node that has no data.
  */
-export async function startNode(cluster: Vertica, member: Member, more: string[] = []): Promise<void> {
-  const own = await cluster.guest(member.name);
+export async function startNode(cluster: Vertica, member: Member, extraFlags: string[] = []): Promise<void> {
+  const guest = await cluster.guest(member.name);
   await beforeStart(cluster, [member]);
   // The boot sequence may be about to start the node.
-  await own.probe("timeout 50 systemctl is-system-running --wait >/dev/null || true");
-  await settled(cluster, own);
-  if (await runsOn(own)) return;
-  const words = admintools("restart_node", "-d", database, "-s", member.address, ...more, ...patiently);
-  await finish((await tellerOf(cluster)).guest, `start ${member.name}`, words, () => traffic(own));
+  await guest.probe("timeout 50 systemctl is-system-running --wait >/dev/null || true");
+  await waitUntilUpOrExited(cluster, guest);
+  if (await runsOn(guest)) return;
+  const commandLine = admintools("restart_node", "-d", database, "-s", member.address, ...extraFlags, ...patiently);
+  await finish((await tellerOf(cluster)).guest, `start ${member.name}`, commandLine, () => traffic(guest));
 }
 
 /**
@@ -74,8 +74,8 @@ export async function startDatabase(cluster: Vertica, members: Member[]): Promis
   }
 }
 
-export const start: ActionHandler = once(async (cluster, members, { argument: what }) => {
-  if (what !== "all") for (const member of members) await startNode(cluster, member);
+export const start: ActionHandler = once(async (cluster, members, { argument }) => {
+  if (argument !== "all") for (const member of members) await startNode(cluster, member);
   else if (!(await startDatabase(cluster, members))) throw undecided(await lastGoodEpoch(cluster, members));
 });
 
@@ -83,14 +83,14 @@ export const recover: ActionHandler = once(async (cluster, members) => {
   if (await startDatabase(cluster, members)) return;
   const observed = await lastGoodEpoch(cluster, members);
   if (evidenceOf(observed) !== cluster.spec.recovery?.evidence) throw undecided(observed);
-  const words = admintools("restart_db", "-d", database, "-e", String(observed.epoch), ...patiently);
-  await finish((await initiatorOf(cluster)).guest, `start the database from epoch ${observed.epoch}`, words);
+  const commandLine = admintools("restart_db", "-d", database, "-e", String(observed.epoch), ...patiently);
+  await finish((await initiatorOf(cluster)).guest, `start the database from epoch ${observed.epoch}`, commandLine);
 });
 
 /** Stops all nodes together. Client sessions are closed, and committed data is kept. */
 export async function stopDatabase(cluster: Vertica): Promise<void> {
-  const words = admintools("stop_db", "-d", database, "--force", "--noprompts");
-  await finish((await tellerOf(cluster)).guest, "stop the database", words);
+  const commandLine = admintools("stop_db", "-d", database, "--force", "--noprompts");
+  await finish((await tellerOf(cluster)).guest, "stop the database", commandLine);
 }
 
 /** Stops the database, then marks its members as held, so that no node starts at boot while the others are down. */
@@ -104,7 +104,7 @@ export const hold: ActionHandler = once(async (cluster, members) => {
 });
 
 /** Waits until all nodes are up, then stops one node if the database can run without it. */
-async function stopInTurn(cluster: Vertica, { name, address }: Member): Promise<void> {
+async function stopNodeSafely(cluster: Vertica, { name, address }: Member): Promise<void> {
   const guest = await cluster.guest(name);
   await gate(cluster);
   await refuseIfNeeded(cluster, guest);
@@ -118,7 +118,7 @@ async function stopInTurn(cluster: Vertica, { name, address }: Member): Promise<
 
 /** Restarts a node to apply new parameters. For a `resize` step, resizes the server while the node is stopped. */
 export const restart: ActionHandler = async (cluster, member, step) => {
-  await stopInTurn(cluster, member);
+  await stopNodeSafely(cluster, member);
   if (step.do === "resize") await cluster.resize!(member);
   await startNode(cluster, member);
   await gate(cluster);
@@ -127,7 +127,7 @@ export const restart: ActionHandler = async (cluster, member, step) => {
 export const resize: ActionHandler = (cluster, member, step) =>
   step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
-export const rebuild: ActionHandler = async (cluster, member, { argument: what }) => {
-  if (what !== "idle") await stopInTurn(cluster, member);
+export const rebuild: ActionHandler = async (cluster, member, { argument }) => {
+  if (argument !== "idle") await stopNodeSafely(cluster, member);
   await cluster.rebuild!(member);
 };

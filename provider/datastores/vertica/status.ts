@@ -4,7 +4,7 @@ import {
   summarizeMembers,
   type Prepared as PreparedMember,
   type StatusOf,
-  type Statuses as SightsOf,
+  type Statuses as NamedStatuses,
 } from "../../member/status";
 
 export interface Prepared extends PreparedMember {
@@ -39,13 +39,13 @@ export interface View {
 
 export type Status = StatusOf<Prepared, View>;
 export type RunningStatus = Extract<Status, { is: "up" }>;
-export type Statuses = SightsOf<Status>;
+export type Statuses = NamedStatuses<Status>;
 
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /** Returns the members whose hosts could be observed. */
-export const answering = (statuses: Statuses): SightsOf<Status & Prepared> =>
+export const answering = (statuses: Statuses): NamedStatuses<Status & Prepared> =>
   statuses.filter((each): each is [string, Status & Prepared] => "installed" in each[1]);
 
 /** Returns whether a member's volume holds the database's catalog and rows. */
@@ -64,8 +64,8 @@ export const describeMembers = (statuses: Statuses): string => summarizeMembers(
 
 function describeMember(status: Status): string {
   if (status.is === "up") {
-    const away = Object.entries(status.nodes).filter(([, state]) => state !== "UP");
-    const observed = away.map(([name, state]) => `, seeing ${name} as ${state}`).join("");
+    const nodesNotUp = Object.entries(status.nodes).filter(([, state]) => state !== "UP");
+    const observed = nodesNotUp.map(([name, state]) => `, seeing ${name} as ${state}`).join("");
     return `up in a database of ${Object.keys(status.nodes).length} nodes${observed}`;
   }
   if (status.is !== "down") return describeUncertainState(status);

@@ -5,31 +5,37 @@ import { traffic } from "../../guest/traffic";
 import { stateOf } from "../../guest/unit";
 import { asDba } from "./vsql";
 
-const job = "datastores-vertica.service";
-const log = "/run/datastores/vertica-tool.log";
+const toolUnit = "datastores-vertica.service";
+const toolLogFile = "/run/datastores/vertica-tool.log";
 
 /** The number of seconds without progress after which a long operation, such as a rebalance, times out. */
 export const stillSeconds = 1800;
 
-export const isBusy = async (guest: Guest): Promise<boolean> => (await stateOf(guest, job)) === "activating";
+export const isBusy = async (guest: Guest): Promise<boolean> => (await stateOf(guest, toolUnit)) === "activating";
 
 /** The error for a failed Vertica tool. `output` holds the tool's complete output. */
 export class ToolFailed extends Error {
   constructor(
-    what: string,
+    description: string,
     guest: Guest,
     readonly output: string,
   ) {
-    const last = output.trim().split("\n").slice(-3).join(" | ");
-    super(`cannot ${what}: ${last}. See ${log} on ${guest.name}, fix the cause, and run \`pulumi up\` again`);
+    const lastLines = output.trim().split("\n").slice(-3).join(" | ");
+    super(
+      `cannot ${description}: ${lastLines}. See ${toolLogFile} on ${guest.name}, fix the cause, and run \`pulumi up\` again`,
+    );
   }
 }
 
 /** Waits until no tool started by this package is running on a member. Times out only if progress stalls. */
-export const toRest = (guest: Guest, what: string, progress = (): Promise<Progress> => traffic(guest)): Promise<void> =>
-  eventually(`${guest.name} to ${what}`, { seconds: stillSeconds, log: guest.log, progress }, async () =>
+export const toRest = (
+  guest: Guest,
+  description: string,
+  progress = (): Promise<Progress> => traffic(guest),
+): Promise<void> =>
+  eventually(`${guest.name} to ${description}`, { seconds: stillSeconds, log: guest.log, progress }, async () =>
     (await isBusy(guest))
-      ? (await guest.probe(sh`tail -n 1 ${log} 2>/dev/null || true`)).trim() || "no output yet"
+      ? (await guest.probe(sh`tail -n 1 ${toolLogFile} 2>/dev/null || true`)).trim() || "no output yet"
       : true,
   );
 
@@ -40,25 +46,26 @@ export const toRest = (guest: Guest, what: string, progress = (): Promise<Progre
  */
 export async function finish(
   guest: Guest,
-  what: string,
-  words: string[],
+  description: string,
+  args: string[],
   progress?: () => Promise<Progress>,
 ): Promise<void> {
   await toRest(guest, "finish a command from an earlier run");
-  const properties = ["KillMode=process", `StandardOutput=truncate:${log}`].map((each) => `--property=${each}`);
-  await guest.run(sh`systemctl reset-failed ${job} 2>/dev/null || true
-systemd-run --quiet --no-block --unit=${job} --service-type=oneshot ${properties} ${words}`);
-  await toRest(guest, what, progress);
-  if ((await stateOf(guest, job)) === "failed") throw new ToolFailed(what, guest, await guest.probe(sh`cat ${log}`));
+  const properties = ["KillMode=process", `StandardOutput=truncate:${toolLogFile}`].map((each) => `--property=${each}`);
+  await guest.run(sh`systemctl reset-failed ${toolUnit} 2>/dev/null || true
+systemd-run --quiet --no-block --unit=${toolUnit} --service-type=oneshot ${properties} ${args}`);
+  await toRest(guest, description, progress);
+  if ((await stateOf(guest, toolUnit)) === "failed")
+    throw new ToolFailed(description, guest, await guest.probe(sh`cat ${toolLogFile}`));
 }
 
 /** Returns the command line that runs an `admintools` tool as Vertica's administrator. */
-export const admintools = (tool: string, ...words: string[]): string[] => [
+export const admintools = (tool: string, ...args: string[]): string[] => [
   ...asDba,
   "/opt/vertica/bin/admintools",
   "-t",
   tool,
-  ...words,
+  ...args,
 ];
 
 /** The flags for tools that start nodes: never prompt, and wait for as long as recovery takes. */

@@ -11,7 +11,7 @@ export const asDba = ["runuser", "-u", dba, "--"];
  */
 export const vsql = [...asDba, "/opt/vertica/bin/vsql", "-X", "-d", database, "-v", "ON_ERROR_STOP=on"];
 
-const terse = sh`cd /; ${vsql} -q -A -t -F ${"\t"}`;
+const tabSeparatedClient = sh`cd /; ${vsql} -q -A -t -F ${"\t"}`;
 const scriptOf = (statements: string[]): string => statements.map((statement) => `${statement};\n`).join("");
 
 /** Quotes a string as an SQL literal. */
@@ -24,10 +24,11 @@ export async function ask<Key extends string>(
 ): Promise<Record<Key, string[][]>> {
   const keys = Object.keys(queries) as Key[];
   const tagged = keys.map((key) => queries[key].replace(/^SELECT /, `SELECT '${key}', `));
-  const rows = (await guest.probe(terse, scriptOf(tagged))).split("\n").map((line) => line.split("\t"));
+  const rows = (await guest.probe(tabSeparatedClient, scriptOf(tagged))).split("\n").map((line) => line.split("\t"));
   const rowsOf = (key: Key) => rows.flatMap(([tag, ...row]) => (tag === key ? [row] : []));
   return Object.fromEntries(keys.map((key) => [key, rowsOf(key)])) as Record<Key, string[][]>;
 }
 
 /** Runs SQL statements on a node, stopping at the first error. Returns their output. */
-export const execute = (guest: Guest, statements: string[]): Promise<string> => guest.run(terse, scriptOf(statements));
+export const execute = (guest: Guest, statements: string[]): Promise<string> =>
+  guest.run(tabSeparatedClient, scriptOf(statements));
