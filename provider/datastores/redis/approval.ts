@@ -1,7 +1,7 @@
 import { commonRules, unrestricted, type ApprovalRules } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** Says for each step whether a run may perform it only if its preview listed it. */
+/** The rules that decide which steps a run may perform only if its preview listed them. */
 export const approval: ApprovalRules<Action> = {
   ...commonRules,
   // A member starts on its own data, as it does at a boot.

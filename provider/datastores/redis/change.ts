@@ -6,7 +6,8 @@ import { rightsChange } from "./settings/rights";
 import type { Status } from "./status";
 
 /**
- * What is seen of a member once there are to be other settings or passwords. It knows no other member by its options.
+ * Returns the status that a member would report while new settings or passwords are pending. Membership changes do not
+ * affect it, because a member's configuration names no other members.
  */
 export function withPendingChange(status: Status, { options, passwords }: Change<Options>): Status {
   if (!("configured" in status)) return status;
@@ -20,7 +21,7 @@ export function withPendingChange(status: Status, { options, passwords }: Change
       settings: changes(others.was, others.wanted),
       ...(status.is === "up" && { current: status.current && isCurrent(others.wanted, header(others.was)) }),
     }),
-    // What is not installed has no users yet: it is configured with all of them.
+    // A member that is not installed has no users yet. The `configure` step creates all of them.
     ...(client !== "" && status.installed && { secured: false, passwords: client }),
   };
 }

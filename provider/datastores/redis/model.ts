@@ -11,7 +11,7 @@ import {
 } from "./status";
 import { count, evenly, joined, missing, parted, written, type Slots } from "./slots/slots";
 
-/** The preview model of Redis's members. */
+/** The model from which previews predict the status of Redis members. */
 export const model: Model<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
@@ -46,8 +46,8 @@ const idsIn = (statuses: Statuses): string[] =>
     .map(([, { id }]) => id);
 
 /**
- * Whom members were last seen to know: they still do. Returns none if a member was unreachable or starting: its id
- * is then assumed, and its real id would count as an unknown node.
+ * Returns the node IDs that the members knew at the last observation. Returns none if a member was unreachable or
+ * starting: its ID is then a placeholder, and its real ID would count as an unmanaged node.
  */
 function knownBefore(names: string[], observed: Record<string, Status | undefined>): string[] {
   if (names.some((name) => observed[name]?.is === "unreachable" || observed[name]?.is === "starting")) return [];
@@ -55,8 +55,9 @@ function knownBefore(names: string[], observed: Record<string, Status | undefine
 }
 
 /**
- * The members once a failover has ended. Who looks in the middle of one sees one member as it was before and another as
- * it is after, and nobody who owns their slots. By now one does: which, a preview need not know.
+ * Returns the statuses as they will be once any failover in progress has ended. An observation during a failover can
+ * catch one member before it and another after it, so that their slots appear to have no owner. A preview does not need
+ * to know which member won, so the first candidate is chosen.
  */
 function afterFailover(now: Statuses): Statuses {
   const candidates = midway(now);
@@ -74,7 +75,7 @@ function afterFailover(now: Statuses): Statuses {
   });
 }
 
-/** Slots, dealt evenly to members. */
+/** Divides the slots evenly among the named members. */
 function dealt(slots: Slots, names: string[]): Map<string, Slots> {
   const shares = new Map<string, Slots>();
   let rest = slots;
@@ -110,7 +111,10 @@ function healthy(name: string, members: string[]): RunningStatus {
   };
 }
 
-/** They take for failed who is gone with its data, and a replica that had all of a primary's has taken over. */
+/**
+ * Returns the statuses of the remaining members after others have lost their data. The lost nodes are marked as failed,
+ * and a synced replica replaces each lost primary.
+ */
 function bereft(others: Record<string, Status>, gone: Record<string, Status>): Record<string, Status> {
   return runningMembers(Object.entries(gone)).reduce((observed, [, lost]) => {
     const heir = runningMembers(Object.entries(observed)).find(([, { of, linked }]) => of === lost.id && linked);

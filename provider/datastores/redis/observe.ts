@@ -40,12 +40,10 @@ import type { Open, Prepared, Status, View } from "./status";
 import { hasSlot, read, slotCount } from "./slots/slots";
 import { straysOf } from "./slots/strays";
 
-/**
- * Seconds for members to find each other again, and to agree who is whose primary, before anything else is thought of.
- */
+/** Seconds that an observation waits for the members to reconnect and agree on their primaries. */
 const settleSeconds = 60;
 
-/** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
+/** Observes one member's packages, volume, data and server. Changes nothing. */
 export async function observe(cluster: Redis, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? serverOf(cluster, guest) : settled(cluster, guest));
@@ -73,7 +71,10 @@ export async function observe(cluster: Redis, member: Member): Promise<Status> {
   return unanswered(server, prepared, running === header(cluster.spec.options));
 }
 
-/** What is seen of a member whose server answers. `first`: whether it writes its data for the first time. */
+/**
+ * Returns the status of a member whose server responds. `first` is "yes" during the first AOF rewrite after a full
+ * sync.
+ */
 async function answered(
   cluster: Redis,
   guest: Guest,
@@ -91,7 +92,10 @@ async function answered(
   };
 }
 
-/** What is seen of a member whose server runs and says nothing. `isCurrent`: it runs with the settings that are wanted. */
+/**
+ * Returns the status of a member whose server runs but does not respond. `isCurrent` says whether it runs with the
+ * desired settings.
+ */
 function unanswered({ state, why }: Server, prepared: Prepared, isCurrent: boolean): Status {
   const words = `the server is ${state} and does not answer its administrator: ${why}`;
   if (isEstranged(why)) throw new Error(words);
@@ -99,17 +103,17 @@ function unanswered({ state, why }: Server, prepared: Prepared, isCurrent: boole
   return { is: "silent", why: words, ...prepared, configured: prepared.configured && isCurrent };
 }
 
-/** Whether clients are let in with the wanted passwords alone, by the server that runs as by its file. */
+/** Checks that the running server, like its configuration file, accepts exactly the desired client passwords. */
 const securedBy = ({ passwords }: Redis, said: Said, { secured }: Prepared): { secured?: boolean } =>
   secured ? { secured: isDeepStrictEqual([...said.passwords].sort(), passwords.map(sha256).sort()) } : {};
 
-/** What a member says, with the keys that it has of slots which are on their way to it. */
+/** Returns a member's server status. A slot counts as migrating in if the member has keys of it but does not own it. */
 async function viewOfMember(cluster: Redis, guest: Guest, said: Said): Promise<Omit<View, "current">> {
   const strays = said.nodes.length < 2 ? [] : await straysOf(guest, cluster.authority, selfOf(said.nodes));
   return viewIn(withStrays(said, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
-/** The same, with slots on their way to it of which it has keys already and does not say so. */
+/** Marks the stray slots as migrating in. The server has keys of these slots, but may not report them as open. */
 function withStrays(said: Said, strays: number[]): Said {
   const ownerOf = (slot: number) => said.nodes.find(({ slots }) => hasSlot(read(slots), slot));
   const open = (self: Node): Node["open"] =>
@@ -123,24 +127,30 @@ function withStrays(said: Said, strays: number[]): Said {
   };
 }
 
-/** Who it was, whether its keys are there, and whether it writes them for the first time: below the volume's root. */
+/**
+ * Returns a shell script that prints whether the volume at `$root` has data, whether a first AOF rewrite is in
+ * progress, and the stored node ID and role.
+ */
 const lookAtData = ({ spec }: Redis): string => `data=$root/${dataDirectory}
 [ -z "$(ls -A "$data/${dataFile(spec.options)}" 2>/dev/null)" ] || echo data=yes
 ${firstRewrite("$data")}
 sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesFile}" 2>/dev/null || true`;
 
-/** What a guest says of a first rewrite, asked while its server is at one. */
+/**
+ * Returns "yes" if the server's current AOF rewrite is the first one after a full sync. Probes the guest only while a
+ * rewrite is in progress.
+ */
 export const rewritesFirst = async (guest: Guest, info: Info): Promise<string | undefined> =>
   info.aof_rewrite_in_progress === "1" ? assignments(await guest.probe(firstRewrite(dataPath))).first : undefined;
 
 interface Server {
   state: string;
   said?: Said;
-  /** Why it says nothing. */
+  /** The reason why the server did not respond. */
   why: string;
 }
 
-/** What systemd says of the server. */
+/** Returns the state of the server's systemd unit. */
 export const unitState = (guest: Guest, { spec }: Redis): Promise<string> =>
   stateOf(guest, vendorOf(spec.options).server);
 
@@ -150,52 +160,48 @@ async function serverOf(cluster: Redis, guest: Guest): Promise<Server> {
 }
 
 /**
- * What the server says, once the cluster has agreed on what became of members that are gone; or what it says after a
- * while. Steadily: while it tries to reach one that is gone, it has a link for a moment.
+ * Queries the server once the cluster has agreed on which members have failed, or after `settleSeconds`. The check must
+ * pass several times in a row, because a failed node briefly appears connected during each reconnection attempt.
  */
 async function settled(cluster: Redis, guest: Guest): Promise<Server> {
   let last: Server = { state: "", why: "" };
-  await eventually(
-    "the server to be in an agreed cluster, or down",
-    { seconds: settleSeconds, steady: 3, log: guest.log },
-    async () => {
-      last = await serverOf(cluster, guest);
-      const { state, said, why } = last;
-      if (isDown(state)) return true;
-      return said ? isSettled(said) : isEstranged(why) || `it is ${state}: ${why}`;
-    },
-  ).catch((error) => {
+  await eventually("the cluster state to settle", { seconds: settleSeconds, steady: 3, log: guest.log }, async () => {
+    last = await serverOf(cluster, guest);
+    const { state, said, why } = last;
+    if (isDown(state)) return true;
+    return said ? isSettled(said) : isEstranged(why) || `the server is ${state} but does not respond: ${why}`;
+  }).catch((error) => {
     if (!(error instanceof TimedOut)) throw error;
   });
   return last;
 }
 
-/** Whether a server has nothing to wait for, or what it waits for. */
+/** Returns true if the server's view of the cluster has settled, or else the reason why it has not. */
 function isSettled({ info, nodes, cluster }: Said): true | string {
-  if (info.loading === "1") return "it loads its data";
-  // One that is in no cluster, or in one whose slots were not all given out yet, waits for nobody.
+  if (info.loading === "1") return "the server is loading its data";
+  // There is nothing to wait for if the server is not in a cluster, or if some slots are not assigned yet.
   if (nodes.length < 2 || cluster.cluster_slots_assigned !== String(slotCount)) return true;
   const named = (some: Node[]) => some.map(({ address, id }) => address ?? id).join(", ");
   const doubtful = nodes.filter(isInDoubt);
-  if (doubtful.length > 0) return `it waits for ${named(doubtful)}`;
+  if (doubtful.length > 0) return `the server has no connection to ${named(doubtful)}`;
   const leaderless = toBeSucceeded(nodes);
-  if (leaderless.length > 0) return `it waits for who takes over from ${named(leaderless)}`;
-  return cluster.cluster_state === "ok" || `the cluster is ${cluster.cluster_state}`;
+  if (leaderless.length > 0) return `no replica has taken over from ${named(leaderless)} yet`;
+  return cluster.cluster_state === "ok" || `the cluster state is ${cluster.cluster_state}`;
 }
 
 /**
- * How much of its machine's memory a server without a limit may take: the rest is for what changes while it writes its
- * data anew.
+ * The fraction of the host's memory that a server without `maxmemory` may use. The rest is reserved for copy-on-write
+ * while the server saves its data.
  */
 const unlimited = 0.75;
 
 type Address = Pick<Member, "name" | "address">;
 
-/** What a server said, in our words. */
+/** Converts a server's replies into its status. */
 function viewIn({ id, nodes, cluster, info }: Said, members: Address[]): Omit<View, "current"> {
   const self = selfOf(nodes);
   const isPrimary = self.of === undefined;
-  // Also one that nobody finds any more: it is still counted, until all forget it.
+  // Nodes without an address are included, because they count until every member has forgotten them.
   const known = nodes.filter((node) => !isMet(node));
   const numberOf = (key: string) => Number(info[key] ?? 0);
   return {
@@ -204,7 +210,7 @@ function viewIn({ id, nodes, cluster, info }: Said, members: Address[]): Omit<Vi
     ...(self.of !== undefined && { of: self.of }),
     linked: linkOf(info) === undefined,
     slots: isPrimary ? self.slots : "",
-    // A replica has on Valkey its primary's, and may keep them for ever: nothing comes of it.
+    // A Valkey replica copies its primary's open slots and may keep them forever. They have no effect there.
     open: isPrimary ? openIn(nodes, members) : [],
     ok: cluster.cluster_state === "ok",
     knows: known.map((node) => node.id).sort(),
@@ -221,7 +227,7 @@ function viewIn({ id, nodes, cluster, info }: Said, members: Address[]): Omit<Vi
   };
 }
 
-/** The slots on their way to or from a server, each with the member at the other end. */
+/** Returns the slots that are migrating to or from a server, each with the member at the other end. */
 const openIn = (nodes: Node[], members: Address[]): Open[] =>
   selfOf(nodes).open.map(({ slot, peer, way }) => {
     const address = nodes.find((node) => node.id === peer)?.address;
@@ -230,8 +236,8 @@ const openIn = (nodes: Node[], members: Address[]): Open[] =>
   });
 
 /**
- * A set of packages that a cut left half or that an image has brought, another version, other options: each is seen, so
- * each is mended.
+ * Observes a member's packages, configuration and certificates. This lets the plan repair packages that an interrupted
+ * run left half installed or that came with the image, a wrong version, and outdated options.
  */
 async function softwareOf(
   guest: Guest,

@@ -2,8 +2,8 @@ import { z } from "zod";
 import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
 
 /**
- * The name that a setting has here, for each that servers know it by: Redis gave up `slave` and `ziplist`, Valkey
- * `master`, and each takes the former names too (Redis 7.0 and 8.0, Valkey 8.1: `config.c`).
+ * Returns the canonical name of a setting that has aliases. Redis renamed `slave` and `ziplist`, and Valkey renamed
+ * `master`, but both still accept the old names (Redis 7.0 and 8.0, Valkey 8.1: `config.c`).
  */
 export function settingOf(name: string): string {
   const plain = name
@@ -21,8 +21,8 @@ export function settingOf(name: string): string {
 }
 
 /**
- * What the package itself decides, or another argument: another value would break the cluster, its safety or its
- * secrecy.
+ * The settings that this package or another argument controls. Overriding one would break the cluster, risk its data or
+ * expose its secrets.
  */
 const ours = [
   "port",
@@ -67,7 +67,7 @@ const ours = [
   "enable-module-command",
 ];
 
-/** A name that ends with a dash is the beginning of many. */
+/** Returns whether a setting is reserved. A list entry that ends with a dash is a prefix. */
 const isOurs = (key: string): boolean =>
   ours.some((name) => (name.endsWith("-") ? settingOf(key).startsWith(name) : settingOf(key) === name));
 
@@ -76,7 +76,10 @@ const unescaped = (text: string): string =>
     code === undefined ? letter! : String.fromCharCode(parseInt(code, 16)),
   );
 
-/** A value as redis.conf has it, where it may stand in quotes: there `yes` is what `true` is here. */
+/**
+ * Converts a value to the plain string that Redis uses: removes redis.conf quoting, and turns booleans into `yes` or
+ * `no`.
+ */
 export function valueOf(given: string | number | boolean): string {
   if (typeof given === "boolean") return given ? "yes" : "no";
   const text = String(given).trim();
@@ -85,12 +88,12 @@ export function valueOf(given: string | number | boolean): string {
 }
 
 /**
- * Commands that clients have only where somebody says so: the first two delete all keys by one word, and what the last
- * is given may end a server that does not look at it (`sanitize-dump-payload`).
+ * The commands that clients may run only if the user allows them. FLUSHDB and FLUSHALL delete all keys, and a malformed
+ * RESTORE payload can crash a server that does not validate it (`sanitize-dump-payload`).
  */
 export const extraCommands = ["flushdb", "flushall", "restore"] as const;
 
-/** How much may be lost when all members of a shard lose power at once. */
+/** The persistence modes. They decide how many writes may be lost when all members of a shard lose power at once. */
 export const persistences = ["every-second", "always", "snapshots"] as const;
 
 const size = must('a size such as "512mb" or "2gb", as a string');
@@ -102,7 +105,7 @@ const clientCommands = z
       allow: z
         .array(
           z.enum(extraCommands, {
-            error: `must be one of ${extraCommands.join(", ")}: clients have every other command already, or it would reshape or stop the cluster, or tell its secrets`,
+            error: `must be one of ${extraCommands.join(", ")}. Every other command is either allowed already, or could reconfigure the cluster, stop it or reveal its secrets`,
           }),
           commands,
         )
@@ -113,10 +116,10 @@ const clientCommands = z
             .string(commands)
             .regex(/^@?[a-z][a-z0-9._-]*(\|[a-z][a-z0-9-]*)?$/i, {
               error:
-                "is no command: give one such as keys, a part of one such as script|flush, or a category such as @scripting",
+                "must be a command such as keys, a subcommand such as script|flush, or a category such as @scripting",
             })
             .refine((name) => name.toLowerCase() !== "@all", {
-              error: "would leave clients nothing to do: name what they are not to have",
+              error: "cannot be @all, because clients could then run no command. List the commands to refuse",
             }),
           commands,
         )
@@ -129,7 +132,7 @@ const clientCommands = z
       context.addIssue({
         code: "custom",
         path: ["refuse"],
-        message: `names ${command}, which \`allow\` names too: leave it out of one of them`,
+        message: `cannot contain ${command}, because \`allow\` contains it too. Remove it from one of the lists`,
       });
   });
 
@@ -151,22 +154,22 @@ export const options = z
         z
           .string()
           .regex(/^[a-z][a-z0-9_-]{0,79}$/i, {
-            error: "is not the name of a setting: give one as it stands in redis.conf, such as maxmemory-policy",
+            error: "must be a setting name as written in redis.conf, such as maxmemory-policy",
           })
           .refine((key) => !isOurs(key), {
-            error: "is set by the package itself, or by another argument: leave it out",
+            error: "cannot be set, because this package or another argument controls it. Remove it",
           }),
         z.union(
           [
             z.string().refine((value) => !/[\0\n\r]/.test(value), {
-              error: "has a NUL or a line break, which no setting of redis.conf can hold: leave it out",
+              error: "cannot contain a NUL character or a line break",
             }),
             z.number(),
             z.boolean(),
           ],
-          must("the setting's value, as a string, a number, or true or false"),
+          must("a string, a number or a boolean"),
         ),
-        must("an object with the names of settings for keys"),
+        must("an object whose keys are setting names"),
       )
       .default({}),
   })
@@ -176,13 +179,9 @@ export const options = z
       context.addIssue({ code: "custom", path: ["configuration", key], message });
     for (const [index, key] of keys.entries()) {
       const same = keys.slice(0, index).find((other) => settingOf(other) === settingOf(key));
-      if (same !== undefined)
-        refuse(key, `is another name of the setting ${same}, which is given too: leave one of them out`);
+      if (same !== undefined) refuse(key, `cannot be set together with its alias ${same}. Remove one of them`);
       if (settingOf(key) === "save" && persistence !== "snapshots" && valueOf(configuration[key]!) !== "")
-        refuse(
-          key,
-          'makes snapshots, which are made only with persistence: "snapshots": leave it out, or ask for these',
-        );
+        refuse(key, 'cannot be set unless persistence is "snapshots". Remove it, or use that persistence mode');
     }
   });
 export type Options = z.infer<typeof options>;

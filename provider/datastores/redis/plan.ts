@@ -53,22 +53,22 @@ export type Action =
   | "hold"
   | "verify";
 
-/** What the phases of a plan go by, once nothing forbids one. */
+/** The input of the planning phases, built after the safety checks have passed. */
 interface PlanContext extends OutlookOf<Status> {
-  /** Wanted members whose guests answer. */
+  /** The desired members whose hosts are reachable. */
   guests: SightsOf<Status & Prepared>;
-  /** Members that are to leave and may still serve. */
+  /** The members that must leave and may still be serving. */
   gone: string[];
-  /** What each primary owns. */
+  /** The slots that each primary owns. */
   owned: ReadonlyMap<string, Slots>;
-  /** Whether every slot is owned: the cluster was begun. */
+  /** Whether the cluster was bootstrapped, which means that every slot has an owner. */
   begun: boolean;
 }
 
 /**
- * Pure: the steps from what is seen to a cluster of the wanted members, in which each shard's members hold the same
- * slots and all shards as many. Who comes joins before slots move; who goes leaves when it owns none. A slot that is on
- * its way gets there first.
+ * Returns the steps from the observed state to the desired cluster, in which every shard has an equal share of the
+ * slots. Unfinished moves are completed first, new members join before slots move, and a member leaves only when it
+ * owns no slots. This function is pure.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
@@ -106,7 +106,10 @@ const stopInOrder = (members: string[], counted: Statuses, observed: Record<stri
     inOrder: (waiting) => inOrder(waiting, observed),
   });
 
-/** In a cluster of just these, with nothing under way. */
+/**
+ * Returns whether the member is healthy, knows exactly as many nodes as there are members, and has no move or sync in
+ * progress.
+ */
 const isWhole = (status: Status, members: string[]): boolean =>
   status.is === "up" &&
   status.ok &&
@@ -115,13 +118,16 @@ const isWhole = (status: Status, members: string[]): boolean =>
   status.open.length === 0 &&
   (status.role === "primary" || status.linked);
 
-/** Replicas first, so that nobody takes over from a primary that stops: who is primary has all of the writes. */
+/**
+ * Orders the members for a shutdown. Replicas stop first, so that no failover happens and each primary keeps all
+ * writes.
+ */
 function inOrder(waiting: string[], observed: Record<string, Status>): string[][] {
   const isPrimary = (name: string) => (observed[name] as Partial<RunningStatus>).role === "primary";
   return [waiting.filter((name) => !isPrimary(name)), waiting.filter(isPrimary)];
 }
 
-/** Adds to an outlook whose the slots are. */
+/** Adds slot ownership, the reachable members and the leaving members to the common planning context. */
 function withSlots(context: OutlookOf<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const owned = ownedBy(counted);
@@ -134,10 +140,16 @@ function withSlots(context: OutlookOf<Status>): PlanContext {
   };
 }
 
-/** Runs, or would again. One that is marked as having left may run still: a cut came before its end. */
+/**
+ * Returns whether the member is running or would start again. A member that is marked as having left may still be
+ * running, if its `leave` step was interrupted.
+ */
 const mayServe = (status: Status): boolean => waits(status) || status.is === "up";
 
-/** Gives servers of members that are down what is due, and all members their packages, volumes, files and users. */
+/**
+ * Plans the pending resizes and rebuilds of members that are down, and the packages, volumes, files and users of all
+ * members.
+ */
 function prepareGuests(context: PlanContext): Step<Action>[] {
   const { guests, counted } = context;
   const unsecured = namesWhere(guests, ({ secured }) => secured === false);
@@ -148,8 +160,8 @@ function prepareGuests(context: PlanContext): Step<Action>[] {
 }
 
 /**
- * Has those that have data serve it again: whose the slots are is known only then. Addresses are as before, so they find
- * each other by themselves.
+ * Plans the start of the members that have data. Slot ownership is known only after they are up. Their addresses have
+ * not changed, so they reconnect by themselves.
  */
 function serveAgain(context: PlanContext, returning: string[]): Step<Action>[] {
   const unconfigured = namesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
@@ -162,8 +174,8 @@ function serveAgain(context: PlanContext, returning: string[]): Step<Action>[] {
 }
 
 /**
- * Of a cluster that was stopped the primaries first: its replicas lack the writes between their own stop and that of
- * their primary.
+ * Plans the start of the given members. In a cluster that was stopped, the primaries start first, because the replicas
+ * stopped earlier and lack the last writes.
  */
 function startReturning(names: string[], observed: Record<string, Status>): Step<"start">[] {
   const isReplica = (name: string) => (observed[name] as Partial<Prepared>).held === "replica";
@@ -173,8 +185,9 @@ function startReturning(names: string[], observed: Record<string, Status>): Step
 }
 
 /**
- * What comes after those that have data serve it again: nothing where these are all and were verified. Else it depends
- * on how far a run that was cut had come.
+ * Returns the step that follows the start of the members with data. If all members were verified before and none is
+ * leaving, it only verifies them. Otherwise the step names no members, because they depend on how far the interrupted
+ * run got.
  */
 function lookAgain({ staying, gone, begun }: PlanContext): Step<"verify" | "bootstrap"> {
   const hadData = (status: Status) => "hasHadData" in status && status.hasHadData;
@@ -185,8 +198,8 @@ function lookAgain({ staying, gone, begun }: PlanContext): Step<"verify" | "boot
 }
 
 /**
- * Says what else is due. Others that are to restart, whose servers are to be others, or who leave, do so once all serve:
- * whom first is seen only then.
+ * Announces the pending moves, restarts, resizes, rebuilds and removals. They happen once all members are serving, and
+ * their order is known only then.
  */
 function announceDue({ staying, gone, pending, owned }: PlanContext): Step<Action>[] {
   const isAny = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
@@ -199,7 +212,10 @@ function announceDue({ staying, gone, pending, owned }: PlanContext): Step<Actio
   });
 }
 
-/** First: until a slot has come where it was going, some clients are told that nobody serves it. */
+/**
+ * Plans the completion of unfinished moves. They come first, because some clients get CLUSTERDOWN for a half-moved
+ * slot.
+ */
 const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
   begun
     ? opened(counted)
@@ -207,7 +223,7 @@ const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
         .map(move)
     : [];
 
-/** Starts members that are down without data, and takes away what a cut left of another life. */
+/** Plans the start of members that are down without data. Members that once had data are cleaned first. */
 function startNew({ staying }: PlanContext): Step<"clean" | "start">[] {
   const used = namesWhere(staying, (status) => status.is === "down" && status.hasHadData);
   const down = namesWhere(staying, ({ is }) => is === "down");
@@ -218,8 +234,8 @@ const bootstrap = ({ begun }: PlanContext, shards: Shard[]): Step<"bootstrap">[]
   begun ? [] : together("bootstrap", shards.map(({ head }) => head).slice(0, 1));
 
 /**
- * Joins members that are not in yet, or do not follow who owns their shard's slots: one of each shard at a time, for who
- * gives its data to two has twice the work.
+ * Plans a join for each member that is not in the cluster, or does not replicate its shard's primary. Members of one
+ * shard join one at a time, because two full syncs at once would double the load on the primary.
  */
 function joinMembers(context: PlanContext, shards: Shard[]): Step<"join">[] {
   const queues = shards.map((shard) =>
@@ -233,7 +249,10 @@ function joinMembers(context: PlanContext, shards: Shard[]): Step<"join">[] {
   );
 }
 
-/** Whether a member is in the cluster and follows who owns its shard's slots, or comes to that without a join. */
+/**
+ * Returns whether a member needs no join: it is in the cluster and replicates its shard's primary, or another step will
+ * make it so.
+ */
 function isSettled(
   { observed, begun, upgrades: hop, pending }: PlanContext,
   { head, instead = head }: Shard,
@@ -242,21 +261,21 @@ function isSettled(
   const status = observed[name]!;
   if (!begun && name === head) return true;
   if (status.is !== "up") return false;
-  // Who is to get a later version joins with that: its primary may have it already, and then has nothing to give to an
-  // older one.
+  // A replica that will be rebuilt with a newer version joins after the rebuild. Its primary may already run that
+  // version, and then cannot sync an older replica.
   if (name !== head && name in hop && name in pending.rebuild) return true;
   if (!isIn(status) || !isKnownToAll(status, observed)) return false;
   return name === instead || follows(status, observed[instead]);
 }
 
-/** Whether all members of the cluster know a member: one that was leaving is forgotten by some already. */
+/** Returns whether every clustered member knows this node. Some may have forgotten it during an interrupted `leave`. */
 const isKnownToAll = ({ id }: RunningStatus, observed: Record<string, Status>): boolean =>
   runningMembers(Object.entries(observed)).every(([, other]) => !isIn(other) || other.knows.includes(id));
 
 const follows = ({ role, of }: RunningStatus, owner: Status | undefined): boolean =>
   role === "replica" && owner?.is === "up" && of === owner.id;
 
-/** Changes a cluster that runs: whose the slots are, who is in it, and what each runs with. */
+/** Plans the changes to a running cluster: promotions, slot moves, restarts and removals. */
 function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
   const { desired, counted, gone, owned, upgrades: hop } = context;
   if (!context.begun) return [];
@@ -282,17 +301,17 @@ function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
     Math.min(desired.maxUnavailable ?? 1, disruptionLimit(desired.members).most),
     ["promote"],
   );
-  // What a later version sends an earlier one cannot read: upgrades end before slots move.
+  // Upgrades finish before slots move, because an older version cannot read the keys that a newer version sends.
   const changes = upgrades
     ? [...restarts, ...[...late, ...planned].map((each) => move(amongPrimaries(each, shards, queues)))]
     : [...planned.map(move), ...restarts];
   const heirs = shards.filter(({ instead }) => instead !== undefined).map(({ head }) => head);
-  // Replicas first: they would follow whoever gets the slots of their primary.
+  // Replicas leave first. Otherwise they would replicate whichever member receives their primary's slots.
   const leavers = [...gone.filter((name) => !owned.has(name)), ...gone.filter((name) => owned.has(name))];
   return [...oneByOne<Action>("promote", heirs), ...changes, ...oneByOne<Action>("leave", leavers)];
 }
 
-/** The same move, from and to who is the primary of each shard once its members were restarted. */
+/** Redirects a move to the members that will be the primaries of its two shards after the restarts. */
 function amongPrimaries({ from, to, slots }: Move<string>, shards: Shard[], queues: Step[][][]): Move<string> {
   const primaryOf = (name: string): string => {
     const index = shards.findIndex(({ head, instead }) => name === head || name === instead);
@@ -311,8 +330,8 @@ const move = ({ from, to, slots }: Move<string>): Step<"move"> => ({
 });
 
 /**
- * Whether something is left to tidy: a member without its mark, a node that is no member, a slot that is still said to
- * be on its way.
+ * Returns whether a `verify` step is needed to clean up a stale volume marker, an unmanaged node or a slot that is
+ * still marked as migrating.
  */
 const isUntidy = ({ guests, counted }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held !== undefined) ||
@@ -320,12 +339,14 @@ const isUntidy = ({ guests, counted }: PlanContext): boolean =>
   runningMembers(counted).some(([, { open }]) => open.length > 0);
 
 /**
- * How many members may be away at a time, and why no more: one of each shard. With a replica in each none of them is a
- * primary, of which no more may be away than leaves a majority, with one more that fails.
+ * Returns the number of members that may be unavailable at once, and the reason. If every shard has a replica, the
+ * limit is one member per shard, because no primary has to stop. Otherwise the primaries must keep their majority even
+ * if one more fails.
  */
 export function disruptionLimit(members: string[]): { most: number; because: string } {
   const shards = [...new Set(members.map(shardOf))];
   const isAlone = (shard: number) => members.filter((name) => shardOf(name) === shard).length === 1;
-  if (!shards.some(isAlone)) return { most: shards.length, because: "one of each shard may be away" };
+  if (!shards.some(isAlone))
+    return { most: shards.length, because: "only one member of each shard may be unavailable" };
   return mostAway(shards.length, "primaries without replicas");
 }

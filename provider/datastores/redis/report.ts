@@ -12,7 +12,7 @@ import { hasFailed, nobodys, selfOf, type Node } from "./cluster/nodes";
 import { rewritesFirst, unitState } from "./observe";
 import { written } from "./slots/slots";
 
-/** How one member is at this moment, as it says itself. */
+/** Returns a member's current role, state and problems for the `status` command. */
 export async function report(cluster: Redis, { name }: Member): Promise<Report> {
   const guest = await cluster.guest(name);
   const { server } = vendorOf(cluster.spec.options);
@@ -24,7 +24,7 @@ export async function report(cluster: Redis, { name }: Member): Promise<Report> 
   const { said, why } = await viewOf(guest, cluster.authority);
   if (!said) {
     const isStarting = state === "activating" || isLoading(why);
-    const wrong = { what: `the server on ${name} does not answer: ${why}` };
+    const wrong = { what: `the server on ${name} does not respond: ${why}` };
     return { role: isStarting ? "starting" : "silent", state, version, wrong };
   }
   const { info, nodes } = said;
@@ -32,7 +32,7 @@ export async function report(cluster: Redis, { name }: Member): Promise<Report> 
   return {
     role: roleOf(selfOf(nodes)),
     version: version ?? info.redis_version,
-    state: info.loading === "1" ? "loads its data" : `cluster ${said.cluster.cluster_state}`,
+    state: info.loading === "1" ? "loading data" : `cluster ${said.cluster.cluster_state}`,
     ...(selfOf(nodes).of !== undefined && { lag: lagOf(info) }),
     ...(wrong !== undefined && { wrong: { what: wrong } }),
   };
@@ -43,18 +43,20 @@ function roleOf({ of, slots }: Node): string {
   return slots === "" ? "primary without slots" : "primary";
 }
 
-/** How far a replica is behind what it has received: of what it has not received yet it knows nothing. */
+/**
+ * Returns the bytes that a replica has received but not yet applied. A replica cannot measure what it has not received.
+ */
 function lagOf(info: Info): Report["lag"] {
   const behind = Number(info.slave_read_repl_offset ?? 0) - Number(info.slave_repl_offset ?? 0);
   return { words: `${behind} bytes`, measures: { behind } };
 }
 
-/** From so many full syncs a day on, one that has no link yet is taken for one that begins again and again. */
+/** The number of full syncs in a day at which a disconnected replica is reported as stuck in a resync loop. */
 const manySyncs = 3;
 
 /**
- * How often a replica began to copy all of its primary's data within a day and since it was started, which takes one,
- * as its journal says.
+ * Counts the full syncs that a replica has begun in the last 24 hours, according to its journal. Only the current
+ * server process counts, because every start causes one full sync.
  */
 const recentSyncs = async (guest: Guest, server: string): Promise<number> =>
   Number(
@@ -63,21 +65,21 @@ const recentSyncs = async (guest: Guest, server: string): Promise<number> =>
     ),
   );
 
-/** What may be wrong with a member that answers. */
+/** The possible problems of a member that responds. */
 interface Findings {
-  /** Why a replica does not follow yet. */
+  /** The reason why a replica is not in sync yet. */
   link?: string;
-  /** Slots that it takes for nobody's, for their move to it was cut. */
+  /** The slots for which the member knows no owner, because their move to it was interrupted. */
   lost: string;
-  /** How often it began to copy all of its primary's data, where it does not follow yet. */
+  /** The number of recent full syncs. Zero if the replica is in sync. */
   syncs: number;
-  /** Its disk has not yet what it has in memory. */
+  /** Whether the member has data in memory that are not on disk yet. */
   unsaved: boolean;
-  /** How the last writes to its disk ended. */
+  /** The results of the last AOF write and the last snapshot. */
   writes: (string | undefined)[];
-  /** What it says of the cluster: `ok` or not. */
+  /** The member's `cluster_state`. */
   state?: string;
-  /** How many others it takes for failed. */
+  /** The number of nodes that the member considers failed. */
   failed: number;
 }
 
@@ -94,18 +96,18 @@ async function findingsOf(guest: Guest, server: string, { info, nodes, cluster }
   };
 }
 
-/** The worst that is wrong with a member, in words; undefined where nothing is. */
+/** Describes a member's most serious problem. Returns undefined if it has none. */
 function wrongIn(name: string, findings: Findings): string | undefined {
   const { link, lost, syncs, unsaved, writes, state, failed } = findings;
   if (state !== "ok")
-    return `${name} says that the cluster is ${state}: not every slot is served by a member that most others reach`;
+    return `${name} reports cluster state ${state}: some slots have no owner that a majority can reach`;
   if (lost !== "")
-    return `${name} answers CLUSTERDOWN for slots ${lost}: while they came to it another took over from who gave them. The next \`pulumi up\` brings them to their end`;
+    return `${name} returns CLUSTERDOWN for slots ${lost}, because a failover of their source interrupted their move. Run \`pulumi up\` to finish the move`;
   if (link !== undefined && syncs >= manySyncs)
-    return `${name} began to copy its primary's data ${syncs} times within a day and does not follow it: clients write more meanwhile than a primary keeps for a replica; \`client-output-buffer-limit\` and \`repl-backlog-size\` in \`configuration\` say how much`;
-  if (link !== undefined) return `${name} does not follow its primary: ${link}`;
+    return `${name} has begun ${syncs} full syncs within a day and is still not in sync, because client writes overflow its primary's replication buffer. Raise \`client-output-buffer-limit\` and \`repl-backlog-size\` in \`configuration\``;
+  if (link !== undefined) return `${name} is not in sync with its primary: ${link}`;
   if (writes.some((status) => status !== undefined && status !== "ok"))
-    return `${name} could not write its data to its disk the last time`;
-  if (unsaved) return `${name} has its data in memory, not yet on its disk: it still writes them`;
-  return failed > 0 ? `${name} counts ${failed} that do not answer any more` : undefined;
+    return `the last write to disk failed on ${name}`;
+  if (unsaved) return `${name} has unsaved data in memory, and is still writing them to disk`;
+  return failed > 0 ? `${name} reports ${failed} failed ${failed === 1 ? "node" : "nodes"}` : undefined;
 }

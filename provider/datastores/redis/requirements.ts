@@ -2,37 +2,40 @@ import type { Needs } from "../../guest/machine";
 import { busPort, families, port, vendorOf } from "./settings/configuration";
 import type { Options } from "./options";
 
-/** MiB beside the keys, for connections and replication. */
+/** The MiB that a server needs for connections and replication, in addition to its keys. */
 const beside = 128;
 
 /**
- * While a server writes its data anew, or makes a snapshot, the memory that is written to meanwhile is there twice: in
- * the worst case all of it (Redis: Administration, "up to 2 times the memory normally used"). Without that room the
- * kernel ends the server.
+ * Returns the minimum and the recommended memory. During an AOF rewrite or a snapshot, copy-on-write duplicates every
+ * modified page, in the worst case all of them (Redis: Administration, "up to 2 times the memory normally used").
+ * Without that headroom the kernel kills the server.
  */
 function memoryOf({ maxMemory }: Pick<Options, "maxMemory">): Needs["memory"] {
-  if (maxMemory === undefined) return { mib: beside, by: `${beside} MiB beside the keys` };
+  if (maxMemory === undefined) return { mib: beside, by: "connections and replication buffers" };
   const mib = Math.ceil(sizeOf(maxMemory)! / 2 ** 20);
   return {
     mib: mib + beside,
-    by: `maxMemory = ${maxMemory} and ${beside} MiB beside it`,
+    by: `maxMemory = ${maxMemory} and ${beside} MiB of overhead`,
     room: {
       mib: Math.max(2 * mib, mib + beside),
-      by: `maxMemory = ${maxMemory} and as much again, for what changes while a server writes its data anew,`,
+      by: `maxMemory = ${maxMemory} and the same amount for copy-on-write during saves`,
     },
   };
 }
 
-/** What a running server is to be told of `maxMemory` where its machine has no such room; nothing refuses it. */
+/**
+ * Returns a warning if the host has too little memory for `maxMemory`. `total` is in bytes. The setting is still
+ * applied.
+ */
 export function tooLittle(options: Pick<Options, "maxMemory">, total: string | undefined): string | undefined {
   const { room } = memoryOf(options);
   const there = Math.floor(Number(total ?? Infinity) / 2 ** 20);
-  // A machine keeps some of its memory for itself.
+  // The kernel reserves part of the host's memory, so allow 10 % less.
   if (room === undefined || room.mib * 0.9 <= there) return undefined;
-  return `warning: ${room.by} are ${room.mib} MiB, and the machine has ${there} MiB: the kernel may end the server while clients write much. Lower \`maxMemory\`, or take a larger \`flavor\``;
+  return `warning: ${room.by} need ${room.mib} MiB, but the host has ${there} MiB. The kernel may kill the server under heavy writes. Lower \`maxMemory\`, or use a larger \`flavor\``;
 }
 
-/** What a member needs of its machine. */
+/** Returns the requirements that the preflight checks apply to a member's host. */
 export function needs(options: Options): Needs {
   const { server } = vendorOf(options);
   const clients = Number(options.configuration.maxclients ?? 10_000);
@@ -50,7 +53,7 @@ export function needs(options: Options): Needs {
   };
 }
 
-/** Bytes, as Redis reads them: `1k` is a thousand of them, `1kb` 1024. */
+/** Parses a size into bytes as Redis does: `1k` is 1000 bytes and `1kb` is 1024. */
 export function sizeOf(value: string | undefined): number | undefined {
   if (value === undefined) return undefined;
   const [, digits = "", unit = ""] = /^(\d+)([kmg]b?)?$/i.exec(value)!;

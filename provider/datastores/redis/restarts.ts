@@ -7,14 +7,14 @@ import { isIn, shardOf, type Status, type Statuses, type RunningStatus } from ".
 type Act = "install" | "mount" | "configure" | "start" | "join" | "restart" | "resize" | "rebuild" | "promote";
 
 interface Cluster extends Pick<PlanContext<Status>, "counted" | "upgrades" | "pending"> {
-  /** Members that are to leave and may still serve. */
+  /** The members that must leave and may still be serving. */
   gone: string[];
 }
 
 /**
- * Rounds in which a shard's members are restarted: replicas, then one of them takes over, then who was primary: where a
- * setting, another flavor or image waits for that. Where none stays, one that leaves takes over for as long. From a
- * primary that owns no slots yet nobody can take over, and nobody needs to.
+ * Plans the rolling restart of the shard's members that have a pending setting, flavor or image. The replicas restart
+ * first, then one of them is promoted, and then the old primary restarts. If no replica stays, a leaving one is
+ * promoted temporarily. A primary without slots needs no promotion, and Redis would allow none.
  */
 export function restartShard(cluster: Cluster, { members, head }: Shard, ownsSlots: boolean): Step<Act>[][] {
   const { counted, gone, pending } = cluster;
@@ -25,7 +25,7 @@ export function restartShard(cluster: Cluster, { members, head }: Shard, ownsSlo
       status.is === "up" &&
       (!status.current || name in pending.resize || name in pending.rebuild),
   );
-  /** How a member comes back whose server has a new disk. */
+  /** Returns the steps that bring a member back after its server was rebuilt. */
   const comesBack = (name: string): Step<Act>[] => [
     { do: "start", on: [name] },
     { do: "join", on: [name] },
@@ -47,8 +47,8 @@ export function restartShard(cluster: Cluster, { members, head }: Shard, ownsSlo
 }
 
 /**
- * Members in the order in which they may take over. Their primary waits for who does, so it loses nothing however far
- * behind that one is: but one that has no link would be waited for in vain, and one whose disk has not all yet for long.
+ * Sorts promotion candidates, best first. The primary waits for the candidate to catch up, so lag loses no writes. But
+ * a disconnected replica would never catch up, and a replica with unsaved data would delay the promotion.
  */
 function byReadiness(names: string[], statuses: Statuses): string[] {
   const views = new Map(statuses);

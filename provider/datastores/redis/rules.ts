@@ -18,13 +18,13 @@ import {
 import { count, joined, missing, written, type Move, type Slots } from "./slots/slots";
 
 interface Membership extends SituationOf<Status> {
-  /** Members whose server is about to be made again. */
+  /** The members whose servers are about to be replaced. */
   replaced: string[];
 }
 
 type Rule = RuleOf<Membership>;
 
-/** The first rule that forbids any plan: they are in order of what a person has to mend first. */
+/** Returns the first refusal that blocks planning, if any. The rules are in the order in which a user must fix them. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
     () => allAreSeen(membership, describeMembers),
@@ -39,37 +39,38 @@ export function checkSafety(membership: Membership): Refused | undefined {
 }
 
 /**
- * Refuses while a member that owns slots is unknown to another that is in a cluster. A meeting joins two clusters into
- * one, in which each slot has one owner: the other's keys would be gone.
+ * Refuses if a slot owner is unknown to another clustered member, because there may be two separate clusters. CLUSTER
+ * MEET would merge them and keep one owner per slot, which loses the other owner's keys.
  */
 const theyAreOneCluster: Rule = ({ counted }) => {
   const inCluster = runningMembers(counted).filter(([, view]) => isIn(view) || view.slots !== "");
   const isKnownToAll = (id: string) => inCluster.every(([, { knows }]) => knows.includes(id));
-  if (inCluster.every(([, { id, slots }]) => slots === "" || isKnownToAll(id))) return undefined;
+  const unknownOwners = namesWhere(inCluster, ({ id, slots }) => slots !== "" && !isKnownToAll(id));
+  if (unknownOwners.length === 0) return undefined;
   return new Refused(
-    "members that own slots must be known to all that are in a cluster",
-    describeMembers(counted),
-    "if members are just finding each other, run `pulumi up` again; else there are two clusters: decide which data is right, and on the members of the other stop the server and move its data aside",
+    "cannot change the cluster while some members do not know all slot owners",
+    `not every member knows ${unknownOwners.join(", ")}: ${describeMembers(counted)}`,
+    "the members may still be connecting, so run `pulumi up` again. If the error stays, there are two separate clusters: choose the one to keep, then stop the other's servers and move their data aside",
   );
 };
 
 /**
- * Refuses in the middle of a failover. Who takes over from whom is for the members to agree on: what was seen of one is
- * from before, and of another from after.
+ * Refuses during a failover. The members must elect the new primary themselves, and the observed statuses are
+ * inconsistent: some are from before the failover and some from after it.
  */
 const noFailoverIsUnderWay: Rule = ({ counted }) => {
   const candidates = midway(counted);
   if (candidates.length === 0) return undefined;
   return new Refused(
-    "nothing is changed in the middle of a failover",
+    "cannot change the cluster during a failover",
     describeMembers(sightsWhere(counted, (_, name) => candidates.includes(name))),
-    "run `pulumi up` again: by then it has ended",
+    "run `pulumi up` again once the failover has ended",
   );
 };
 
 /**
- * Refuses while members know a server that is well and no member: it is somebody's. One that failed is a server's former
- * life, or a member that was forgotten: it is taken out.
+ * Refuses if the cluster contains a healthy node that is not a member, because it may belong to someone else. A failed
+ * unmanaged node is allowed: it is a member's previous identity or a forgotten member, and `verify` removes it.
  */
 const nobodyUnknownServes: Rule = ({ counted, forgotten }) => {
   const known = new Set(counted.map(([, status]) => ("id" in status ? status.id : undefined)));
@@ -79,17 +80,17 @@ const nobodyUnknownServes: Rule = ({ counted, forgotten }) => {
   const [witness] = namesOf(witnesses);
   if (witness === undefined || counted.some(([, status]) => isToTell(status))) return undefined;
   return new Refused(
-    "a cluster has no members but those that are known",
+    "cannot change a cluster that contains a running node which is not one of its members",
     describeMembers(witnesses),
     forgotten.length > 0
-      ? `the cluster still counts a member that cannot be seen: power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
-      : `a run that was killed may have let others in: set the arguments to what that run wanted, run \`pulumi up\` to its end, and change them then; else ${client(witness, "CLUSTER NODES")} tells who does not belong to it, by id: within a minute have each member forget that one, as in ${client(witness, "CLUSTER FORGET ID")}`,
+      ? `a forgotten member may still be running. Power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
+      : `if an interrupted run added members, restore that run's arguments and complete \`pulumi up\` before changing them. Otherwise find the node's ID with ${client(witness, "CLUSTER NODES")}, and make every member forget it within one minute, as in ${client(witness, "CLUSTER FORGET ID")}`,
   );
 };
 
 /**
- * Refuses while nobody serves slots that may have had keys. Slots that nobody serves are either new, or some lost
- * member's keys: those are given up by nobody but a person.
+ * Refuses if slots that may have had keys have no owner. Such slots belonged to a lost member, and only the user may
+ * decide to give up their keys. The unassigned slots of a new cluster are allowed.
  */
 const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
   const unserved = missing(joined(...ownedBy(counted).values()));
@@ -97,15 +98,15 @@ const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
   const hadData = counted.some(([, status]) => "hasHadData" in status && status.hasHadData);
   if (!hadData && forgotten.length === 0) return undefined;
   return new Refused(
-    "slots whose keys are lost are not given out again as if they were empty",
-    `nobody serves ${written(unserved)}: ${describeMembers(counted)}`,
-    `bring back a member of the shard that had them, with its data${otherWays(counted, unserved)}; then \`pulumi refresh\` and \`pulumi up\``,
+    "cannot reassign slots whose keys are missing",
+    `no member serves slots ${written(unserved)}: ${describeMembers(counted)}`,
+    `bring back a member of their shard with its data${otherWays(counted, unserved)}. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
 
 /**
- * Says by which commands a person may go on without a lost member: no plan gives up keys. What a replica got is served
- * before anything is given up.
+ * Describes the commands with which a user can continue without a lost member, because no plan gives up keys. If a
+ * replica survives, suggests promoting it rather than abandoning the keys.
  */
 function otherWays(statuses: Statuses, unserved: Slots): string {
   const views = runningMembers(statuses);
@@ -117,44 +118,43 @@ function otherWays(statuses: Statuses, unserved: Slots): string {
   );
   if (heirs.length > 0) {
     const commands = heirs.map((name) => client(name, "CLUSTER FAILOVER TAKEOVER")).join(", ");
-    return `, or have ${heirs.join(", ")} serve what was got of them: ${commands}`;
+    return `. Or promote ${heirs.join(", ")} with the keys replicated so far: ${commands}`;
   }
   const taker = views.find(([, { slots }]) => slots !== "")?.[0];
   if (taker === undefined) return "";
   const ranges = unserved.flat().join(" ");
-  // Its own word of them is the newest once its epoch is: so the others believe it.
+  // BUMPEPOCH makes this member's claim to the slots the newest, so that the other members accept it.
   const commands = [`DELSLOTSRANGE ${ranges}`, `ADDSLOTSRANGE ${ranges}`, "BUMPEPOCH"]
     .map((words) => client(taker, `CLUSTER ${words}`))
     .join(", ");
-  return `, or go on without those keys, and have ${taker} take their slots: ${commands}`;
+  return `. Or give up the keys and assign the slots to ${taker}: ${commands}`;
 }
 
 const client = (member: string, words: string): string =>
   `\`npx pulumi-openstack-datastores client ${member} ${words}\``;
 
 /**
- * Refuses to take a server away while another member does not run, or where its shard has no other: a failover needs the
- * word of most primaries that own slots.
+ * Refuses to replace a server while another member is unhealthy, or if its shard has no other member. A failover needs
+ * a replica and the votes of a majority of the primaries that own slots.
  */
 const othersKeepTheirMajority: Rule = ({ counted, replaced }) => {
   if (replaced.length === 0) return undefined;
-  const down = namesWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
-  if (down.length > 0) return othersServe(down, describeMembers(counted));
+  const down = sightsWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
+  if (down.length > 0) return othersServe(namesOf(down), describeMembers(down));
   const hasOther = (name: string) =>
     counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && isIn(status));
   if (replaced.every(hasOther)) return undefined;
   return new Refused(
-    "a shard's only member is not taken away",
-    describeMembers(counted),
-    "give each shard a replica first, with `replicasPerShard`",
+    "cannot replace the server of a shard's only member",
+    describeMembers(sightsWhere(counted, (_, name) => replaced.includes(name) && !hasOther(name))),
+    "set `replicasPerShard` to give each shard a replica first",
   );
 };
 
 /**
- * Refuses to have servers made again whose members still have something to hand over. Pulumi takes a server away before
- * any step of ours: clients of its shard would wait until the others take it for
- * failed, and where these have their data in memory alone a crash of one of them would lose what only the server that
- * is gone had on its disk.
+ * Refuses to replace the server of a primary that has a running replica, or of a member whose shard peers have unsaved
+ * data. Pulumi deletes the server before any step runs. The shard's clients would wait until the primary is detected as
+ * failed, and a crash of a peer would lose data that only the deleted server had on disk.
  */
 export function stillNeeded(replaced: string[], observed: Record<string, Status>): Refused | undefined {
   const statuses = Object.entries(observed);
@@ -168,40 +168,39 @@ export function stillNeeded(replaced: string[], observed: Record<string, Status>
     .map(([name]) => name);
   if (primary === undefined) return notYetOnDisk(replaced, others);
   return new Refused(
-    "a primary's server is taken away only after another of its shard took over",
+    "cannot replace a primary's server before one of its replicas has taken over",
     describeMembers(statuses.filter(([name]) => shardOf(name) === shardOf(primary))),
     handover(primary, others(primary)),
   );
 }
 
-/** How another of its shard takes over from a primary. */
+/** Describes how the user can make a replica take over from a primary. */
 function handover(primary: string, others: Statuses): string {
   const linked = sightsWhere(others, (status) => status.is === "up" && status.linked);
   const heirs = namesOf(sightsWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(" or ");
   if (linked.length === 0)
-    return `none of the others has all of its writes: wait until ${namesOf(others).join(" or ")} has a link to it again, and \`pulumi refresh\``;
+    return `no replica is in sync. Wait until ${namesOf(others).join(" or ")} has reconnected, then run \`pulumi refresh\``;
   if (heirs === "")
-    return `none of the others has all of its writes on its disk: wait until ${namesOf(linked).join(" or ")} has them there, and \`pulumi refresh\``;
-  return `name ${heirs} in \`replace\`, if that is to go too; then take \`replace\` out and change \`restartTrigger\`: with that a replica of each shard takes over, and ${primary} may go. If its server is broken, \`openstack server stop ${primary}\`, and \`pulumi refresh\` once another took over`;
+    return `no replica has all data on disk. Wait until ${namesOf(linked).join(" or ")} has saved its data, then run \`pulumi refresh\``;
+  return `remove \`replace\` and change \`restartTrigger\`, which promotes a replica in each shard, then replace ${primary}. If ${heirs} must be replaced too, do that first. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
 }
 
-/** Refuses while another of a shard has its data in memory alone. */
+/** Refuses if another member of a replaced member's shard has data that are not on disk yet. */
 function notYetOnDisk(replaced: string[], others: (name: string) => Statuses): Refused | undefined {
   const unsaved = replaced.flatMap((name) =>
     sightsWhere(others(name), (status) => status.is === "up" && status.unsaved === true),
   );
   if (unsaved.length === 0) return undefined;
-  const has = unsaved.length === 1 ? "has" : "have";
   return new Refused(
-    "a server is taken away only while the others of its shard have their data on their disks",
+    "cannot replace a server while another member of its shard has unsaved data",
     describeMembers(unsaved),
-    `wait until ${namesOf(unsaved).join(" and ")} ${has}, as \`npx pulumi-openstack-datastores status\` tells; then \`pulumi refresh\` and \`pulumi up\``,
+    "wait until `npx pulumi-openstack-datastores status` no longer reports unsaved data, then run `pulumi refresh` and `pulumi up`",
   );
 }
 
 /**
- * Refuses to move keys where there is no room for them: who has none throws keys away, or takes no more writes. Keys are
- * taken to be dealt evenly to slots.
+ * Refuses to move keys to a member that lacks the memory for them, because it would evict keys or reject writes. The
+ * estimate assumes that keys are spread evenly over the slots.
  */
 export function tooMuch(
   planned: Move<string>[],
@@ -217,19 +216,19 @@ export function tooMuch(
     if (!memory) return [];
     const gets = planned.filter(({ to }) => to === taker).reduce((sum, move) => sum + bytesOf(move), 0);
     const bytes = memory.used + gets;
-    return bytes > memory.most ? [`${taker} would hold ${mib(bytes)} of at most ${mib(memory.most)}`] : [];
+    return bytes > memory.most ? [`${taker} would need ${mib(bytes)}, and its limit is ${mib(memory.most)}`] : [];
   });
   if (full.length === 0) return undefined;
   return new Refused(
-    "keys are moved only to members whose memory has room for them",
+    "cannot move keys to a member that lacks the memory for them",
     full.join("; "),
-    "keep more shards, or raise `maxMemory` first, in a `pulumi up` of its own; or take members of a larger flavor, in a new cluster",
+    "keep more shards. Or raise `maxMemory` first, in a separate `pulumi up`. Or create a new cluster with a larger flavor",
   );
 }
 
 /**
- * Refuses to move slots to an older version than they come from, judged once all members have the version that they are
- * to get: it could not read what it is sent.
+ * Refuses to move slots to a member with an older version, because it could not read the keys. Compares the versions
+ * that the members will have after their pending upgrades.
  */
 export function toOlder(
   planned: Move<string>[],
@@ -243,15 +242,15 @@ export function toOlder(
   const [first] = unreadable;
   if (first === undefined) return undefined;
   return new Refused(
-    "slots move only to members that can read their keys, which are of no older version",
-    unreadable.map(({ from, to, giver, taker }) => `${from} has ${giver}, and ${to} ${taker}`).join("; "),
-    `set \`version\` to ${JSON.stringify(first.giver)}, and \`image\` to one that has it; the next \`pulumi up\` upgrades the others, and moves the slots then`,
+    "cannot move slots to a member with an older version, because it could not read their keys",
+    unreadable.map(({ from, to, giver, taker }) => `${from} has version ${giver} and ${to} has ${taker}`).join("; "),
+    `set \`version\` to ${JSON.stringify(first.giver)} and \`image\` to an image that provides it. The next \`pulumi up\` upgrades the other members and then moves the slots`,
   );
 }
 
 const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
-/** The ids of servers that the cluster still counts, and that are no members any more. */
+/** Returns the IDs of the nodes that the cluster still knows but that belong to no running member. */
 export const strangers = (statuses: Statuses): string[] => {
   const known = new Set(runningMembers(statuses).map(([, { id }]) => id));
   return [...new Set(runningMembers(statuses).flatMap(([, { knows }]) => knows))].filter((id) => !known.has(id));

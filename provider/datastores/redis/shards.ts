@@ -2,16 +2,16 @@ import { isOlder } from "../../planning/versions";
 import { isIn, ownedBy, shardOf, runningMembers, versionOf, type Statuses, type RunningStatus } from "./status";
 import { count, hasSlot, joined, without, type Move, type Slots } from "./slots/slots";
 
-/** A wanted shard. */
+/** A desired shard. */
 export interface Shard {
   members: string[];
-  /** The member that is to own its slots. */
+  /** The member that should be the shard's primary. */
   head: string;
-  /** The member that owns them, where that is one that leaves. */
+  /** The shard's current primary, if that member is leaving. */
   instead?: string;
 }
 
-/** The wanted shards, each with the member that is to own its slots. */
+/** Returns the desired shards, each with the member that should be its primary. */
 export function shardsOf(members: string[], statuses: Statuses): Shard[] {
   const owned = ownedBy(statuses);
   const slotsOf = (name: string) => count(owned.get(name) ?? []);
@@ -26,18 +26,24 @@ export function shardsOf(members: string[], statuses: Statuses): Shard[] {
   });
 }
 
-/** The other members of a member's shard. */
+/** Returns the other members of a member's shard. */
 export const othersOfShard = (members: string[], name: string): string[] =>
   members.filter((other) => other !== name && shardOf(other) === shardOf(name));
 
 const viewsOf = (members: string[], statuses: Statuses): [name: string, view: RunningStatus][] =>
   runningMembers(statuses).filter(([name]) => members.includes(name));
 
-/** Of a shard without slots the member that came first. */
+/**
+ * Returns the member that is already a primary in the cluster. In a shard without slots, that is the first one that
+ * joined.
+ */
 const firstIn = (members: string[], statuses: Statuses): string | undefined =>
   viewsOf(members, statuses).find(([, view]) => view.role === "primary" && isIn(view))?.[0];
 
-/** Of members that follow an owner the one that has most of what it has, on its disk rather than in memory alone. */
+/**
+ * Returns the best synced replica to promote. Prefers replicas whose data are on disk, then the highest replication
+ * offset.
+ */
 function heirOf(owner: string, members: string[], statuses: Statuses): string | undefined {
   const id = runningMembers(statuses).find(([name]) => name === owner)?.[1].id;
   const [heir] = viewsOf(members, statuses)
@@ -48,7 +54,7 @@ function heirOf(owner: string, members: string[], statuses: Statuses): string | 
   return heir?.[0];
 }
 
-/** Who owns what once slots have moved. */
+/** Returns the slots of each primary after the given moves. */
 export function movedBy(owned: ReadonlyMap<string, Slots>, moves: Move<string>[]): Map<string, Slots> {
   const then = new Map(owned);
   for (const { from, to, slots } of moves) {
@@ -58,7 +64,7 @@ export function movedBy(owned: ReadonlyMap<string, Slots>, moves: Move<string>[]
   return then;
 }
 
-/** Who owns what once those who stay have taken over from those who leave. */
+/** Returns the slots of each primary after every leaving primary has been replaced by a member that stays. */
 export function takenOver(owned: ReadonlyMap<string, Slots>, shards: Shard[]): Map<string, Slots> {
   const then = new Map(owned);
   for (const { head, instead } of shards) {
@@ -69,7 +75,10 @@ export function takenOver(owned: ReadonlyMap<string, Slots>, shards: Shard[]): M
   return then;
 }
 
-/** Slots that are on their way: who owns them gives them, whoever did when they set out, to whom they were going. */
+/**
+ * Returns the moves that would complete the open slots. Each goes from the slot's current owner to the current primary
+ * of the target shard, because a failover may have changed either since the move began.
+ */
 export function opened(statuses: Statuses): Move<string>[] {
   const owned = [...ownedBy(statuses)];
   const found = new Map<string, Move<string>>();
@@ -85,8 +94,7 @@ export function opened(statuses: Statuses): Move<string>[] {
 }
 
 /**
- * The primary of a member's shard. A failover may have made another than that member the primary: it has the keys that
- * were there.
+ * Returns the primary of a member's shard. After a failover that is another member, which has the keys that were moved.
  */
 function primaryOf(member: string | undefined, statuses: Statuses): string | undefined {
   if (member === undefined) return undefined;
@@ -96,10 +104,7 @@ function primaryOf(member: string | undefined, statuses: Statuses): string | und
   return (primaries.find(([, { slots }]) => slots !== "") ?? primaries[0])?.[0];
 }
 
-/**
- * Whether who gets slots can read what is sent: a server reads what an earlier version sends, and none the other way
- * round.
- */
+/** Returns whether the target of a move can read the source's keys. A server cannot read keys from a newer version. */
 export function canRead({ from, to }: Move<string>, statuses: Statuses): boolean {
   const [giver, taker] = [versionOf(statuses, from), versionOf(statuses, to)];
   return giver === undefined || taker === undefined || !isOlder(taker, giver);

@@ -8,52 +8,61 @@ import {
 } from "../../member/status";
 import { read, type Slots } from "./slots/slots";
 
-/** `configured` says that its files are as wanted, but for the user of clients. */
+/**
+ * The status of a member's host. `configured` covers all of its files, except the line that defines the client user.
+ */
 export interface Prepared extends PreparedMember {
-  /** The user of clients is as wanted, in its file and where it runs. Undefined of one that has no file yet. */
+  /**
+   * Whether the client user is as desired, in the file and in the running server. Undefined if there is no file yet.
+   */
   secured?: boolean;
-  /** What the member was when its cluster was stopped by our word, as its own table says. */
+  /** The member's role when a run stopped the cluster, according to its own `nodes.conf`. */
   held?: "primary" | "replica";
 }
 
-/** A slot that is on its way between two members: a move was cut, or is under way. */
+/** A slot that is migrating between two members, because a move is in progress or was interrupted. */
 export interface Open {
   slot: number;
-  /** Who is at the other end; undefined where that is no member any more. */
+  /** The member at the other end of the migration. Undefined if that node is no longer a member. */
   peer?: string;
   way: "out" | "in";
 }
 
-/** What a server says of itself and of its cluster. Ids are Redis's own: a member's stays with its data. */
+/**
+ * The state that a running server reports for itself and its cluster. IDs are Redis node IDs, which are stored with the
+ * data.
+ */
 export interface View {
   id: string;
   role: "primary" | "replica";
-  /** Of a replica: whose. */
+  /** The node ID of this replica's primary. Undefined on a primary. */
   of?: string;
-  /** Of a replica: it has all, and follows. */
+  /** Whether this replica has finished its sync and is connected to its primary. */
   linked: boolean;
-  /** Its disk has not yet what it has in memory: after a crash it would serve what it had before its last full sync. */
+  /**
+   * Set while the data are only in memory. After a crash the server would load its data from before the last full sync.
+   */
   unsaved?: true;
-  /** As Redis writes them. */
+  /** The slots that the server owns, in Redis's notation: `0-5460 5500`. */
   slots: string;
   open: Open[];
-  /** `cluster_state` is ok. */
+  /** Whether `cluster_state` is ok. */
   ok: boolean;
-  /** Whom it knows, itself among them, without those that are just shaking hands. */
+  /** The IDs of the nodes that the server knows, including its own. Nodes in handshake are excluded. */
   knows: string[];
-  /** Those of them that it takes for failed. */
+  /** The IDs of the known nodes that the server considers failed. */
   failed: string[];
-  /** Runs with all that is wanted: no setting waits for a restart. */
+  /** Whether the server runs with all desired settings, so that no restart is pending. */
   current: boolean;
-  /** How much a replica has received; of a primary, how much it has sent. */
+  /** The replication offset: the bytes received by a replica, or sent by a primary. */
   offset?: number;
-  /** Bytes: those of its keys, of all that it holds, and what it may hold at most. */
+  /** Memory in bytes: the size of the keys, the total in use, and the limit. */
   memory?: { keys: number; used: number; most: number };
 }
 
 /**
- * What is seen of a member. Estranged is one that runs with the users of a run that was cut before its cluster was
- * anybody's: it counts as down, and is started anew.
+ * The observed status of a member. An `estranged` member still runs with the credentials of an aborted cluster
+ * creation. It counts as down and is restarted.
  */
 export type Status =
   | UnknownStatus
@@ -65,16 +74,18 @@ export type Status =
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = SightsOf<Status>;
 
-/** Members are named `CLUSTER-SHARD-NUMBER`: to which shard one belongs never changes, whatever its role. */
+/**
+ * Returns a member's shard number. Members are named `CLUSTER-SHARD-NUMBER`, and keep their shard whatever their role.
+ */
 export const shardOf = (name: string): number => Number(/-(\d+)-\d+$/.exec(name)![1]);
 
-/** Knows others, so it is in a cluster. */
+/** Returns whether the member is in a cluster, which means that it knows at least one other node. */
 export const isIn = (status: Status): boolean => status.is === "up" && status.knows.length > 1;
 export const isAlive = ({ is }: Status): boolean => is === "up" || is === "starting";
-/** Its data are to be served again: it is down, or still reads them. */
+/** Returns whether the member has data to serve again: it is either down with data or still loading them. */
 export const waits = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
-/** What it has to say of its slots and of whom it follows is still to be heard. */
+/** Returns whether the member's slots and primary are still unknown, because it does not respond yet. */
 export const isToTell = (status: Status): boolean =>
   waits(status) || status.is === "starting" || status.is === "silent";
 
@@ -82,8 +93,8 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /**
- * Replicas that another replica of their shard follows, where nobody of the shard is a primary: they were looked at in
- * the middle of a failover.
+ * Returns the members that were observed in the middle of a failover. Each is a replica that another replica follows,
+ * in a shard that appears to have no primary.
  */
 export const midway = (statuses: Statuses): string[] => {
   const replicas = runningMembers(statuses).filter(
@@ -98,11 +109,11 @@ export const midway = (statuses: Statuses): string[] => {
   );
 };
 
-/** The major version that a member has, where a look has told. */
+/** Returns the major version of a running member, if it was observed. */
 export const versionOf = (statuses: Statuses, name: string): string | undefined =>
   runningMembers(statuses).find(([each]) => each === name)?.[1].version;
 
-/** What each primary owns. */
+/** Returns the slots that each running primary owns, by member name. */
 export const ownedBy = (statuses: Statuses): Map<string, Slots> =>
   new Map(
     runningMembers(statuses)
@@ -110,7 +121,7 @@ export const ownedBy = (statuses: Statuses): Map<string, Slots> =>
       .map(([name, { slots }]) => [name, read(slots)]),
   );
 
-/** Says in words what was seen, a clause for each member. */
+/** Summarises the members for a message. Slot ranges are omitted, so that all healthy primaries form one group. */
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {
@@ -128,8 +139,11 @@ function dataWords({ estranged, data, hasHadData }: Extract<Status, { is: "down"
 }
 
 function viewWords({ role, slots, unsaved, ok, knows, failed }: View): string {
-  const owned = slots === "" ? "" : ` of slots ${slots}`;
-  const memory = unsaved ? "data not yet saved to disk, " : "";
-  const others = failed.length > 0 ? ` (${failed.length} failed)` : "";
-  return `${role}${owned}, ${memory}cluster ${ok ? "ok" : "not ok"}, ${knows.length} known nodes${others}`;
+  const details = [
+    `${knows.length} known ${knows.length === 1 ? "node" : "nodes"}`,
+    failed.length > 0 && `${failed.length} failed`,
+    !ok && "cluster not ok",
+    unsaved && "data not yet saved to disk",
+  ].filter(Boolean);
+  return `up as ${role}${role === "primary" && slots === "" ? " without slots" : ""} (${details.join(", ")})`;
 }

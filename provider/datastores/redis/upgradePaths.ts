@@ -2,8 +2,8 @@ import type { UpgradePaths } from "../../planning/versions";
 import type { Options } from "./options";
 
 /**
- * A later version reads what an earlier one has written and sends, and none the other way round (Redis: Upgrade a
- * cluster; Valkey: Administration).
+ * The supported major upgrades. A newer version can read an older version's files and replication stream, but not the
+ * reverse (Redis: Upgrade a cluster; Valkey: Administration).
  */
 export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
   redis: {

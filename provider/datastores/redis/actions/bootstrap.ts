@@ -11,13 +11,13 @@ import type { ActionHandler } from "./prepare";
 import { shardOf } from "../status";
 import { common, evenly, joined, missing, read } from "../slots/slots";
 
-/** The first member of a shard, which is to own its slots. */
+/** The first member of a shard, which becomes its primary. */
 interface Head {
   name: string;
   guest: Guest;
 }
 
-/** Makes the cluster of the first member of each shard, and deals the slots to them. */
+/** Forms a cluster from the first member of each shard, and divides the slots among them. */
 export const bootstrap: ActionHandler = async (cluster) => {
   const members = names(cluster.spec);
   const first = members.filter((name) => members.find((other) => shardOf(other) === shardOf(name)) === name);
@@ -34,19 +34,19 @@ export const bootstrap: ActionHandler = async (cluster) => {
 
 async function refuseKeys({ authority }: Redis, heads: Head[], views: Views): Promise<void> {
   for (const { name, guest } of heads) {
-    // Throws where it did not answer.
+    // Throws if the member did not respond.
     answerOf(views, name);
     const [keys] = await ask(guest, authority, [["DBSIZE"]]);
     if (keys !== 0)
       throw new Refused(
-        "a cluster is made of empty members",
+        "cannot bootstrap a cluster from a member that has keys",
         `${name} holds ${String(keys)} keys`,
-        "empty it yourself if its keys may go, or give the member another volume",
+        "delete the keys if they are not needed. Otherwise give the member another volume",
       );
   }
 }
 
-/** Gives each an epoch of its own before they meet, for no two may have the same. */
+/** Gives each primary its own config epoch before they meet, because epochs must be unique. */
 async function giveEpochs({ authority }: Redis, heads: Head[], views: Views): Promise<void> {
   for (const [index, { name, guest }] of heads.entries()) {
     const { nodes } = answerOf(views, name);
@@ -55,7 +55,7 @@ async function giveEpochs({ authority }: Redis, heads: Head[], views: Views): Pr
   }
 }
 
-/** Has the first head meet the others, and waits until each knows all. */
+/** Sends `CLUSTER MEET` from the first primary to the others, and waits until they all know each other. */
 async function meet(cluster: Redis, heads: Head[]): Promise<void> {
   const [{ guest }, ...others] = heads as [Head, ...Head[]];
   const all = heads.map(({ name }) => name);
@@ -72,11 +72,11 @@ async function meet(cluster: Redis, heads: Head[]): Promise<void> {
       return ids.every((id) => known.some((node) => node.id === id));
     };
     const strangers = all.filter((name) => !knowsAll(name));
-    return strangers.length === 0 || `${strangers.join(", ")} do not know all`;
+    return strangers.length === 0 || `some nodes are still unknown to ${strangers.join(", ")}`;
   });
 }
 
-/** Gives each head its share of the slots, as far as nobody owns them: a run before this one may have been cut here. */
+/** Assigns each primary its share of the slots. Skips slots that an interrupted run has already assigned. */
 async function dealSlots(cluster: Redis, heads: Head[]): Promise<void> {
   const views = await viewsOf(
     cluster,

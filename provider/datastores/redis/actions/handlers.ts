@@ -13,8 +13,9 @@ import { clean, start } from "./start";
 import { verify } from "./verify";
 
 /**
- * Moves slots, and has the taker put on its disk what came. Then a giver with snapshots makes one without them: started
- * with an old one, it would have keys again that clients have deleted since, and the next plan would bring them back.
+ * Moves slots and saves the target's data to disk. With `snapshots`, the source then takes a snapshot too. If it
+ * restarted from an older one, it would regain keys that clients have since deleted, and the next plan would restore
+ * them.
  */
 const move: ActionHandler = async (cluster, member, step) => {
   await moveSlots(cluster, member, step);
@@ -23,7 +24,7 @@ const move: ActionHandler = async (cluster, member, step) => {
     await saveAll(cluster, [member.name], await cluster.guest(member.name));
 };
 
-/** What is done on a member, by the word that the plan has for it. */
+/** The handler of each action in a plan. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
   mount,

@@ -3,8 +3,9 @@ import { guarded, type ActionHandler } from "./prepare";
 import { stopSafely } from "../failover/succession";
 
 /**
- * Stops a member, with its data saved, until its cluster is started again. Its volume says so before it stops: a boot in
- * between starts it no more. Its unit has to know that word first.
+ * Saves a member's data and keeps it stopped until the cluster is started again. The volume is marked before the stop,
+ * so that a reboot in between does not start the server. The unit's guards are updated first, so that they recognize
+ * the mark.
  */
 export const hold: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);

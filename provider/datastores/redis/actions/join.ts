@@ -17,7 +17,7 @@ import { othersOfShard } from "../shards";
 import { clean, start } from "./start";
 import { stopSafely } from "../failover/succession";
 
-/** Has a member meet the cluster, and follow the one that owns the slots of its shard. */
+/** Adds a member to the cluster, and makes it a replica of its shard's primary. */
 export const join: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const views = await enter(cluster, member, guest);
@@ -27,7 +27,7 @@ export const join: ActionHandler = async (cluster, member, step) => {
   if (!primary || self.slots !== "") return;
   const isPrimary = self.of === undefined;
   const [keys] = isPrimary ? await ask(guest, cluster.authority, [["DBSIZE"]]) : [0];
-  // The first slots of its shard are on their way to it: the others follow it.
+  // This member is receiving its shard's first slots, so it stays a primary and the others replicate it.
   if (keys !== 0 && primary.slots === "") return;
   const hasServed = isPrimary && Number(info.master_repl_offset ?? 0) > 0;
   if (keys !== 0 || hasServed) {
@@ -38,21 +38,22 @@ export const join: ActionHandler = async (cluster, member, step) => {
   await waitUntilItHasAll(cluster, guest, primary.id);
 };
 
-/** Has a member and the cluster know each other. Returns what all that are in it say then. */
+/** Introduces a member and the cluster to each other. Returns the views of all clustered members once they agree. */
 async function enter(cluster: Redis, member: Member, guest: Guest): Promise<Views> {
   const views = await viewsOf(cluster, allMemberNames(cluster));
   const own = answerOf(views, member.name);
   const inCluster = [...views].filter(([name, { nodes }]) => name !== member.name && nodes.length > 1);
   if (inCluster.length === 0)
     throw new Refused(
-      "a member joins a cluster that runs",
-      "no other member is in one",
-      "run `pulumi up` again: it plans from what it then sees",
+      "cannot join a member to a cluster that is not running",
+      "no other member is in a cluster",
+      "run `pulumi up` again to plan from the current state",
     );
-  // Both ways: one that lost power right after it was met may have written nobody down, and hears none of those that
-  // know it.
+  // Check both directions. A member that lost power just after CLUSTER MEET may have saved no nodes, and then ignores
+  // the nodes that know it.
   const strangers = inCluster.filter(([, other]) => !knows(other, own) || !knows(own, other)).map(([name]) => name);
-  // One that has forgotten it lets nobody else tell it again for a minute; of one that is new the others hear.
+  // Gossip spreads a new node, so one MEET is enough. A member that has forgotten the node ignores gossip about it for
+  // a minute, and needs its own MEET.
   const isNew = strangers.length === inCluster.length;
   for (const name of isNew ? strangers.slice(0, 1) : strangers)
     await tell(await cluster.guest(name), cluster.authority, [
@@ -64,7 +65,7 @@ async function enter(cluster: Redis, member: Member, guest: Guest): Promise<View
 
 const knows = ({ nodes }: Said, { id }: Said): boolean => nodes.some((node) => node.id === id && isKnown(node));
 
-/** The primary that a member is to follow: the one that owns the slots of its shard, or is to own them. */
+/** Returns the primary that a member should replicate: the one that owns its shard's slots, or will own them. */
 function primaryFor(name: string, views: Views): Node | undefined {
   const primaries = othersOfShard([...views.keys()], name)
     .map((other) => selfOf(views.get(other)!.nodes))
@@ -73,15 +74,15 @@ function primaryFor(name: string, views: Views): Node | undefined {
 }
 
 /**
- * Starts a member anew that hung, as the primary of its shard, until another took over in the middle of a move. Redis
- * lets no server that has keys follow another. One that has thrown its keys away (7.0 does) it lets follow, and gives it
- * only what was written since the takeover: all others would be missing.
+ * Restarts a former primary with an empty data directory. This is needed if it hung during a move and a replica took
+ * over. Redis does not let a primary with keys become a replica. If the server has dropped its keys, as 7.0 does, it
+ * may become one, but it receives only the writes since the failover and lacks all other keys.
  */
 async function startWithoutData(cluster: Redis, member: Member, step: Planned<Action>): Promise<void> {
   const guest = await cluster.guest(member.name);
   await refuseWithoutRoom(guest);
   guest.log(
-    "another took over from it, and owns its slots: what it had before is kept aside on its volume, and it gets all data anew",
+    "another member has taken over this member's slots; moving its old data aside on the volume and starting a full sync",
   );
   await stopSafely({ cluster, guest, step }, "copy");
   await clean(cluster, member, { do: "clean", on: [member.name] });
@@ -93,8 +94,8 @@ async function refuseWithoutRoom(guest: Guest): Promise<void> {
   const [used = 0, free = 0] = answer.split("\n").map(Number);
   if (used > free)
     throw new Refused(
-      "a member gets all data anew only beside what it had before",
-      `on ${guest.name} that takes ${used} MiB, and ${free} MiB are free`,
-      "give its volume room with a larger `volume.size`, and run `pulumi up` again",
+      "cannot resync a member whose volume has no space for both its old data and a new copy",
+      `${guest.name} needs ${used} MiB and has ${free} MiB free`,
+      "raise `volume.size`, then run `pulumi up` again",
     );
 }

@@ -6,8 +6,8 @@ import { stopSafely } from "../failover/succession";
 import { forget } from "./tidy";
 
 /**
- * Takes a member out of the cluster for good: it stops, and all others forget it within the minute in which none may
- * tell another of it.
+ * Removes a member from the cluster permanently. The member stops, and all others forget it within the minute for which
+ * `CLUSTER FORGET` ignores gossip about it.
  */
 export const leave: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);

@@ -15,13 +15,14 @@ import { configured, guarded, ownPackages, type ActionHandler } from "./prepare"
 import { followersOf } from "./refusals";
 import { stopSafely } from "../failover/succession";
 
-/** Starts a member anew, for the settings that wait for that, or the newest release. */
+/** Restarts a member to apply pending settings or a package upgrade. */
 export const restart: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  // On the edge of what silences it, one answers now and then: what it then takes live needs no restart.
+  // An unresponsive server may respond intermittently. If it accepts the settings live, it needs no restart.
   const answersAgain = step.argument === "silent" && (await viewOf(guest, cluster.authority)).said;
   if (answersAgain && (await tookSettings(guest, configured(cluster, member, step)))) return;
-  // What mends a silent server waits for no package source: its upgrade comes with another restart.
+  // The repair of an unresponsive server must not depend on a package repository, so its upgrade waits for a later
+  // restart.
   const own = ownPackages(cluster.spec.options);
   const upgrade = step.argument === "silent" ? undefined : await fetchUpgrade(cluster, member, own);
   const before = await stopSafely({ cluster, guest, step }, "restart");
@@ -32,12 +33,13 @@ export const restart: ActionHandler = async (cluster, member, step) => {
 };
 
 /**
- * Starts a server that was stopped for a moment, and waits until its shard is as it was: until it follows again, or
- * those that did follow it, there is nobody who could take over. `before`: what the members said before it stopped.
+ * Starts a server after a brief stop, and waits until its shard's replicas are in sync again, because until then none
+ * could take over. `before` holds the members' views from before the stop.
  */
 async function startAgain(cluster: Redis, guest: Guest, before: Views): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
-  // It has started, says systemd, once it has read its data, which is waited for below.
+  // systemd reports the start only after the data are loaded. Do not block here, because the wait below tracks that
+  // progress.
   await guest.run([letStart, sh`systemctl start --no-block ${server}`].join("\n"));
   await waitForAnswer(cluster, guest, idleSeconds);
   const { id, nodes } = answerOf(await viewsOf(cluster, [guest.name]), guest.name);
@@ -47,11 +49,13 @@ async function startAgain(cluster: Redis, guest: Guest, before: Views): Promise<
   await waitForAgreement(cluster, allMemberNames(cluster), guest);
 }
 
-/** Restarts a member, whose server gets its flavor in between. A database that does not run needs no restart. */
+/**
+ * Resizes a member's server, stopping the database before and starting it after. A database that is down is left down.
+ */
 export const resize: ActionHandler = (cluster, member, step) =>
   step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
-/** Stops a member, for its server to get a new disk with its image. A database that does not run needs no stop. */
+/** Stops a member's database, if it is running, and rebuilds its server from the desired image. */
 export const rebuild: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { server } = vendorOf(cluster.spec.options);
@@ -60,7 +64,7 @@ export const rebuild: ActionHandler = async (cluster, member, step) => {
   const hops = installed !== undefined && version !== undefined && installed !== version;
   if (hops) await guarded(cluster, guest);
   if (step.argument !== "idle") await stopSafely({ cluster, guest, step }, "restart");
-  // The version that opened the data last lies with them before another can.
+  // Record on the volume which version last opened the data, before a different version can open them.
   if (hops) await guest.run(signed);
   await cluster.rebuild!(member);
 };

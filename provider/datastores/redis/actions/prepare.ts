@@ -45,12 +45,12 @@ import { tooLittle } from "../requirements";
 import type { Options } from "../options";
 import type { Action } from "../plan";
 
-/** What is done on one member. */
+/** A function that performs one step on one member. */
 export type ActionHandler = (cluster: Redis, member: Member, step: Planned<Action>) => Promise<void>;
 
 const sysctl = "/etc/sysctl.d/60-datastore-redis.conf";
 
-/** What is upgraded with the server. */
+/** Returns the packages that are upgraded together with the server, and its unit. */
 export function ownPackages(options: Options): ServerPackages {
   const { server } = vendorOf(options);
   return { server: { name: server }, families, unit: `${server}.service` };
@@ -63,8 +63,8 @@ export const install: ActionHandler = async (cluster, member) => {
   await sparePackages(guest, families);
   await spareUnit(guest, `${server}.service`);
   await guest.run(sh`mkdir -p ${folder}`);
-  // While a server writes its data anew it needs room for what changes meanwhile; the kernel would ask for room for all
-  // of it. In a container the host's word counts.
+  // Redis forks to save its data, and needs extra memory only for the pages that change. Without overcommit the kernel
+  // would require memory for a full copy. In a container the host's setting applies.
   await guest.write(sysctl, "vm.overcommit_memory = 1\n");
   await guest.run(sh`sysctl -q -p ${sysctl} || true`);
   await guarded(cluster, guest);
@@ -78,14 +78,14 @@ export const install: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Has the unit start a server only where it may, with the limits of its machine; and stop it. On a server that runs it
- * changes nothing until then.
+ * Configures the systemd unit to start the server only when that is safe, apply the memory-based limits and stop it
+ * cleanly. A running server is not affected until its next stop or start.
  */
 export async function guarded({ spec: { options } }: Redis, guest: Guest): Promise<void> {
   const { server, user } = vendorOf(options);
   const first = `mkdir -p /run/datastores; head -n ${headerLines} ${optionsFile} >${runningFile}; ${writeStartFile(options)}`;
-  // While it writes its data for the first time after a full sync a server refuses to end, and forgets that it was
-  // asked: so it is asked until it has (Redis: `server.c`, finishShutdown).
+  // During the first AOF rewrite after a full sync, a server refuses to exit and forgets the request. SIGTERM is
+  // therefore repeated until it exits (Redis: `server.c`, finishShutdown).
   const ask = "while kill -TERM ${MAINPID} 2>/dev/null; do sleep 1; done";
   await guest.run(sh`mkdir -p ${dirname(afterCrash)}`);
   await guest.write(afterCrash, afterCrashText(server, options.persistence), { mode: "0755" });
@@ -100,7 +100,7 @@ export async function guarded({ spec: { options } }: Redis, guest: Guest): Promi
       `ExecStopPost=-+${afterCrash} stopped`,
       "ExecStart=",
       `ExecStart=/usr/bin/${server} ${startFile} --supervised systemd --daemonize no`,
-      // One that hangs gets no second term by the unit's own signal.
+      // Kill a hung server here, so that systemd's own signal does not start a second timeout.
       `ExecStop=+/bin/sh -c "timeout 890 /bin/sh -c '${ask}' || kill -KILL \${MAINPID}"`,
       `ReadWritePaths=-${dataPath}`,
       `User=${user}`,
@@ -109,19 +109,22 @@ export async function guarded({ spec: { options } }: Redis, guest: Guest): Promi
 }
 
 /**
- * Gives a member its settings. A server that runs takes at once what it can: users, certificates and live settings. The
- * options file is written last: seen as wanted, it says that all else was done too.
+ * Configures a member. A running server receives its users, certificates and live settings at once. The configuration
+ * file is written last, so an up-to-date file proves that everything else was applied.
  */
 export const configure: ActionHandler = async (cluster, member, step) => void (await configured(cluster, member, step));
 
-/** Does the same, and says whether a server was told: one that is down or silent is not. */
+/**
+ * Performs the `configure` step. Returns whether a running server received the settings, which is false if it is down
+ * or unresponsive.
+ */
 export async function configured(cluster: Redis, member: Member, step: Planned<Action>): Promise<boolean> {
   const { spec, passwords } = cluster;
   const guest = await cluster.guest(member.name);
   const { server, user } = vendorOf(spec.options);
   const owner = `${user}:${user}`;
   await guest.run(sh`mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
-  // That of a guest which an earlier version has prepared is renewed so, for the next start.
+  // Update the unit for the next start, in case an earlier version of this package wrote it.
   await guarded(cluster, guest);
   const { authority, anew } = await writeCertificates(
     guest,
@@ -143,19 +146,19 @@ export async function configured(cluster: Redis, member: Member, step: Planned<A
     if (anew || !(await hasRead(guest, authority))) await showsNewCertificate(guest, member, authority);
   }
   const wrote = await guest.write(optionsFile, text, { mode: "600", owner });
-  // One that was started anew after it was told has read the former file: nobody would see that it runs with that.
+  // If the server restarted after it received the settings, it read the old file, and no observation would detect that.
   if (said && wrote && (await lookAtStart()) !== start) return configured(cluster, member, step);
   await noteRead(guest, folder);
   return said !== undefined;
 }
 
-/** Gives a running server its limits, users, certificates and live settings, and asks whether it still answers. */
+/** Applies the limits, users, certificates and live settings to a running server, and checks that it still responds. */
 async function tellOptions(cluster: Redis, guest: Guest, authority: Authority, { info }: Said): Promise<void> {
   const { options } = cluster.spec;
   const warning = tooLittle(options, info.total_system_memory);
   if (warning !== undefined) guest.log(warning);
-  // Written first: a setting may be the last thing that a server is told, for want of a connection after it, and then
-  // is seen to be what has to be taken back.
+  // Record the new settings first. A setting may make the server unreachable, and the next observation must then show
+  // which settings to revert.
   const running = await guest.probe(sh`cat ${runningFile} 2>/dev/null || true`);
   await guest.write(runningFile, runningHeader(options, running));
   const { replica } = logins(authority)[0]!;
@@ -169,24 +172,24 @@ async function tellOptions(cluster: Redis, guest: Guest, authority: Authority, {
   const { said, why } = await viewOf(guest, cluster.authority);
   if (!said)
     throw new Error(
-      `the server on ${guest.name} does not answer its administrator any more with these settings: ${why}. Take them back in \`configuration\`, or mend them, and run \`pulumi up\``,
+      `the server on ${guest.name} stopped responding after the new settings were applied: ${why}. Revert or fix them in \`configuration\`, then run \`pulumi up\``,
     );
 }
 
-/** The settings that name the files of a server's certificate. */
+/** The settings that point to the server's TLS files. */
 const certificateFiles = {
   "tls-ca-cert-file": `${folder}/ca.pem`,
   "tls-cert-file": `${folder}/server.pem`,
   "tls-key-file": `${folder}/server.key`,
 };
 
-/** Whether a server's options file was written for the authorities that are trusted now. */
+/** Returns whether the server's configuration file was written for the currently trusted CAs. */
 async function hasRead(guest: Guest, authority: Authority): Promise<boolean> {
   const count = await guest.probe(sh`grep -c ${sha256(bundle(authority))} ${optionsFile} 2>/dev/null || true`);
   return count.trim() === "1";
 }
 
-/** Waits until a running server shows its new certificate at each of its ports. */
+/** Waits until a running server presents its new certificate on both ports. */
 const showsNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
   showsCertificate(
     guest,
@@ -195,13 +198,19 @@ const showsNewCertificate = (guest: Guest, { address }: Member, authority: Autho
     { folder },
   );
 
-/** Has a server that runs take the limits of its machine: one that starts has them from its unit. */
+/**
+ * Returns the command that applies the memory-based limits to a running server. A starting server gets them from its
+ * unit.
+ */
 function limitsFor(info: Said["info"], options: Options): Command[] {
   const limits = Object.entries(limitsOf(info.total_system_memory, options));
   return limits.length === 0 ? [] : [["CONFIG", "SET", ...limits.flat()]];
 }
 
-/** Replaces a user whole, in one piece: who is connected stays so, and an ended password ends. */
+/**
+ * Returns the command that replaces a user atomically. Connected clients stay connected, and removed passwords stop
+ * working.
+ */
 const setUser = ([name, rules]: [name: string, rules: string]): Command => [
   "ACL",
   "SETUSER",
@@ -209,7 +218,7 @@ const setUser = ([name, rules]: [name: string, rules: string]): Command => [
   ...rules.split(" "),
 ];
 
-/** The user of clients alone, of a server that runs and in its file: other settings may have to wait. */
+/** Updates only the client user, in the running server and in its file. Other pending settings are not applied. */
 export const secure: ActionHandler = async (cluster, { name }) => {
   const { spec, authority, passwords } = cluster;
   const guest = await cluster.guest(name);
@@ -222,8 +231,8 @@ export const secure: ActionHandler = async (cluster, { name }) => {
 };
 
 /**
- * Gives clients the usual commands of this version on a member that an earlier one has set up: once a run has changed
- * something, all members let clients do the same.
+ * Replaces the client permissions from an earlier version of this package with the current defaults, so that all
+ * members grant the same permissions after any change.
  */
 export async function renewRights(cluster: Redis, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
@@ -232,16 +241,19 @@ export async function renewRights(cluster: Redis, member: Member): Promise<void>
   if (former.some((line) => text.includes(line))) await secure(cluster, member, { do: "secure", on: [member.name] });
 }
 
-/** Names a command that clients are not to have and that a server does not know, where its answer says so. */
+/** Throws if the server's output says that `clientCommands` names an unknown command or category. */
 function refuseUnknownCommand(guest: Guest, answer: string): void {
   const [, command] = /(?:ACL rule|SETUSER modifier) '[+-]([^']*)'.*Unknown command or category/.exec(answer) ?? [];
   if (command !== undefined)
     throw new Error(
-      `the server on ${guest.name} knows no command or category ${command}. Take it out of \`clientCommands\``,
+      `cannot set the client permissions, because the server on ${guest.name} has no command or category ${command}. Remove it from \`clientCommands\``,
     );
 }
 
-/** Gives a running server its users beside other commands. Redis 7.0 looks at the names of commands only now. */
+/**
+ * Awaits an update of a running server's users, and explains an unknown command. Redis 7.0 validates command names only
+ * at this point.
+ */
 const withUsers = (guest: Guest, telling: Promise<unknown>): Promise<unknown> =>
   telling.catch((error: unknown) => {
     refuseUnknownCommand(guest, reason(error));
@@ -249,8 +261,9 @@ const withUsers = (guest: Guest, telling: Promise<unknown>): Promise<unknown> =>
   });
 
 /**
- * Asks the server that is installed whether it would start so: it knows its own settings, no list of ours does. One
- * that listens nowhere has read all of them. Its data directory may not be there yet.
+ * Validates a configuration by starting the installed server with it, because only the server knows all its settings.
+ * With no port to listen on, the server exits after parsing the file. `dir` is overridden, because the data directory
+ * may not exist yet.
  */
 export async function judge(guest: Guest, server: string, user: string, text: string): Promise<void> {
   const program = `/usr/bin/${server}`;
@@ -269,13 +282,13 @@ export async function judge(guest: Guest, server: string, user: string, text: st
       .replace(/#[0-9a-f]{64}/g, "#…") ?? unresolved(answer);
   if (wrong !== undefined)
     throw new Error(
-      `the server on ${guest.name} would not start with this configuration: ${wrong}. Mend it in \`configuration\``,
+      `cannot apply this configuration, because the server on ${guest.name} would not start with it: ${wrong}. Fix it in \`configuration\``,
     );
 }
 
 /**
- * What Redis 8 takes for a module's settings, for it does not know them, and ends over once no module is loaded that
- * has them.
+ * Describes the unknown settings in the output of Redis 8, if any. It treats them as module settings, and exits when no
+ * loaded module defines them.
  */
 function unresolved(answer: string): string | undefined {
   const [, list = ""] = /Unresolved Configuration\(s\) Detected:\n([^]*)/.exec(answer) ?? [];

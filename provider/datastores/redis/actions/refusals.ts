@@ -14,22 +14,22 @@ import type { Action } from "../plan";
 import { othersOfShard } from "../shards";
 import { straysOf } from "../slots/strays";
 
-/** A member that is to stop, and the step in which it does. */
+/** A member that is about to stop, and the step that stops it. */
 export interface Stop {
   cluster: Redis;
   guest: Guest;
   step: Step<Action>;
 }
 
-const planAgain = "run `pulumi up` again: it plans from what it then sees";
+const planAgain = "run `pulumi up` again to plan from the current state";
 
 /**
- * Refuses to restart a primary while another of its shard could serve. The plan has that one take over first; but a
- * failover since the plan was made may have given the member its slots back, so who is primary is read again.
+ * Refuses to restart a primary while another member of its shard could take over. The plan promotes that member first,
+ * but a later failover may have reversed the promotion, so the roles are read again.
  *
- * It does not matter in what state the other one is: one that does not have all data yet would take over with less
- * while this one is away. A member that answered nobody is restarted because of that, also as the primary: only one
- * that has all data keeps it from that.
+ * The state of the other member does not matter: if it is not in sync, it could take over with incomplete data during
+ * the restart. The exception is a primary that is restarted because it was unresponsive. Only a connected replica
+ * blocks that restart.
  */
 export async function refuseIfPrimary({ cluster, guest, step }: Stop): Promise<Views> {
   const views = await viewsOf(cluster, allMemberNames(cluster));
@@ -42,21 +42,21 @@ export async function refuseIfPrimary({ cluster, guest, step }: Stop): Promise<V
   const [heir] = step.argument === "silent" ? followers : [...followers, ...known];
   if (heir === undefined) return views;
   throw new Refused(
-    "a primary is restarted once another of its shard has taken over",
-    `${guest.name} is the primary, and ${heir} is not: a failover came between`,
+    "cannot restart a primary before another member of its shard has taken over",
+    `${guest.name} is the primary instead of ${heir}, because a failover happened after the plan was made`,
     planAgain,
   );
 }
 
-/** The members that have a link to the primary with this id, of those that answer. */
+/** Returns the responding members that are connected replicas of the primary with this node ID. */
 export const followersOf = (id: string, views: Views): string[] =>
   [...views]
     .filter(([, { nodes, info }]) => selfOf(nodes).of === id && info.master_link_status === "up")
     .map(([name]) => name);
 
 /**
- * Refuses to stop members side by side of which one follows another: a failover came between. Before the first member
- * is stopped of a cluster that runs, all have to be in it and to agree.
+ * Refuses to stop a primary in parallel with its replica, which a failover after planning can cause. Before the first
+ * member of a running cluster stops, also waits until all members are in the cluster and agree.
  */
 export async function refuseIfFollowed({ cluster, guest, step }: Stop): Promise<void> {
   let views = await viewsOf(cluster, allMemberNames(cluster));
@@ -66,19 +66,19 @@ export async function refuseIfFollowed({ cluster, guest, step }: Stop): Promise<
   const stopping = [...views].filter(([name]) => step.on.includes(name));
   const followers = stopping.flatMap(([name, { nodes }]) => {
     const primary = stopping.find(([, { id }]) => id === selfOf(nodes).of);
-    return primary ? [`${name} follows ${primary[0]}`] : [];
+    return primary ? [`${name} is now a replica of ${primary[0]}`] : [];
   });
   if (followers.length === 0) return;
   throw new Refused(
-    "a primary stops once nobody follows it",
-    `${followers.join(", ")}: a failover came between`,
+    "cannot stop a primary while its replica is running",
+    `${followers.join(", ")}, because a failover happened after the plan was made`,
     planAgain,
   );
 }
 
 /**
- * Refuses to let a member leave that owns slots, as any of the others sees it, or that has keys of slots which were on
- * their way to it: no other has these.
+ * Refuses to remove a member that owns slots in the view of any other member. Also refuses if it has the only copy of
+ * keys from an interrupted move.
  */
 export async function refuseIfOwner({ cluster, guest }: Stop): Promise<Views> {
   const views = await viewsOf(
@@ -89,26 +89,30 @@ export async function refuseIfOwner({ cluster, guest }: Stop): Promise<Views> {
   for (const [name, { nodes }] of views) {
     const slots = nodes.find(({ id }) => id === own?.id)?.slots ?? "";
     if (slots !== "")
-      throw new Refused("nobody leaves who owns slots", `${name} says that ${guest.name} owns ${slots}`, planAgain);
+      throw new Refused(
+        "cannot remove a member that owns slots",
+        `${name} reports that ${guest.name} owns slots ${slots}`,
+        planAgain,
+      );
   }
   if (!own) return views;
   const strays = await straysOf(guest, cluster.authority, selfOf(own.nodes));
   if (strays.length > 0)
     throw new Refused(
-      "nobody leaves who has keys that no other has",
-      `${guest.name} has some of ${strays.length} slots that others own`,
-      "run `pulumi up` again: it moves them first",
+      "cannot remove a member that has the only copy of some keys",
+      `${guest.name} has keys in ${strays.length} slots that other members own`,
+      "run `pulumi up` again, which moves these keys first",
     );
   return views.set(guest.name, own);
 }
 
 /**
- * Refuses to stop a replica whose primary does not answer. After a crash that one has only what lay on its disk, and
- * its replica is about to take over: if the replica were away, the primary would come back with less, and the rest
- * would be lost. A primary that the package keeps stopped has saved all.
+ * Refuses to stop a replica whose primary does not respond. The primary may have crashed, and the replica must then
+ * take over. Otherwise the primary would come back with only the data on its disk, and the newer writes would be lost.
+ * A primary that a run stopped is safe, because it saved all its data.
  *
- * Where the replica itself answers nobody, others say whom it follows. What silences it may silence its primary too: one
- * whose server runs still has all in memory.
+ * If the replica itself does not respond, the other members are asked for its primary. The same cause may make the
+ * primary unresponsive too. That is safe as long as its process runs, because it still has all data in memory.
  */
 export async function refuseIfHeir({ cluster, guest }: Stop): Promise<void> {
   const { said } = await viewOf(guest, cluster.authority);
@@ -118,17 +122,19 @@ export async function refuseIfHeir({ cluster, guest }: Stop): Promise<void> {
   if (other && (await isHeld(other).catch(() => false))) return;
   if (other && !said && (await unitState(other, cluster).catch(() => "unknown")) === "active") return;
   throw new Refused(
-    "a replica stops only while its primary answers",
-    `${primary} does not, and ${guest.name} may have to take over from it`,
+    "cannot stop a replica while its primary is not responding",
+    `${primary} does not respond, and ${guest.name} may have to take over from it`,
     planAgain,
   );
 }
 
-/** The member that a node follows, if that one owns slots. */
+/** Returns the name of a node's primary, if that primary owns slots. */
 const primaryIn = (cluster: Redis, nodes: Node[], { of }: Node): string | undefined =>
   memberAt(cluster, nodes.find(({ id, slots }) => id === of && slots !== "")?.address);
 
-/** The member that one which runs and answers nobody follows, as the first of the others says that knows it. */
+/**
+ * Returns the primary of a member that runs but does not respond, according to the first other member that knows it.
+ */
 async function primaryOfSilent(cluster: Redis, guest: Guest): Promise<string | undefined> {
   if (isDown(await unitState(guest, cluster))) return undefined;
   for (const { nodes } of (await viewsOf(cluster, allMemberNames(cluster))).values()) {

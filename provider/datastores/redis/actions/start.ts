@@ -13,8 +13,8 @@ import { dataPath, nodesFile, vendorOf } from "../settings/configuration";
 import type { ActionHandler } from "./prepare";
 
 /**
- * Has a member begin anew, under another identity: its keys are gone, or others have them. What is left of the old one
- * goes aside before the mark is written: marked first, a cut would have it start as who it was.
+ * Resets a member so that it starts with a new node ID. Its keys are either lost or held by other members. The old data
+ * are moved aside before the marker is reset; otherwise an interruption could let it start with its old ID.
  */
 export const clean: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -25,30 +25,33 @@ sync -f ${mountPoint}`);
 };
 
 /**
- * Starts a server, with the identity that lies with its data, or as a new one. A replica of a cluster that was stopped
- * starts once the primaries agree, for it follows one of them.
+ * Starts a server, with the node ID stored in its data or with a new one. In a cluster that was stopped, replicas start
+ * once the primaries agree.
  */
 export const start: ActionHandler = async (cluster, member, step) => {
   const { owner, options } = cluster.spec;
   const guest = await cluster.guest(member.name);
   await refuseOtherThanOthers(cluster, member, { name: vendorOf(options).server });
   if (step.argument === "replicas")
-    await once(step, "do they agree", () => waitForAgreement(cluster, allMemberNames(cluster), guest));
+    await once(step, "wait for the primaries to agree", () =>
+      waitForAgreement(cluster, allMemberNames(cluster), guest),
+    );
   await release(guest, owner, member);
   const [{ hasHadData, left }] = await lookAtVolume(guest, owner, member, ":");
-  // It left with its keys, which others have: it comes back as a new one.
+  // The member left the cluster and others have its keys, so it comes back as a new node.
   if (left) await clean(cluster, member, { do: "clean", on: [member.name] });
-  // A run that was cut has started it, for a cluster that was nobody's yet. It never had data, so it may stop unasked.
+  // The server may still run with the credentials of an aborted creation. It never had data, so it can restart without
+  // safety checks.
   const isStranger = !hasHadData && (await hasOtherUsers(cluster, guest));
   await guest.run(startCommands(cluster, isStranger ? "restart" : "start"));
   await waitForAnswer(cluster, guest, hasHadData ? idleSeconds : gateSeconds);
 };
 
-/** Whether a server runs with other users than this run's. */
+/** Returns whether the server runs with credentials that this run does not have. */
 const hasOtherUsers = async (cluster: Redis, guest: Guest): Promise<boolean> =>
   isEstranged((await viewOf(guest, cluster.authority)).why);
 
-/** Commands that start a server, now and at each boot, with its table of nodes written through to the disk. */
+/** Returns shell commands that start a server now and at each boot, with synchronous writes for its `nodes.conf`. */
 function startCommands({ spec }: Redis, act: "start" | "restart"): string {
   const { server, user } = vendorOf(spec.options);
   const writtenThrough = dirname(`${dataPath}/${nodesFile}`);

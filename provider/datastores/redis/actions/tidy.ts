@@ -8,10 +8,11 @@ import { hasFailed, isSelf, selfOf } from "../cluster/nodes";
 import { straysOf } from "../slots/strays";
 
 /**
- * Takes away what cuts have left in the members' tables, and waits until they agree. A slot of which keys have been
- * moved already stays on its way: the next plan moves the rest. While a member does not answer nobody knows which node
- * it is, and which keys have come to it: nothing is taken away then. The member that gave them would say that there are
- * none, instead of where they are.
+ * Clears the open slots and failed nodes that interrupted runs left behind, and waits until the members agree. A slot
+ * with keys that have already moved stays open, and the next plan moves the rest.
+ *
+ * Nothing is cleared while a member does not respond, because its node ID and the keys that it received are unknown.
+ * The source would then report those keys as missing instead of redirecting clients to them.
  */
 export async function tidied(cluster: Redis, teller: Guest): Promise<void> {
   await former(cluster);
@@ -28,12 +29,12 @@ export async function tidied(cluster: Redis, teller: Guest): Promise<void> {
   await waitForAgreement(cluster, members, teller, strays.length > 0 ? "in" : "exactly");
 }
 
-/** Takes slots off their way, but for `strays`, of which keys have been moved already. */
+/** Marks the open slots as stable, except for `strays`, which have keys that were already moved. */
 async function endMoves(cluster: Redis, views: Views, strays: number[]): Promise<void> {
   for (const [name, { nodes }] of views) {
     const { open, of } = selfOf(nodes);
     const done = open.filter(({ slot }) => !strays.includes(slot));
-    // What a replica says of slots on their way is its primary's word.
+    // A replica's open slots are only a copy of its primary's.
     if (done.length > 0 && of === undefined)
       await tell(
         await cluster.guest(name),
@@ -43,7 +44,7 @@ async function endMoves(cluster: Redis, views: Views, strays: number[]): Promise
   }
 }
 
-/** Has all members forget the nodes that have failed, own nothing and are no members. */
+/** Makes all members forget the failed nodes that own no slots and are not members. */
 async function forgetFailed(cluster: Redis, views: Views): Promise<void> {
   const ids = [...views.values()].map(({ id }) => id);
   const gone = [...views.values()]
@@ -52,7 +53,10 @@ async function forgetFailed(cluster: Redis, views: Views): Promise<void> {
   for (const id of new Set(gone.map((node) => node.id))) await forget(cluster, views, id);
 }
 
-/** Has all that know a node forget it, but for itself. All at once: one that still knows it would tell the others again. */
+/**
+ * Makes all other members forget a node. They do so in parallel, because a member that still knew the node would gossip
+ * it back.
+ */
 export async function forget(cluster: Redis, views: Views, id: string): Promise<void> {
   const knowing = [...views].filter(([, { nodes }]) => nodes.some((node) => node.id === id && !isSelf(node)));
   await Promise.all(

@@ -9,13 +9,13 @@ import { makeSnapshot, waitForDisks } from "../persistence/saving";
 import { tidied } from "./tidy";
 
 /**
- * Waits until all members agree, steadily, and each follows or serves. From now on an emptied volume keeps its member
- * from starting.
+ * Waits until all members agree, each is serving or replicating, and this member's data are on disk. Then marks its
+ * volume as initialized, so that the member will not start if the volume is later emptied.
  */
 export const verify: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { options, owner } = cluster.spec;
-  await once(step, "are they tidy", () => tidied(cluster, guest));
+  await once(step, "clean up the cluster state", () => tidied(cluster, guest));
   await renewRights(cluster, member);
   await guest.run(startedAtBoots(vendorOf(options).server));
   if (options.persistence === "snapshots") await makeFirstSnapshot(cluster, guest);
@@ -24,8 +24,8 @@ export const verify: ActionHandler = async (cluster, member, step) => {
 };
 
 /**
- * Has a server that has written no snapshot yet write one: without it a volume that is said to hold data counts as
- * emptied, and its member would not start.
+ * Takes a snapshot if the server has none yet. Otherwise its initialized volume would look emptied, and the member
+ * would not start.
  */
 async function makeFirstSnapshot(cluster: Redis, guest: Guest): Promise<void> {
   const file = `${dataPath}/${dataFile(cluster.spec.options)}`;

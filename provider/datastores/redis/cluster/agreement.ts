@@ -6,38 +6,39 @@ import { hasFailed, isKnown, openSlots, selfOf, signature } from "./nodes";
 import { joined, slotCount } from "../slots/slots";
 
 /**
- * Who has to be in the cluster before its members agree: `in`, all that are asked; `exactly`, all of them and nobody
- * else, and nothing is left to be done.
+ * The members that must be in the cluster for an agreement to count. "any" requires none in particular, and "in"
+ * requires all the given members. "exactly" also requires that there is no other node, no open slot and no disconnected
+ * replica.
  */
-type Presence = "in" | "exactly" | "whoever is in";
+type Presence = "in" | "exactly" | "any";
 
 /**
- * Waits until all of these members that are in the cluster say, steadily, the same of whose the slots are, and that all
- * is well. Returns what they then say.
+ * Waits until the given members that are in the cluster report it healthy and agree on slot ownership, several times in
+ * a row. Returns their views.
  */
 export async function waitForAgreement(
   cluster: Redis,
   members: string[],
   teller: Guest,
-  presence: Presence = "whoever is in",
+  presence: Presence = "any",
 ): Promise<Views> {
   const exactly = presence === "exactly";
   let views: Views = new Map();
   await eventually(
-    `${exactly ? "the members" : members.join(", ")} to agree`,
+    `${exactly ? "the members" : members.join(", ")} to agree on the cluster state`,
     { seconds: gateSeconds, steady: exactly ? 3 : 2, log: teller.log },
     async () => {
       views = await viewsOf(cluster, members);
       const apart = members.filter((name) => (views.get(name)?.nodes.length ?? 0) < 2);
-      if (presence !== "whoever is in" && apart.length > 0)
-        return `${apart.join(", ")} ${apart.length === 1 ? "is" : "are"} in no cluster, or silent`;
+      if (presence !== "any" && apart.length > 0)
+        return `${apart.join(", ")} ${apart.length === 1 ? "is" : "are"} not in the cluster or not responding`;
       return disagreementIn(views, exactly) ?? true;
     },
   );
   return views;
 }
 
-/** Why these members do not agree yet; undefined where they do. */
+/** Returns the reason why the members do not agree yet, or undefined if they do. */
 function disagreementIn(views: Views, exactly: boolean): string | undefined {
   const inCluster = [...views].filter(([, { nodes }]) => nodes.length > 1);
   const ids = inCluster.map(([, { id }]) => id);
@@ -48,29 +49,29 @@ function disagreementIn(views: Views, exactly: boolean): string | undefined {
   }
   const open = joined(...inCluster.map(([, { nodes }]) => openSlots(nodes)));
   const opinions = new Set(inCluster.map(([, { nodes }]) => signature(nodes, open)));
-  return opinions.size === 1 ? undefined : `there are ${opinions.size} views of whose the slots are`;
+  return opinions.size === 1 ? undefined : `the members have ${opinions.size} different views of slot ownership`;
 }
 
-/** What a member says is wrong with the slots. */
+/** Describes the problem that a member reports with the slots, if any. */
 function unservedSlots(name: string, { nodes, cluster }: Said, exactly: boolean): string | undefined {
   const { open, of } = selfOf(nodes);
-  if (cluster.cluster_state !== "ok") return `${name} says that the cluster is ${cluster.cluster_state}`;
+  if (cluster.cluster_state !== "ok") return `${name} reports cluster state ${cluster.cluster_state}`;
   if (!exactly) return undefined;
   if (cluster.cluster_slots_ok !== String(slotCount))
-    return `${name} says that ${cluster.cluster_slots_ok} slots are served`;
-  return open.length > 0 && of === undefined ? `${name} has slots on their way` : undefined;
+    return `${name} reports that only ${cluster.cluster_slots_ok} slots are served`;
+  return open.length > 0 && of === undefined ? `${name} has slots that are still migrating` : undefined;
 }
 
-/** Whom of the others a member does not know, or takes for failed. */
+/** Describes how many of the other members this member does not know or considers failed, if any. */
 function unknownMembers(name: string, { nodes }: Said, ids: string[]): string | undefined {
   const known = nodes.filter((node) => isKnown(node) && !hasFailed(node)).map(({ id }) => id);
   const unknown = ids.filter((id) => !known.includes(id));
-  return unknown.length > 0 ? `${name} does not know ${unknown.length} of the others` : undefined;
+  return unknown.length > 0 ? `${name} does not see ${unknown.length} of the other members as healthy` : undefined;
 }
 
-/** What is still to be done where a member is otherwise in agreement. */
+/** Describes a member's extra nodes or broken replication link, if any. */
 function leftovers(name: string, { nodes, info }: Said, ids: string[]): string | undefined {
-  if (nodes.length !== ids.length) return `${name} knows ${nodes.length - ids.length} more`;
+  if (nodes.length !== ids.length) return `${name} knows nodes that are not members (${nodes.length - ids.length})`;
   const isReplica = selfOf(nodes).of !== undefined;
-  return isReplica && info.master_link_status !== "up" ? `${name} has no link to its primary` : undefined;
+  return isReplica && info.master_link_status !== "up" ? `${name} is not connected to its primary` : undefined;
 }

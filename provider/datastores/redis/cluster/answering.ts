@@ -6,18 +6,18 @@ import { isLoading, viewOf, type Redis, type Said } from "./client";
 import { vendorOf } from "../settings/configuration";
 import { unitState } from "../observe";
 
-/** Seconds for what moves no data. */
+/** The timeout, in seconds, of waits that involve no data transfer. */
 export const gateSeconds = 120;
 /**
- * Seconds without any progress after which a wait for data ends: a primary may write them to its own disk first, of
- * which a replica sees nothing.
+ * Seconds without progress after which a wait for data times out. It is long because a primary may first write the data
+ * to its own disk, during which the replica shows no progress.
  */
 export const idleSeconds = 1800;
 
-/** What members said, by their names. */
+/** The views of the servers that responded, by member name. */
 export type Views = Map<string, Said>;
 
-/** Asks these members what they see. One that does not answer is left out. */
+/** Queries the servers of the given members in parallel. Members that do not respond are omitted. */
 export async function viewsOf(cluster: Redis, members: string[]): Promise<Views> {
   const answers = await Promise.all(members.map(async (name) => [name, await saidBy(cluster, name)] as const));
   return new Map(answers.flatMap(([name, said]) => (said ? [[name, said] as const] : [])));
@@ -28,14 +28,14 @@ async function saidBy(cluster: Redis, name: string): Promise<Said | undefined> {
   return guest && (await viewOf(guest, cluster.authority)).said;
 }
 
-/** What a member said; throws where it did not answer. */
+/** Returns a member's view. Throws if the member did not respond. */
 export function answerOf(views: Views, name: string): Said {
   const said = views.get(name);
   if (said) return said;
-  throw new Error(`the server on ${name} does not answer. Run \`pulumi up\` again: it plans from what it then sees`);
+  throw new Error(`the server on ${name} does not respond. Run \`pulumi up\` again to plan from the current state`);
 }
 
-/** Measures how far a member has come that reads, gets or writes data. */
+/** Returns a function that measures a member's progress in loading, receiving or saving data. */
 export const progressOf = (cluster: Redis, name: string) => async (): Promise<Progress> => {
   const guest = await cluster.guest(name);
   const [{ info = {} }, volume] = await Promise.all([viewOf(guest, cluster.authority), traffic(guest)]);
@@ -45,17 +45,17 @@ export const progressOf = (cluster: Redis, name: string) => async (): Promise<Pr
   return { ...volume, ...(received && { "MiB received": received }), ...(loaded && { "MiB loaded": loaded }) };
 };
 
-/** What each of several members is waited for to reach. */
+/** A condition that each of several members must reach. */
 export interface Goal {
-  /** Names it in the lines that tell of the wait. */
+  /** The description of the wait in progress lines and in the timeout error. */
   words: string;
-  /** Says of one member, by its view, that it is there, or what keeps it. */
+  /** Returns true if the member has reached the goal, or else the reason why it has not. */
   check: (name: string, said: Said) => true | Promise<true | string>;
 }
 
 /**
- * Waits until each of these members has reached a goal. One that answers nobody is not waited for. Only members that
- * are late count as progress: on the others clients may write for ever.
+ * Waits until each of the given members has reached a goal. Members that do not respond are skipped. Progress is
+ * measured only on members that are still behind, because client writes on the others would extend the wait forever.
  */
 export async function waitForAll(
   cluster: Redis,
@@ -78,27 +78,27 @@ export async function waitForAll(
     const views = [...(await viewsOf(cluster, members))];
     const checked = await Promise.all(views.map(async ([name, said]) => ({ name, saw: await check(name, said) })));
     late = checked.flatMap(({ name, saw }) => (saw === true ? [] : [{ name, saw }]));
-    return late.length === 0 || late.map(({ name, saw }) => `on ${name} ${saw}`).join("; ");
+    return late.length === 0 || late.map(({ name, saw }) => `${name}: ${saw}`).join("; ");
   });
 }
 
-/** Waits until a server has read its data and answers. */
+/** Waits until a server has loaded its data and responds. */
 export async function waitForAnswer(cluster: Redis, guest: Guest, seconds: number): Promise<void> {
   await eventually(
-    `the server on ${guest.name} to answer`,
+    `the server on ${guest.name} to respond`,
     { seconds, log: guest.log, progress: progressOf(cluster, guest.name) },
-    () => checkView(cluster, guest, ({ info }) => (info.loading === "1" ? "it loads its data" : true)),
+    () => checkView(cluster, guest, ({ info }) => (info.loading === "1" ? "the server is loading its data" : true)),
   );
 }
 
 /**
- * What a server says once it has read its data, for it takes no settings before. One that is down, or answers nobody,
- * is not waited for.
+ * Waits until a server has loaded its data, because it accepts no settings before that, and returns its view. Returns
+ * undefined without waiting if the server is down or unresponsive.
  */
 export async function viewOnceRead(cluster: Redis, guest: Guest): Promise<Said | undefined> {
   let view: Said | undefined;
   await eventually(
-    `the server on ${guest.name} to have read its data`,
+    `the server on ${guest.name} to load its data`,
     { seconds: idleSeconds, log: guest.log, progress: progressOf(cluster, guest.name) },
     async () => {
       const { said, why } = await viewOf(guest, cluster.authority);
@@ -112,8 +112,8 @@ export async function viewOnceRead(cluster: Redis, guest: Guest): Promise<Said |
 }
 
 /**
- * Looks once at a server that is waited for: what `check` says of its view, or why it has none. Throws where it failed
- * to start, for then no wait helps.
+ * Queries a server once during a wait. Returns the result of `check`, or the reason why the server did not respond.
+ * Throws if the server failed to start, because waiting would not help.
  */
 export async function checkView(
   cluster: Redis,
@@ -136,5 +136,5 @@ async function throwIfStartFailed(cluster: Redis, guest: Guest): Promise<void> {
     sh`journalctl -q -o cat -n 20 -u ${server} | grep -vE '^(Starting|Stopped|Started) ' | tail -n 5 || true`,
   );
   const lastWords = log.trim().split("\n").join(" | ") || `result ${Result}`;
-  throw new Error(`the server does not start on ${guest.name}: ${lastWords}`);
+  throw new Error(`the server failed to start on ${guest.name}: ${lastWords}`);
 }

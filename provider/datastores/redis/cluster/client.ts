@@ -14,15 +14,19 @@ export type Answer = string | number | null | Answer[] | { error: string };
 export type Command = (string | number)[];
 
 /**
- * What speaks to a server, on its own machine: one process for many commands, and nothing secret among its arguments.
+ * Returns the Python client that runs on a member and talks to its server. It sends many commands from one process, and
+ * reads secrets from standard input so that they never appear in its arguments.
  */
 export const programText = (): string => render(dirname(__dirname), "redis.py", word, {});
 
-/** As whom it may log in: which of the authorities a server knows already, it says itself. */
+/**
+ * Returns the administrator credentials derived from each CA. The client tries them all, because a server may not know
+ * every CA yet.
+ */
 export const loginsOf = (authority: Authority): [name: string, password: string][] =>
   logins(authority).map(({ administrator: { name, password } }) => [name, password]);
 
-/** Asks a member's own server, as the provider's user. Throws when it cannot be asked at all. */
+/** Runs read-only commands on a member's server as the administrator. Throws if it cannot connect or log in. */
 export const ask = async (guest: Guest, authority: Authority, commands: Command[]): Promise<Answer[]> =>
   JSON.parse(
     await guest.probe(
@@ -32,8 +36,8 @@ export const ask = async (guest: Guest, authority: Authority, commands: Command[
   ) as Answer[];
 
 /**
- * The same, for commands that change something: the guest refuses them when this run has not the lease. Throws what
- * Redis says of one that fails.
+ * Runs commands that change a member's server. The guest rejects them unless this run holds the lease. Throws Redis's
+ * error if a command fails.
  */
 export async function tell(guest: Guest, authority: Authority, commands: Command[]): Promise<Answer[]> {
   const answers = JSON.parse(
@@ -48,28 +52,31 @@ export async function tell(guest: Guest, authority: Authority, commands: Command
   return answers;
 }
 
-/** What it answers to one command, as a person reads it. */
+/** Runs one command for the CLI, and formats the reply for the user. */
 export async function command({ authority }: Redis, guest: Guest, words: string[]): Promise<string> {
   const [answer] = await tell(guest, authority, [words]);
   return typeof answer === "string" ? answer.trimEnd() : JSON.stringify(answer, null, 2);
 }
 
-/** Why a server says nothing: it was started with users and certificates of other authorities than this run's. */
+/**
+ * Returns whether a connection error means that the server runs with users or certificates from a CA that this run does
+ * not have.
+ */
 export const isEstranged = (why: string): boolean => /WRONGPASS|CERTIFICATE_VERIFY_FAILED/.test(why);
 
-/** Why it says nothing: it still reads its data, or those that its primary gives it. */
+/** Returns whether an error means that the server is still loading data, from its disk or from its primary. */
 export const isLoading = (why: string): boolean => why.startsWith("LOADING ");
 
 export const isError = (answer: Answer | undefined): answer is { error: string } =>
   typeof answer === "object" && answer !== null && "error" in answer;
 
-/** What a server says of itself and of the cluster. */
+/** A server's parsed replies about itself and its cluster. */
 export interface Said {
   id: string;
   nodes: Node[];
   cluster: Record<string, string | undefined>;
   info: Record<string, string | undefined>;
-  /** The hashes of the passwords that clients are let in with. */
+  /** The hashes of the client passwords that the server accepts. */
   passwords: string[];
 }
 
@@ -83,7 +90,10 @@ const questions: Command[] = [
   ["INFO", "memory"],
 ];
 
-/** Its view, or why there is none. One that reads its data says only how far it is. */
+/**
+ * Returns a server's view, or the reason why there is none. A server that is loading data returns only `info`, with its
+ * progress.
+ */
 export async function viewOf(
   guest: Guest,
   authority: Authority,
@@ -92,7 +102,7 @@ export async function viewOf(
   try {
     answers = await ask(guest, authority, questions);
   } catch (error) {
-    // The program's own word says more than how it was called.
+    // The client's own error message is more useful than the failed command line.
     return { why: (error instanceof CommandFailed && error.stderr.trim().split("\n").at(-1)) || reason(error) };
   }
   const failed = answers.find(isError);
@@ -111,19 +121,22 @@ export async function viewOf(
   };
 }
 
-/** Of a user, told as names and values in turn. One that is off lets nobody in; one that needs none has none. */
+/**
+ * Returns the password hashes from an `ACL GETUSER` reply, which alternates names and values. A user that is disabled
+ * or needs no password has none.
+ */
 function passwordsIn(user: Answer[]): string[] {
   const valueOf = (name: string) => user[user.indexOf(name) + 1] as string[];
   return valueOf("flags").includes("on") ? valueOf("passwords") : [];
 }
 
-/** Lines such as `cluster_state:ok`. */
+/** Parses lines such as `cluster_state:ok`. */
 const pairs = (text: string): Record<string, string | undefined> =>
   assignments(text.replace(/\r/g, "").replace(/^([^:\n]+):/gm, "$1="));
 
 export const addressOf = ({ spec, leaving }: Redis, name: string): string =>
   [...spec.members, ...leaving].find((member) => member.name === name)!.address;
-/** The name of the member at an address; undefined where that is no member's. */
+/** Returns the name of the member with this address, or undefined if there is none. */
 export const memberAt = ({ spec, leaving }: Redis, address: string | undefined): string | undefined =>
   [...spec.members, ...leaving].find((member) => member.address === address)?.name;
 export { port };

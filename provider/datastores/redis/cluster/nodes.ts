@@ -1,6 +1,6 @@
 import { joined, read, without, written, type Slots } from "../slots/slots";
 
-/** A slot on its way to or from the node with this id. */
+/** A slot that is migrating to or from the node whose ID is `peer`. */
 export interface OnItsWay {
   slot: number;
   peer: string;
@@ -10,28 +10,28 @@ export interface OnItsWay {
 /** One line of `CLUSTER NODES` (Redis: CLUSTER NODES, Serialization format). */
 export interface Node {
   id: string;
-  /** Undefined where it is not known. */
+  /** The node's IP address. Undefined if it is unknown. */
   address?: string;
   flags: string[];
-  /** Of a replica: its primary's id. */
+  /** The node ID of this replica's primary. Undefined on a primary. */
   of?: string;
   epoch: number;
-  /** The bus to it is up. */
+  /** Whether the cluster bus link to the node is up. */
   connected: boolean;
-  /** As Redis writes them. */
+  /** The slots that the node owns, in Redis's notation: `0-5460 5500`. */
   slots: string;
-  /** Told by a node of itself alone. */
+  /** The migrating slots. A server reports them only on its own line. */
   open: OnItsWay[];
 }
 
-/** What a node says of all that it knows, itself among them. */
+/** Parses the output of `CLUSTER NODES`, which lists every node that a server knows, including itself. */
 export const nodesOf = (text: string): Node[] =>
   text
     .split("\n")
     .filter((line) => line.trim() !== "")
     .map((line) => {
       const [id = "", at = "", flags = "", of = "-", , , epoch = "0", link = "", ...slots] = line.trim().split(" ");
-      // `address:port@bus,hostname`; an address of IPv6 has colons of its own.
+      // The format is `address:port@bus,hostname`. An IPv6 address contains colons too.
       const address = /^(.*):\d+@\d+/.exec(at)?.[1];
       return {
         id,
@@ -49,30 +49,30 @@ export const nodesOf = (text: string): Node[] =>
     });
 
 export const isSelf = ({ flags }: Node): boolean => flags.includes("myself");
-/** What a node says of itself. */
+/** Returns the entry of the server that produced the node list. */
 export const selfOf = (nodes: Node[]): Node => nodes.find(isSelf)!;
-/** It is just being met: its id is not its own yet. */
+/** Returns whether the node is still in handshake, during which its ID is temporary. */
 export const isMet = ({ flags }: Node): boolean => flags.includes("handshake");
-/** It is not just being met, and it is known where it is. */
+/** Returns whether the node has completed its handshake and has a known address. */
 export const isKnown = (node: Node): boolean => !isMet(node) && !node.flags.includes("noaddr");
-/** Most primaries agree that it does not answer. */
+/** Returns whether a majority of primaries consider the node failed, or its address is unknown. */
 export const hasFailed = ({ flags }: Node): boolean => flags.includes("fail") || flags.includes("noaddr");
 /**
- * Soon others say of it that it has failed, or it has no link yet: one whose server has just ended, and one that is
- * just being met.
+ * Returns whether the node is neither connected nor declared failed yet. This happens just after its server has
+ * stopped, and during its handshake.
  */
 export const isInDoubt = (node: Node): boolean =>
   !hasFailed(node) && (node.flags.includes("fail?") || isMet(node) || !(node.connected || isSelf(node)));
-/** Primaries that have failed, and whose slots somebody who follows them is about to take over, if anybody can. */
+/** Returns the failed primaries that still own slots and have a live replica that may take over. */
 export const toBeSucceeded = (nodes: Node[]): Node[] =>
   nodes.filter(
     (node) => hasFailed(node) && node.slots !== "" && nodes.some((other) => other.of === node.id && !hasFailed(other)),
   );
 
 /**
- * Who owns which slots, as one text: nodes that say the same agree. `but`: slots that are left out. While a slot comes
- * to a node that does not own it yet, this one believes nobody who says that it is theirs: after a failover of who gave
- * it, it knows no owner (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
+ * Returns slot ownership as one string, which is equal on nodes that agree. `excluded` slots are omitted. A node that
+ * is importing a slot ignores all claims to that slot, so after a failover of the source it knows no owner for it
+ * (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
  */
 export const signature = (nodes: Node[], but: Slots = []): string =>
   nodes
@@ -82,12 +82,12 @@ export const signature = (nodes: Node[], but: Slots = []): string =>
     .sort()
     .join(" ");
 
-/** The slots that are on their way to or from a node, as it says itself. */
+/** Returns the slots that the server reports as migrating to or from itself. */
 export const openSlots = (nodes: Node[]): Slots =>
   joined(...nodes.filter(isSelf).flatMap(({ open }) => open.map(({ slot }): Slots => [[slot, slot]])));
 
 /**
- * The slots that come to a node, and of which it knows no owner: whom it is asked for their keys it tells CLUSTERDOWN.
+ * Returns the migrating slots for which the server knows no owner. It answers CLUSTERDOWN to requests for their keys.
  */
 export const nobodys = (nodes: Node[]): Slots => {
   const owned = joined(...nodes.map(({ slots }) => read(slots)));

@@ -11,7 +11,9 @@ import type { ActionHandler } from "../actions/prepare";
 import { othersOfShard } from "../shards";
 import { takeOverSafely } from "./succession";
 
-/** Hands over a shard to a replica that has all, without a write lost: its primary holds writes for as long. */
+/**
+ * Promotes a synced replica to primary. No write is lost, because the old primary pauses writes during the switchover.
+ */
 export const promote: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const others = othersOfShard(allMemberNames(cluster), member.name);
@@ -30,7 +32,7 @@ export const promote: ActionHandler = async (cluster, member) => {
 const runs = async (cluster: Redis, name: string): Promise<boolean> =>
   !isDown(await unitState(await cluster.guest(name), cluster));
 
-/** Those of `others` that have an older major version installed than a member has. */
+/** Returns the members in `others` whose installed major version is older than that of `member`. */
 async function olderThan(cluster: Redis, member: string, others: string[]): Promise<string[]> {
   const { server } = vendorOf(cluster.spec.options);
   const versionOf = async (name: string) => majorOf(await versionOn(await cluster.guest(name), server));
@@ -41,9 +43,9 @@ async function olderThan(cluster: Redis, member: string, others: string[]): Prom
 }
 
 /**
- * Has an older replica never take over again. Until its own server is made anew it follows the newer one, and what it
- * then misses that one cannot give it whole. Not before the newer one is ready: if the primary failed meanwhile, an
- * older one may be all that has its data.
+ * Prevents a replica with an older version from being promoted. Until it is rebuilt it replicates the newer primary,
+ * whose full sync it cannot read. Call this only once the newer replica is ready: if the primary failed before that, an
+ * older replica might have the only copy of the data.
  */
 async function forbidTakeover(cluster: Redis, name: string): Promise<void> {
   await tell(await cluster.guest(name), cluster.authority, [["CONFIG", "SET", "cluster-replica-no-failover", "yes"]]);

@@ -16,64 +16,69 @@ import { refuseIfFollowed, refuseIfHeir, refuseIfOwner, refuseIfPrimary, type St
 import { makeSnapshot, saveAll, waitForDisks, watchDisk } from "../persistence/saving";
 import { shardOf } from "../status";
 
-/** So often a replica is asked to take over. */
+/** The maximum number of `CLUSTER FAILOVER` attempts. */
 const mostTries = 5;
 
 /**
- * Why a member stops: `restart`, it comes back in a moment, perhaps on another machine; `hold`, its whole cluster does
- * until a run starts it again; `leave`, for good; `copy`, it comes back without data and gets a copy of another's.
+ * The reason why a member stops.
+ *
+ * - `restart`: it comes back shortly, possibly on another host.
+ * - `hold`: the whole cluster stops until a run starts it again.
+ * - `leave`: it is removed permanently.
+ * - `copy`: it comes back empty and receives a full sync.
  */
 type Reason = "restart" | "hold" | "leave" | "copy";
 
-/** What has to be so before a member stops. Each reason answers all of it. */
+/** The preconditions for stopping a member. Every stop reason defines all of them. */
 interface Conditions {
-  /** What is asked once for all members that stop side by side, before anything is done on one of them. */
+  /** Runs once for all members that stop in parallel, before any of them is changed. */
   together: (stop: Stop) => Promise<void>;
-  /** Waits until the data that the member would take with it lie on disks. */
+  /** Waits until the data that the member holds in memory are on disk, on this member or on others. */
   save: (stop: Stop) => Promise<void>;
-  /** Refuses while clients need the member itself. Returns what the members said, as far as that was asked. */
+  /** Refuses if clients still depend on this member. Returns the views that it queried, if any. */
   refuseIfNeeded: (stop: Stop) => Promise<Views>;
-  /** What a server does that cannot save its data when it is told to end. */
-  unsaved: "runs on" | "ends";
+  /** The behaviour of a server that cannot save its data at shutdown. */
+  unsaved: "keep running" | "stop anyway";
 }
 
 const nothing = async (): Promise<void> => undefined;
 const nobodyAsked = async (): Promise<Views> => new Map();
 
 const conditions: Record<Reason, Conditions> = {
-  restart: { together: nothing, save: saveShard, refuseIfNeeded: refuseIfPrimary, unsaved: "runs on" },
-  // Clients need nobody of a cluster that stops. That its replicas stop before a primary does is asked for all together.
-  hold: { together: refuseIfFollowed, save: saveShard, refuseIfNeeded: nobodyAsked, unsaved: "runs on" },
-  // Its slots went to other shards, and others that leave after it own nothing either: all who stay have its data. A
-  // move that a run before this one began may still bring it keys.
+  restart: { together: nothing, save: saveShard, refuseIfNeeded: refuseIfPrimary, unsaved: "keep running" },
+  // Clients need no member of a cluster that is stopping. The group check ensures that replicas stop before their
+  // primary.
+  hold: { together: refuseIfFollowed, save: saveShard, refuseIfNeeded: nobodyAsked, unsaved: "keep running" },
+  // The member's slots have moved to other shards, so the members that stay have its data. Other leaving members own no
+  // slots either. A move started by an earlier run could still send it keys, so that move must end first.
   leave: {
     together: ({ cluster }) => former(cluster),
     save: ({ cluster, guest }) => saveAll(cluster, names(cluster.spec), guest),
     refuseIfNeeded: refuseIfOwner,
-    unsaved: "ends",
+    unsaved: "stop anyway",
   },
-  // Another took over from it and owns its slots. What it has itself is kept aside on its volume.
-  copy: { together: nothing, save: nothing, refuseIfNeeded: nobodyAsked, unsaved: "ends" },
+  // Another member has taken over its slots. Its own data are moved aside on its volume.
+  copy: { together: nothing, save: nothing, refuseIfNeeded: nobodyAsked, unsaved: "stop anyway" },
 };
 
 /**
- * Stops a member's server, if no write that a client was told of can be lost by that. This is the only way in which a
- * step may stop one.
+ * Stops a member's server, provided that no acknowledged write can be lost. Steps must not stop a server in any other
+ * way.
  *
- * After a crash a server has only what lay on its disk, and what its replicas have beyond that is served only if one of
- * them takes over. So, in this order:
+ * After a crash a server has only the data on its disk. Newer writes on its replicas survive only if one of them takes
+ * over. The function therefore proceeds in this order:
  *
- * 1. Nothing is under way that the stop would cut, and of members that stop side by side none follows another.
- * 2. What the member has in memory lies on disks, its own or those of all who serve it from now on.
- * 3. Clients do not need the member itself: it is not the primary while another of its shard could be, and who leaves
- *    owns no slots and has no keys that others lack.
- * 4. Its primary answers. One that does not may have crashed, and then the member is the one that has to take over. Of a
- *    member that answers nobody others say whom it follows.
- * 5. Only now `mark` is called, which keeps the member from starting by itself: a replica that was refused its stop in 4
- *    has to come back after a crash of its own.
- * 6. The server saves what it has, and ends. One that cannot save runs on, unless others have its data.
+ * 1. Checks that the stop interrupts no operation, and that no replica stops in parallel with its primary.
+ * 2. Waits until the member's data are on disk, either its own or those of all members that serve the data from now on.
+ * 3. Checks that clients do not depend on the member. It must not be the primary while a shard peer could be, and a
+ *    leaving member must own no slots and have no keys that the others lack.
+ * 4. Checks that the member's primary responds. Otherwise the primary may have crashed, and the member must take over.
+ *    If the member itself does not respond, the other members are asked for its primary.
+ * 5. Calls `mark`, which keeps the member from starting by itself. This must come after check 4, because a replica that
+ *    is refused there must still restart after a crash.
+ * 6. Makes the server save its data and exit. A server that cannot save keeps running, unless others have its data.
  *
- * What 1 to 3 ask depends on why the member stops: see `conditions`. `prepare` is called between 1 and 2.
+ * Items 1 to 3 depend on the reason for the stop: see `conditions`. `prepare` is called between 1 and 2.
  */
 export async function stopSafely(
   stop: Stop,
@@ -81,7 +86,7 @@ export async function stopSafely(
   { prepare = nothing, mark = nothing }: { prepare?: () => Promise<void>; mark?: () => Promise<void> } = {},
 ): Promise<Views> {
   const { together, save, refuseIfNeeded, unsaved } = conditions[reason];
-  await once(stop.step, "may they stop", () => together(stop));
+  await once(stop.step, "check stop preconditions", () => together(stop));
   await prepare();
   await save(stop);
   const views = await refuseIfNeeded(stop);
@@ -92,9 +97,10 @@ export async function stopSafely(
 }
 
 /**
- * Waits until all of a member's shard have their data on their disks. The member itself, for while it writes them for
- * the first time after a full sync a server refuses to end, and systemd kills it in the end; the others, for one of them
- * serves alone meanwhile, and after a crash only what lies there. With `snapshots` a server writes one as it stops.
+ * Waits until every member of the stopping member's shard has its data on disk. The member itself must, because a
+ * server refuses to exit during the first AOF rewrite after a full sync, and systemd eventually kills it. Its peers
+ * must, because one of them serves alone in the meantime and could crash. With `snapshots` there is no wait, because
+ * the server writes a snapshot as it stops.
  */
 async function saveShard({ cluster, guest }: Stop): Promise<void> {
   if (cluster.spec.options.persistence === "snapshots") return;
@@ -103,46 +109,46 @@ async function saveShard({ cluster, guest }: Stop): Promise<void> {
 }
 
 /**
- * Ends a server with its data saved. It is asked itself: one that cannot save them says so and runs on, while told by
- * systemd alone it says nothing, and is killed in the end. With `snapshots` it is to write one first, which by itself it
- * does not without a setting `save`.
+ * Saves a server's data and stops it. Uses SHUTDOWN, because a server that cannot save then reports the error and keeps
+ * running; stopped by systemd alone, it would report nothing and be killed. With `snapshots` the command includes SAVE,
+ * because a server without a `save` setting writes no snapshot by default.
  */
 async function shutDown({ cluster, guest }: Stop, unsaved: Conditions["unsaved"]): Promise<void> {
   const { authority, spec } = cluster;
   const { server } = vendorOf(spec.options);
-  const how = [spec.options.persistence === "snapshots" ? "SAVE" : "", unsaved === "ends" ? "FORCE" : ""];
+  const how = [spec.options.persistence === "snapshots" ? "SAVE" : "", unsaved === "stop anyway" ? "FORCE" : ""];
   if ((await viewOf(guest, authority)).said)
     await tell(guest, authority, [["SHUTDOWN", ...how.filter(Boolean)]]).catch((error) => {
       const why = error instanceof CommandFailed ? error.stderr : "";
-      // While it saves much it answers nobody. That it ends it says by ending the connection.
+      // A server does not respond during a long save. It confirms the shutdown by closing the connection.
       if (why.includes("timed out")) return waitUntilSaved(cluster, guest, server);
       if (!why.includes("ended the connection")) throw error;
     });
   await guest.run(sh`systemctl stop ${server}`);
 }
 
-/** Waits until a server that was told to end has saved its data. One that answers again could not. */
+/** Waits until a server that received SHUTDOWN has saved its data and exited. If it responds again, the save failed. */
 const waitUntilSaved = ({ authority }: Redis, guest: Guest, server: string): Promise<void> =>
   eventually(
-    `${guest.name} to have saved its data`,
+    `${guest.name} to save its data`,
     { seconds: idleSeconds, log: guest.log, progress: () => traffic(guest) },
     async () => {
       if ((await guest.probe(sh`systemctl is-active ${server} || true`)).trim() !== "active") return true;
       const { said, why } = await viewOf(guest, authority);
       if (said)
         throw new Error(
-          `${guest.name} could not save its data, and runs on: see \`sudo journalctl -u ${server}\` there, make room with a larger \`volume.size\`, and run \`pulumi up\` again`,
+          `cannot stop ${guest.name}, because it failed to save its data. Check \`sudo journalctl -u ${server}\` on that member. If its disk is full, raise \`volume.size\`. Then run \`pulumi up\` again`,
         );
       return why;
     },
   );
 
 /**
- * Has a replica take over from its primary, once it may. This is the only way in which a step may have one take over.
+ * Promotes a replica once that is safe. Steps must not promote a replica in any other way.
  *
- * Before it does, it has a link to its primary, without which it would hold up that one's writes for nothing, and all
- * that it has lies on its disk: after a crash a primary serves what lies there. Between that look and its takeover it may
- * have lost its link, and got all data anew: so its disk is waited for once more. `prepare` is called once it is ready.
+ * The replica must be connected, or the failover would pause the primary's writes for nothing. Its data must be on
+ * disk, because a primary that crashes serves only those. The disk is checked again after the failover, because the
+ * replica may have done another full sync in between. `prepare` is called once the replica is ready.
  */
 export async function takeOverSafely(cluster: Redis, guest: Guest, prepare: () => Promise<void>): Promise<void> {
   await waitUntilReady(cluster, guest);
@@ -151,12 +157,12 @@ export async function takeOverSafely(cluster: Redis, guest: Guest, prepare: () =
   if (cluster.spec.options.persistence !== "snapshots") await waitForDisks(cluster, [guest.name], guest);
 }
 
-/** Waits until a replica could take over, whichever its primary is. */
+/** Waits until a replica is ready for promotion, whichever node its primary is. */
 async function waitUntilReady(cluster: Redis, guest: Guest): Promise<void> {
   const checkLink = watchLink(cluster, guest.name);
   const waitForLink = (what: string, checkDisk: (said: Said) => true | Promise<true | string>) =>
     eventually(
-      `${guest.name} to follow its primary${what}`,
+      `${guest.name} to sync with its primary${what}`,
       { seconds: idleSeconds, steady: 2, log: guest.log, progress: progressOf(cluster, guest.name) },
       () =>
         checkView(cluster, guest, async (said) => {
@@ -166,23 +172,26 @@ async function waitUntilReady(cluster: Redis, guest: Guest): Promise<void> {
         }),
     );
   if (cluster.spec.options.persistence === "snapshots") {
-    // One that was written before it had all would be all that is there after a crash.
+    // Sync first. After a crash, a snapshot taken before the sync finished would be the only data left.
     await waitForLink("", () => true);
     await makeSnapshot(cluster, guest);
   }
-  await waitForLink(" and to have the data on its disk", watchDisk(cluster, guest.name));
+  await waitForLink(" and save the data to disk", watchDisk(cluster, guest.name));
 }
 
-/** Asks a replica to take over until it has. One that does not within 5 s has given up by itself: it is asked again. */
+/**
+ * Sends `CLUSTER FAILOVER` until the replica is the primary. Redis abandons an attempt after 5 s, so the command is
+ * retried.
+ */
 async function failOver(cluster: Redis, guest: Guest): Promise<void> {
   for (let tries = 1; !(await isPrimary(cluster, guest)); tries++) {
     if (tries > mostTries)
       throw new Error(
-        `${guest.name} does not take over: see \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\` there`,
+        `cannot promote ${guest.name}: ${mostTries} failover attempts timed out. Check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\` on that member`,
       );
     await tell(guest, cluster.authority, [["CLUSTER", "FAILOVER"]]);
-    await eventually(`${guest.name} to take over`, { seconds: 10, every: 100 }, async () =>
-      (await isPrimary(cluster, guest)) ? true : "it is a replica",
+    await eventually(`${guest.name} to become the primary`, { seconds: 10, every: 100 }, async () =>
+      (await isPrimary(cluster, guest)) ? true : "it is still a replica",
     ).catch((error) => {
       if (!(error instanceof TimedOut)) throw error;
     });

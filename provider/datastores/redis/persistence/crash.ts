@@ -2,20 +2,23 @@ import { dataPath, folder, nodesFile, optionsFile } from "../settings/configurat
 import { firstRewrite } from "./disk";
 import type { Options } from "../options";
 
-/** Runs as root before each start of a server, and with the word `stopped` after each end of it. */
+/**
+ * The path of the crash hook. It runs as root before each server start, and with the argument `stopped` after each
+ * exit.
+ */
 export const afterCrash = "/usr/local/lib/datastores/after-crash";
 
-/** Lies there from each start until the server ended in order. */
+/** The marker file that exists from each start until a clean shutdown. Finding it at a start indicates a crash. */
 const mark = `${dataPath}/serves`;
 
-/** What the server of a unit said last, the newest at the end. */
+/** Returns a shell command that prints the end of a unit's journal, oldest line first. */
 export const lastWords = (unit: string): string => `timeout 10 journalctl -q -o cat -n 100000 -u ${unit}`;
 
 /**
- * A program of awk that reads what a server said, and names its replicas that have more than its disk: those that
- * follow it. An append-only file has since got all that came after one lost its link; a snapshot has it only once
- * another one is made, so until then that replica has more, and so may all where nothing is known of any. A start ends
- * all links.
+ * Returns an awk program that reads a server's log and prints the replicas that may have newer data than the server's
+ * disk. Connected replicas always count. With an append-only file a disconnected replica does not, because the file has
+ * since received all of its writes. With snapshots it counts until the next snapshot, and the program prints "all" if
+ * the log mentions no replica. A server start disconnects all replicas.
  */
 const ahead = (persistence: Options["persistence"]): string => `
 function saved(each) { for (each in has) if (!follows[each]) delete has[each] }
@@ -28,11 +31,13 @@ ${persistence === "snapshots" ? "/DB saved on disk|Background saving terminated 
 END { for (each in has) print each${persistence === "snapshots" ? '; if (!known) print "all"' : ""} }`;
 
 /**
- * A shell function that reads names of replicas, and prints those that have read their primary's data. A primary says
- * that one follows as soon as all data are sent. What clients write while that one reads them only the primary has: it
- * keeps that for the replica in memory, and the replica would take over without it. Asked, a replica says that it is
- * loading; while it first drops what it had before, it says nothing. One that is not reached counts as one that has: at
- * a boot the network may come later.
+ * Returns a shell function that reads replica addresses and prints the replicas that have finished loading their
+ * primary's data.
+ *
+ * A primary logs a sync as successful as soon as it has sent the data. Writes that arrive while the replica loads them
+ * are buffered only on the primary, so the replica would take over without them. Such a replica replies LOADING, or
+ * does not reply while it flushes its old data. An unreachable replica counts as loaded, because the network may not be
+ * up yet at boot.
  */
 const haveRead = (unit: string): string => `word() { sed -n "s/^$1 //p" ${optionsFile}; }
 have_read() {
@@ -44,16 +49,17 @@ have_read() {
 `;
 
 /**
- * After a crash a primary has only what lay on its disk, and replicas that followed it have more. If it came back
- * before one of them has taken over, it would serve what it has, and they would throw the rest away. So it waits for
- * twice the time after which others take it for failed; also where its process alone ended: while the disk is busy a
- * server keeps for up to two seconds what it is to append (Redis: `aof.c`, flushAppendOnlyFile). With `always` the file
- * has all. It waits for no replica that had lost it, or was still getting or reading its data: that one would take over
- * with less.
+ * Returns the crash hook script, which keeps a crashed primary from overwriting newer data on its replicas.
  *
- * Until the first append-only file after a full sync is written, the disk has what the server had before that, and
- * another member has more. To wait is not enough then: who was its primary before may have no link to it yet, or be
- * away, and never takes over by itself. So such data go aside, and the server stays down as one that was emptied.
+ * After a crash a primary has only the data on its disk. If it came back before a replica took over, the replicas would
+ * resync and discard their newer writes. The script therefore delays the start by twice `cluster-node-timeout`. This
+ * applies even if only the process crashed, because a server with a busy disk buffers appends for up to two seconds
+ * (Redis: `aof.c`, flushAppendOnlyFile). With `always` the file is complete, so there is no delay. The script does not
+ * wait for a replica that was disconnected or still syncing, because that replica would take over with less data.
+ *
+ * Until the first AOF rewrite after a full sync ends, the disk holds the data from before that sync, and another member
+ * has newer data. A delay does not help then: the previous primary may be down or not yet connected, and never takes
+ * over by itself. The script moves such data aside, and the server stays down as if its volume had been emptied.
  */
 export function afterCrashText(unit: string, persistence: Options["persistence"]): string {
   const asksReplicas = persistence === "every-second";
@@ -80,7 +86,7 @@ rm -f ${dataPath}/appendonlydir/temp-*.incr
 `;
 }
 
-/** Lines of the program that wait for twice the time after which others take a primary for failed, if a replica has more. */
+/** Returns the script lines that sleep for twice `cluster-node-timeout` if a replica has newer data. */
 function waitsForTakeover(unit: string, persistence: Options["persistence"]): string {
   const readers = persistence === "every-second" ? " | have_read" : "";
   return `  # Half of what it said would tell of a replica that it has lost since.

@@ -7,12 +7,12 @@ import { vendorOf } from "../settings/configuration";
 import { unsaved } from "./disk";
 import { rewritesFirst } from "../observe";
 
-/** So often a server may fail to write its data while it is waited for. */
+/** The number of failed AOF rewrites after which a wait for the disk fails. */
 const mostFailures = 3;
 
 /**
- * Waits until all that these members have in memory lies on their disks. With `snapshots` each makes one now. One that
- * answers nobody is not waited for.
+ * Waits until the given members have all their data on disk. With `snapshots`, each takes a snapshot now. Members that
+ * do not respond are skipped.
  */
 export async function saveAll(cluster: Redis, members: string[], teller: Guest): Promise<void> {
   if (cluster.spec.options.persistence !== "snapshots") return waitForDisks(cluster, members, teller);
@@ -20,18 +20,18 @@ export async function saveAll(cluster: Redis, members: string[], teller: Guest):
   await Promise.all(running.map(async (name) => makeSnapshot(cluster, await cluster.guest(name))));
 }
 
-/** Waits until all that these members have in memory lies on their disks. */
+/** Waits until the given members report that all their data are on disk. */
 export async function waitForDisks(cluster: Redis, members: string[], teller: Guest): Promise<void> {
   const disks = new Map(members.map((name) => [name, watchDisk(cluster, name)]));
   await waitForAll(cluster, members, teller, {
-    words: `${members.join(", ")} to have all data on the disk`,
+    words: `${members.join(", ")} to save all data to disk`,
     check: (name, said) => disks.get(name)!(said),
   });
 }
 
 /**
- * Makes a check that says at each look why a server's disk lacks something yet. It throws once the server fails to
- * write its data again and again.
+ * Returns a check that reports why a server's data are not all on disk yet. The check throws after repeated write
+ * failures.
  */
 export function watchDisk(cluster: Redis, name: string): (said: Said) => Promise<true | string> {
   let before: number | undefined;
@@ -41,41 +41,43 @@ export function watchDisk(cluster: Redis, name: string): (said: Said) => Promise
     before ??= failures;
     if (why !== undefined && failures - before >= mostFailures)
       throw new Error(
-        `${name} could not write its data to its disk, ${failures - before} times while that was waited for. Make room where \`df -h\` there shows a full disk, with a larger \`volume.size\`, or see \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\` there; then run \`pulumi up\` again`,
+        `${name} failed ${failures - before} times to write its data to disk. If \`df -h\` on that member shows a full disk, raise \`volume.size\`. Otherwise check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\`. Then run \`pulumi up\` again`,
       );
     return why ?? true;
   };
 }
 
-/** Has a server write a snapshot, and waits for it: one that was begun before this was asked does not count. */
+/** Takes a snapshot and waits until it is written. A snapshot that was already in progress does not count. */
 export async function makeSnapshot(cluster: Redis, guest: Guest): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
-  /** How many it had written when it began this one. */
+  /** The server's snapshot count when this snapshot started. */
   let before: number | undefined;
   const check = async (): Promise<true | string> => {
     const { said, why } = await viewOf(guest, cluster.authority);
     if (!said) return why;
     const { rdb_bgsave_in_progress: running, rdb_last_bgsave_status: last, rdb_saves: saves = "0" } = said.info;
-    if (running === "1") return "one is being written";
+    if (running === "1") return "a snapshot is being written";
     if (before === undefined) {
-      if (!(await beginsSnapshot(cluster, guest))) return "one is being written";
+      if (!(await beginsSnapshot(cluster, guest))) return "a snapshot is being written";
       before = Number(saves);
-      return "it is begun";
+      return "the snapshot has started";
     }
     if (last === "err")
-      throw new Error(`${guest.name} could not write a snapshot: see \`sudo journalctl -u ${server}\` there`);
-    return Number(saves) > before || "it is begun";
+      throw new Error(
+        `${guest.name} failed to write a snapshot. Check \`sudo journalctl -u ${server}\` on that member`,
+      );
+    return Number(saves) > before || "the snapshot has started";
   };
   await eventually(
-    `${guest.name} to have a snapshot`,
+    `${guest.name} to write a snapshot`,
     { seconds: idleSeconds, log: guest.log, progress: progressOf(cluster, guest.name) },
     check,
   );
 }
 
 /**
- * Has a server begin a snapshot, and says whether it does. While it writes one, by its setting `save` or for a replica,
- * it refuses another.
+ * Starts a snapshot. Returns false if the server is already writing one, because of its `save` setting or for a
+ * replica.
  */
 const beginsSnapshot = (cluster: Redis, guest: Guest): Promise<boolean> =>
   tell(guest, cluster.authority, [["BGSAVE", "SCHEDULE"]]).then(

@@ -13,7 +13,7 @@ import { rightsAsWanted, rightsOf } from "./rights";
 type Passwords = RunContext<unknown>["passwords"];
 type Asked = Pick<Options, "clientCommands">;
 
-/** Debian's packages of each vendor. */
+/** The Debian packages and the system user of each vendor. */
 const vendors = {
   redis: { server: "redis-server", tools: "redis-tools", user: "redis" },
   valkey: { server: "valkey-server", tools: "valkey-tools", user: "valkey" },
@@ -21,12 +21,12 @@ const vendors = {
 export const vendorOf = ({ vendor }: Pick<Options, "vendor">) => vendors[vendor];
 
 export const packages = (options: Pick<Options, "vendor">): string[] => [vendorOf(options).server, "xfsprogs"];
-/** Where apt reads which version is to be installed. */
+/** The apt preferences file that pins the server's version. */
 export const pinFile = "/etc/apt/preferences.d/99-datastore";
 
 /**
- * apt's preferences by which the server and its tools are of one major version, or not to be had: a name with a version
- * would pin the server alone, and needs the epoch, which each vendor chooses for its packages.
+ * Returns apt preferences that allow only one major version of the server and its tools. Installing `name=version`
+ * instead would pin only the server, and would need the package epoch, which differs between vendors.
  */
 export function pins(vendor: Options["vendor"], version: string): string {
   const { server, tools } = vendors[vendor];
@@ -36,29 +36,33 @@ export function pins(vendor: Options["vendor"], version: string): string {
   return `${wanted}\n${pin("*", -1)}`;
 }
 
-/** How the names of those begin that are to be of one version on all members. */
+/** The name prefixes of the packages that must have the same version on all members. */
 export const families = ["redis", "valkey"];
 
 export const port = 6379;
 export const busPort = 16379;
-/** Below the volume's root, beside the marker. */
+/** The data directory, relative to the volume's root, where the marker file also is. */
 export const dataDirectory = "redis";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 /**
- * Below the data directory: alone in a directory whose files are written through to the disk, as `xfs_io` has it. The
- * server puts on the disk itself only what it must not forget, such as its votes; a power cut after any other save left
- * xfs with an empty or a shortened file, which no server starts with: "corrupted cluster config file" (Redis:
- * `cluster.c`, clusterSaveConfig; kernel: xfs, `inherit_sync`).
+ * The cluster state file, relative to the data directory. It has its own directory, which `xfs_io` marks for
+ * synchronous writes. Redis syncs this file only for critical changes such as votes. A power loss after any other save
+ * can leave it empty or truncated on XFS, and the server then fails to start with "corrupted cluster config file"
+ * (Redis: `cluster.c`, clusterSaveConfig; kernel: xfs, `inherit_sync`).
  */
 export const nodesFile = "cluster/nodes.conf";
 export const folder = "/etc/datastores/redis";
 export const optionsFile = `${folder}/server.conf`;
 export const program = `${folder}/redis.py`;
-/** The first lines of the options that the server runs with: those it was started with, and what it took since. */
+/**
+ * The file that holds the header of the running server's configuration: its startup settings, and the live changes
+ * since.
+ */
 export const runningFile = "/run/datastores/options";
 
 /**
- * Where a member's data lie below its data directory: without them a primary would have its replicas throw theirs away.
+ * Returns the file or directory that holds a member's keys, relative to the data directory. A primary that started
+ * without it would make its replicas discard their data.
  */
 export const dataFile = ({ persistence }: Pick<Options, "persistence">): string =>
   persistence === "snapshots" ? "dump.rdb" : "appendonlydir";
@@ -66,8 +70,8 @@ export const dataFile = ({ persistence }: Pick<Options, "persistence">): string 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /**
- * Who the provider is to a member, and members are to each other. Both passwords follow from the authority's key, which
- * no guest has.
+ * Returns the provider's administrator account and the replication account. Both passwords are derived from the CA's
+ * private key, which no guest has.
  */
 export const accounts = (authority: Pick<Authority, "key">) => {
   const password = (name: string) => Buffer.from(hkdfSync("sha256", authority.key, "", name, 24)).toString("base64url");
@@ -77,15 +81,15 @@ export const accounts = (authority: Pick<Authority, "key">) => {
   };
 };
 
-/** Those of each authority whose key is known, the signer's first. */
+/** Returns the internal accounts of each CA whose private key is known, starting with the signing CA. */
 export const logins = (authority: Authority) =>
   each(authority)
     .filter(({ key }) => key !== "")
     .map(accounts);
 
 /**
- * Settings that a running server does not take (Redis 7.0 and Valkey 8.1: `config.c`, IMMUTABLE_CONFIG). Before it is
- * restarted a server asks itself.
+ * The settings that cannot change while the server runs (Redis 7.0 and Valkey 8.1: `config.c`, IMMUTABLE_CONFIG).
+ * `applyLiveSettings` detects any others from the server's reply.
  */
 const immutable = [
   "always-show-logo",
@@ -111,7 +115,10 @@ const immutable = [
 
 export const needsRestart = (key: string): boolean => immutable.includes(key.toLowerCase());
 
-/** Each setting that differs from the server's own, by name; a running server takes those that are live. */
+/**
+ * Returns the settings that override the server's defaults. `live` settings apply at once, and `fixed` settings need a
+ * restart.
+ */
 export function settings({ configuration, persistence, maxMemory }: Options): {
   live: Record<string, string>;
   fixed: Record<string, string>;
@@ -133,12 +140,12 @@ export function settings({ configuration, persistence, maxMemory }: Options): {
   };
 }
 
-/** How many lines the header has. */
 export const headerLines = 3;
 
 /**
- * The first lines of the options file: what a server has to be started anew for, and what else it runs with. A setting
- * that is taken out goes back to its default so, too.
+ * Returns the first lines of the configuration file: a hash of everything that needs a restart, the names of the live
+ * settings, and a hash of their values. The names reveal a removed setting, which returns to its default only at a
+ * restart.
  */
 export function header(options: Options): string {
   const { live, fixed } = settings(options);
@@ -150,7 +157,7 @@ export function header(options: Options): string {
 
 const triggers = ["restartTrigger", "upgradeTrigger"] as const;
 
-/** The settings that are otherwise than they were, and how each comes to count. */
+/** Lists the changed settings for a step's note, and says whether each applies live or at a restart. */
 export function changes(was: Options, wanted: Options): string {
   const [before, then] = [settings(was), settings(wanted)];
   const live = differing(before.live, then.live).map((key) => `${key} ${key in then.live ? "live" : "at a restart"}`);
@@ -161,20 +168,23 @@ export function changes(was: Options, wanted: Options): string {
     .join(", ");
 }
 
-/** The header of what a server runs with once it was given all live settings that are wanted. */
+/** Returns the header that describes a running server after it has received all desired live settings. */
 export function runningHeader(options: Options, running: string): string {
   if (isCurrent(options, running)) return header(options);
   const [started, wanted] = [running, header(options)].map((text) => text.split("\n"));
   return [...started!.slice(0, headerLines - 1), ...wanted!.slice(headerLines - 1)].join("\n");
 }
 
-/** The header of a server that has to be started anew for a setting which only the server itself knew to need that. */
+/**
+ * Changes a running server's header so that it shows a pending restart. Used when the server rejects a setting as
+ * immutable.
+ */
 export const afterRestart = (running: string): string => running.replace(/^# fixed .*$/m, "# fixed none");
 
-/** A setting as the options file has it. */
+/** Formats a setting as it appears in the configuration file. */
 export const settingLine = (name: string, value: string): string => `\n${name} ${conf(value)}\n`;
 
-/** Whether a server that was started with this header runs with all that is wanted, once its live settings are. */
+/** Returns whether a server that started with this header can reach the desired settings without a restart. */
 export function isCurrent(options: Options, started: string): boolean {
   const [fixed = "", live = ""] = started.split("\n");
   const [wantedFixed, wantedLive = ""] = header(options).split("\n");
@@ -182,12 +192,12 @@ export function isCurrent(options: Options, started: string): boolean {
   return fixed === wantedFixed && keys(live).every((key) => keys(wantedLive).includes(key));
 }
 
-/** Of a password only its hash lies on a disk. */
+/** Formats passwords as ACL hashes, so that client and administrator passwords are never stored in plain text. */
 const hashes = (passwords: string[]): string => passwords.map((password) => `#${sha256(password)}`).join(" ");
 
 /**
- * The users of a server, as `ACL SETUSER` and a configuration file take them: ours with the password of each authority
- * that is trusted.
+ * Returns the ACL rules of each user, in the format of `ACL SETUSER` and the configuration file. The internal accounts
+ * accept one password per trusted CA.
  */
 export const users = (passwords: Passwords, authority: Authority, options: Asked = {}): Record<string, string> => {
   const all = logins(authority);
@@ -199,24 +209,27 @@ export const users = (passwords: Passwords, authority: Authority, options: Asked
   };
 };
 
-/** The user of clients. */
+/** Returns the ACL rules of the `default` user, which clients log in as. */
 export const clientOf = (passwords: Passwords, options: Asked = {}): string => clientWith(passwords, rightsOf(options));
 
 const clientWith = (passwords: Passwords, rights: string): string => `reset on ${hashes(passwords)} ${rights}`;
 const lineOf = (client: string): string => `user default ${client}\n`;
 
-/** The line of a configuration that names the user of clients: it is looked at and changed without the others. */
+/**
+ * Returns the configuration line that defines the client user. It is observed and updated separately from the rest of
+ * the file.
+ */
 export const clientLine = (passwords: Passwords, options: Asked = {}): string => lineOf(clientOf(passwords, options));
-/** All lines that name it as wanted, the present one first. */
+/** Returns every client user line that counts as up to date, starting with the one that this version writes. */
 export const clientLines = (passwords: Passwords, options: Asked = {}): string[] =>
   rightsAsWanted(options).map((rights) => lineOf(clientWith(passwords, rights)));
-/** Whether a line with this sum names the user of clients as wanted. */
+/** Returns whether a checksum belongs to a client user line that counts as up to date. */
 export const isClientLine = (sum: string | undefined, passwords: Passwords, options: Asked = {}): boolean =>
   clientLines(passwords, options).some((line) => sha256(line) === sum);
 export const withoutClient = (text: string): string => text.replace(/^user default .*\n/m, "");
 export const withClient = (text: string, line: string): string => text.replace(/^user default .*\n/m, () => line);
 
-/** A member's own configuration, whole. It holds the word by which members follow each other. */
+/** Returns a member's complete configuration file. It contains the replication password in plain text. */
 export function optionsText(
   spec: ClusterSpec<Options>,
   self: Member,

@@ -1,28 +1,32 @@
 import { optionsFile } from "./configuration";
 import { settingOf, valueOf, type Options } from "../options";
 
-/** What a server starts with: the limits of its machine, then its options, which may have others. */
+/**
+ * The file that the server starts with. It sets the memory-based limits, then includes the configuration file, which
+ * may override them.
+ */
 export const startFile = "/run/datastores/server.conf";
 
 /**
- * Settings that follow from a machine's memory. `share` gives a part of its KiB, or the least.
+ * Returns the default settings that depend on the host's memory. `share` divides the memory in KiB by `divisor`, and
+ * returns at least `minimum`.
  *
- * While a replica reads its primary's data, the primary keeps all writes for it. By default it gives up at 64 MiB, and
- * a replica that reads for minutes begins anew, for ever. So it may keep an eighth of the memory, and more of the last
- * writes for one that was away for a moment; and the pauses of a full sync, which grow with the memory, are no end of
- * it. And who empties a server by one word holds up nobody.
+ * A primary buffers all writes while a replica loads a full sync. By default it disconnects the replica at 64 MiB, so a
+ * sync that takes minutes restarts forever. These settings allow an eighth of the memory for that buffer, and a larger
+ * backlog for short disconnections. The replication timeout grows with the memory, as the pauses in a full sync do.
+ * Lazy flushing keeps FLUSHALL from blocking other clients.
  */
 const limits = (share: (part: number, least: number) => string): Record<string, string> => ({
   "client-output-buffer-limit": `replica ${share(8, 256 * 1024)}kb 0 0`,
   "repl-backlog-size": `${share(256, 10 * 1024)}kb`,
-  // Seconds: two for each GiB.
+  // Two seconds per GiB.
   "repl-timeout": share(2 ** 19, 60),
   "lazyfree-lazy-user-flush": "yes",
 });
 
 /**
- * The limits that a running server is given, on a machine with so many bytes of memory, as the server says: those that
- * the user has not set.
+ * Returns the memory-based limits to apply to a running server, except those that the user has set. `memory` is the
+ * host's memory in bytes, as the server reports it.
  */
 export function limitsOf(
   memory: string | undefined,
@@ -37,13 +41,13 @@ export function limitsOf(
 }
 
 /**
- * Shell commands that write the file with which a server starts. At each start, for the machine may have another flavor
- * since. The server runs as another user, and the unit's files are for nobody else.
+ * Returns shell commands that write the server's startup file. They run at each start, because the host may have been
+ * resized. They make the file readable, because the server runs as another user and the unit creates private files.
  */
 export function writeStartFile({ persistence }: Pick<Options, "persistence">): string {
   const settings = {
     ...limits((part, least) => `$((kib / ${part} > ${least} ? kib / ${part} : ${least}))`),
-    // Without a setting `save` it would end with nothing written.
+    // Without a `save` setting, the server would otherwise exit without writing a snapshot.
     ...(persistence === "snapshots" && { "shutdown-on-sigterm": "save" }),
   };
   const lines = [...Object.entries(settings).map(([name, value]) => `${name} ${value}`), `include ${optionsFile}`];

@@ -4,11 +4,14 @@ import { sh } from "../../../guest/shell";
 import { tell, type Command, type Redis } from "../cluster/client";
 import { afterRestart, optionsFile, runningFile, settingLine, settings } from "./configuration";
 
-/** Settings that are lists: a file may have more than one blank between their words, and `CONFIG SET` may not. */
+/**
+ * The settings whose values are lists. A file may separate their items with several spaces, but `CONFIG SET` allows
+ * only one.
+ */
 const lists = ["save", "client-output-buffer-limit", "oom-score-adj-values", "latency-tracking-info-percentiles"];
 
 /**
- * How a server refuses a setting that only its file may have, and one that it takes only when it starts (Redis 7.0 and
+ * The `CONFIG SET` errors for a setting that is valid only in the file, and for an immutable setting (Redis 7.0 and
  * 8.0, Valkey 8.1).
  */
 const refusals = [
@@ -17,9 +20,9 @@ const refusals = [
 ];
 
 /**
- * Gives a running server these commands and all settings that it takes while it runs: which these are it says itself.
- * Of a setting that it would take only from its file, and has for reasons of the past alone, nothing else comes. One
- * that it takes only when it starts lets the next look see that it is to be started anew, if that setting has changed.
+ * Runs the given commands on a server and applies every setting that it accepts at runtime. Rejected settings are
+ * dropped, and the rest is retried. A file-only setting exists just for backward compatibility, so it is ignored. If an
+ * immutable setting has changed, the server is marked so that the next observation shows a pending restart.
  */
 export async function tellSettings(
   { authority, spec: { options } }: Pick<Redis, "authority" | "spec">,

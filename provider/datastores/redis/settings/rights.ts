@@ -2,7 +2,10 @@ import type { Options } from "../options";
 
 const of = (container: string, commands: string[]): string[] => commands.map((command) => `+${container}|${command}`);
 
-/** What clients may do of a cluster that an earlier version made, until something else about it changes. */
+/**
+ * The client permissions that earlier versions of this package set. An existing cluster keeps them until its next
+ * change.
+ */
 const former = [
   "~*",
   "&*",
@@ -14,10 +17,10 @@ const former = [
 ];
 
 /**
- * What clients may do: all that is about their keys, and to ask how the servers and their clients are. Nothing that
- * stops, reshapes or empties the cluster, or tells its secrets: `CONFIG GET` tells the word by which members follow
- * each other, and no rule lets it tell all but that. What is slow, as `KEYS` is, holds a server up no more than other
- * commands do.
+ * The default client permissions: all commands on keys, and read-only commands about servers and clients. Commands that
+ * stop, reconfigure or flush the cluster, or reveal its secrets, are excluded. `CONFIG GET` would reveal the
+ * replication password, and no ACL rule can hide a single setting. Slow commands such as `KEYS` are allowed, because
+ * other permitted commands can block a server just as long.
  */
 const usual = [
   ...former,
@@ -34,21 +37,24 @@ const usual = [
 
 type Asked = Pick<Options, "clientCommands">;
 
-/** The commands that are allowed or refused beside the usual ones, as rules. */
+/** Returns the ACL rules for the commands that `clientCommands` allows or refuses. */
 const own = ({ clientCommands: { allow = [], refuse = [] } = {} }: Asked): string[] => [
   ...allow.map((command) => `+${command}`),
   ...refuse.map((command) => `-${command.toLowerCase()}`),
 ];
 
-/** The rules of the user of clients, as `ACL SETUSER` takes them. */
+/** Returns the permissions of the client user, in the format of `ACL SETUSER`. */
 export const rightsOf = (options: Asked): string => [...usual, ...own(options)].join(" ");
 
-/** All rules with which the user of clients is as wanted: who asks for nothing keeps what there is. */
+/**
+ * Returns every set of client permissions that counts as up to date. The legacy set counts if `clientCommands` is not
+ * given.
+ */
 export const rightsAsWanted = (options: Asked): string[] =>
   options.clientCommands === undefined ? [rightsOf(options), former.join(" ")] : [rightsOf(options)];
 
-/** What becomes of clients' commands, in words; undefined where they stay. */
+/** Describes a change of `clientCommands` for a step's note. Returns undefined if there is none. */
 export function rightsChange(was: Asked, wanted: Asked): string | undefined {
   if (JSON.stringify(was.clientCommands) === JSON.stringify(wanted.clientCommands)) return undefined;
-  return `commands of clients: ${own(wanted).join(" ") || "the usual ones"}`;
+  return `client commands: ${own(wanted).join(" ") || "defaults"}`;
 }

@@ -2,7 +2,10 @@ import { dirname } from "node:path";
 import type { Software } from "../../../planning/versions";
 import { doubtsAbout, knownIn, type Doubt } from "../../../member/known";
 
-/** Settings that the wanted server may not know. It takes a name in capitals too, and no other spelling. */
+/**
+ * Returns the settings that the desired server version may not know. Redis ignores case in names, but accepts no other
+ * variation.
+ */
 export const unknownSettings = (settings: string[], wanted: Software): Doubt[] =>
   doubtsAbout(
     settings,

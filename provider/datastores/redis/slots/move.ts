@@ -16,7 +16,7 @@ import { count, read, type Slots } from "./slots";
 
 const unit = "datastores-move";
 
-/** The program that moves slots, by the names of its files. */
+/** Returns the source files of the Python program that moves slots, by file name. */
 export const moveProgram = (): Record<string, string> => ({
   "redis.py": programText(),
   ...Object.fromEntries(
@@ -24,13 +24,17 @@ export const moveProgram = (): Record<string, string> => ({
   ),
 });
 
-/** The input of the program: who gives which slots to whom. */
+/**
+ * Returns the JSON input of the move program: the credentials, the addresses of the source, target and other members,
+ * and the slots.
+ */
 export function asked(
   cluster: Redis,
   views: Views,
   { from, to, slots }: { from: string; to: string; slots: Slots },
 ): string {
-  // One that is alone is in no cluster; one that is silent may be, and may come back as the primary of its shard.
+  // A member that knows only itself is not in the cluster. An unresponsive member is kept, because it may come back as
+  // its shard's primary.
   const members = allMemberNames(cluster).filter((name) => views.get(name)?.nodes.length !== 1);
   const addressesOf = (names: string[]) => names.map((name) => addressOf(cluster, name));
   const giving = [from, ...othersOfShard(members, from)];
@@ -46,9 +50,9 @@ export function asked(
 }
 
 /**
- * Moves slots from this member to another. The work runs in a unit of its own, which a lost connection does not cut; the
- * next run finds it. It runs on a member of a third shard: so it outlives a failure of the giver and of the taker, and
- * brings the keys together that are at one and at the other.
+ * Moves slots from this member to another. The move runs in its own systemd unit, so it survives a lost SSH connection
+ * and the next run can find it. It runs on a member of a third shard if there is one. It then survives a failure of the
+ * source or the target, and can reunite keys that are split between them.
  */
 export const move: ActionHandler = async (cluster, member, { to = "", argument: what = "" }) => {
   const slots = read(what);
@@ -64,12 +68,15 @@ export const move: ActionHandler = async (cluster, member, { to = "", argument: 
   const kept = /\d+ keys were there twice.*/.exec(journal)?.[0];
   if (kept !== undefined)
     guest.log(
-      `${kept} on ${to}: clients did not find them while a failover cut their move. Give back what is missing, and delete them`,
+      `${kept} on ${to}. A failover interrupted their move, so clients did not find the older values. Restore any missing data from these copies, then delete them`,
     );
   await waitForAgreement(cluster, allMemberNames(cluster), guest);
 };
 
-/** Starts the program on a guest, in a unit of its own. `input` has passwords: it goes when the unit ends. */
+/**
+ * Starts the move program in its own systemd unit. `input` contains passwords, so its file is deleted when the unit
+ * ends.
+ */
 async function begin(guest: Guest, input: string): Promise<void> {
   const file = `/run/${unit}.json`;
   await guest.write(file, input, { mode: "600" });
@@ -87,7 +94,10 @@ const isRunning = async (guest: Guest): Promise<boolean> =>
 const lastLine = async (guest: Guest): Promise<string> =>
   (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${unit}`)).trim();
 
-/** How far a move is, by the line that it prints: it takes as long as there are keys. */
+/**
+ * Parses a progress line of the move program. Progress extends the timeout, because a move's duration depends on the
+ * number of keys.
+ */
 export function progressIn(line: string): Progress {
   const [, slots, keys] = /^(\d+) of \d+ slots, (\d+) keys/.exec(line) ?? [];
   return slots === undefined ? {} : { slots: Number(slots), keys: Number(keys) };
@@ -97,26 +107,29 @@ const ended = (guest: Guest, what: string): Promise<void> =>
   eventually(
     what,
     { seconds: idleSeconds, log: guest.log, progress: async () => progressIn(await lastLine(guest)) },
-    async () => !(await isRunning(guest)) || (await lastLine(guest)) || "begun",
+    async () => !(await isRunning(guest)) || (await lastLine(guest)) || "the move has started",
   );
 
 /**
- * Waits for a move that a run before this one began: two at a time would take each other's slots, and a member that
- * leaves meanwhile takes with it what has come. It may run on a member whose database does not.
+ * Waits for any move that an earlier run started. Two concurrent moves would take each other's slots, and a member that
+ * left during a move would take the received keys with it. The move may be running on a member whose database is down.
  */
 export async function former(cluster: Redis): Promise<void> {
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name).catch(() => undefined);
-    if (guest && (await isRunning(guest))) await ended(guest, "the move of a run before this one to end");
+    if (guest && (await isRunning(guest))) await ended(guest, "an earlier run's slot move to finish");
   }
 }
 
-/** Why a move failed, by the last lines that it printed: what it refuses says itself how to go on. */
+/**
+ * Returns the error for a failed move, given the end of its journal. A refusal from the program includes its own
+ * remedy.
+ */
 export function failure(journal: string, what: string): Error {
   const lines = journal.trim().split("\n");
   const refused = lines.find((line) => line.startsWith('{"refused"'));
   if (refused === undefined)
-    return new Error(`${what} failed: ${lines.join(" | ")}. Run \`pulumi up\` again: it goes on from where it is`);
+    return new Error(`${what} failed: ${lines.join(" | ")}. Run \`pulumi up\` again to resume the move`);
   const [rule = "", observed = "", wayForward = ""] = (JSON.parse(refused) as { refused: string[] }).refused;
   return new Refused(rule, observed, wayForward);
 }

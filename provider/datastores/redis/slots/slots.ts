@@ -1,12 +1,12 @@
-/** Hash slots of a cluster (Redis: Cluster specification, Key distribution model). */
+/** The number of hash slots in a cluster (Redis: Cluster specification, Key distribution model). */
 export const slotCount = 16384;
 
-/** Slots from the first to the last of each range, ascending, no two of which touch. */
+/** A set of slots, as inclusive ranges in ascending order that neither overlap nor touch. */
 export type Slots = readonly (readonly [first: number, last: number])[];
 
 export const count = (slots: Slots): number => slots.reduce((sum, [first, last]) => sum + last - first + 1, 0);
 
-/** As Redis writes them: `0-5460 5500`. */
+/** Formats slots in Redis's notation: `0-5460 5500`. */
 export const written = (slots: Slots): string =>
   slots.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)).join(" ");
 
@@ -21,7 +21,7 @@ export const read = (text: string): Slots =>
       }),
   );
 
-/** The slots of all of these. */
+/** Returns the union of the given slot sets. */
 export function joined(...all: Slots[]): Slots {
   const ranges: [number, number][] = [];
   for (const [first, last] of all.flat().sort(([a], [b]) => a - b)) {
@@ -32,7 +32,7 @@ export function joined(...all: Slots[]): Slots {
   return ranges;
 }
 
-/** The first so many of `slots`, and the others. */
+/** Splits a slot set into its first `size` slots and the rest. */
 export function parted(slots: Slots, many: number): [some: Slots, rest: Slots] {
   const some: (readonly [number, number])[] = [];
   const rest: (readonly [number, number])[] = [];
@@ -44,7 +44,7 @@ export function parted(slots: Slots, many: number): [some: Slots, rest: Slots] {
   return [some, rest];
 }
 
-/** Slots that nobody in `slots` has. */
+/** Returns all slots that are not in `slots`. */
 export function missing(slots: Slots): Slots {
   const gaps: (readonly [number, number])[] = [];
   let next = 0;
@@ -55,16 +55,19 @@ export function missing(slots: Slots): Slots {
   return next < slotCount ? [...gaps, [next, slotCount - 1]] : gaps;
 }
 
-/** The slots that are in the first, and not in the second. */
+/** Returns the slots that are in `slots` but not in `others`. */
 export const without = (slots: Slots, others: Slots): Slots => missing(joined(missing(slots), others));
 
-/** The slots that are in both. */
+/** Returns the slots that are in both sets. */
 export const common = (some: Slots, others: Slots): Slots => missing(joined(missing(some), missing(others)));
 
 export const hasSlot = (slots: Slots, slot: number): boolean =>
   slots.some(([first, last]) => first <= slot && slot <= last);
 
-/** All slots, dealt to so many shards: whole, and as many to each as to any other, or one more to the first. */
+/**
+ * Divides all slots into one contiguous range per shard. The first shards get one extra slot each if there is a
+ * remainder.
+ */
 export function evenly(shards: number): Slots[] {
   const dealt: Slots[] = [];
   let rest: Slots = [[0, slotCount - 1]];
@@ -82,12 +85,13 @@ export interface Move<Shard> {
   slots: Slots;
 }
 
-/** A shard may own so much more or less than its share before slots are moved for that alone. */
+/** The fraction by which a shard may deviate from its share of the slots before the cluster is rebalanced. */
 const tolerance = 0.02;
 
 /**
- * The fewest slots that have to move so that each of `wanted` owns its share and nobody else owns any; none where it is
- * so already, or nearly. Who gives most gives first, so that a receiver gets what it gets in few moves.
+ * Returns the moves that give each shard in `wanted` an equal share and empty all others, moving as few slots as
+ * possible. Returns none if the shares are already within the tolerance. The largest source goes first, so that each
+ * target needs few moves.
  */
 export function moves<Shard>(owned: ReadonlyMap<Shard, Slots>, wanted: readonly Shard[]): Move<Shard>[] {
   const own = (shard: Shard) => owned.get(shard) ?? [];
@@ -98,7 +102,7 @@ export function moves<Shard>(owned: ReadonlyMap<Shard, Slots>, wanted: readonly 
     wanted.every((shard) => Math.abs(count(own(shard)) - share) <= Math.max(1, share * tolerance))
   )
     return [];
-  // The remainder stays with those that own most.
+  // The shards that own the most slots keep the remainder.
   const byOwned = [...wanted].sort((a, b) => count(own(b)) - count(own(a)));
   const target = new Map(
     byOwned.map((shard, index) => [shard, Math.floor(share) + (index < slotCount % wanted.length ? 1 : 0)]),

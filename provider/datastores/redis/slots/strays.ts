@@ -4,7 +4,10 @@ import { ask, isError } from "../cluster/client";
 import type { Node } from "../cluster/nodes";
 import { missing, read } from "./slots";
 
-/** Says of which slots a server has keys; asked for the first and the last slot of each range. */
+/**
+ * A Lua script that returns the slots in which the server has keys. Its arguments are the first and last slot of each
+ * range.
+ */
 const held = `local held = {}
 for at = 1, #ARGV, 2 do
   for slot = tonumber(ARGV[at]), tonumber(ARGV[at + 1]) do
@@ -14,13 +17,13 @@ end
 return held`;
 
 /**
- * The slots of which a primary has keys though another owns them. They came before a move was cut, and clients do not
- * find them. Where both shards have had a failover since, no member says any more that such a slot is on its way.
+ * Returns the slots in which a primary has keys although another node owns them. An interrupted move left these keys,
+ * and clients cannot find them. If both shards have failed over since, no member reports the slot as migrating any
+ * more.
  */
 export async function straysOf(guest: Guest, authority: Authority, { of, slots }: Node): Promise<number[]> {
   if (of !== undefined) return [];
   const [answer] = await ask(guest, authority, [["EVAL", held, 0, ...missing(read(slots)).flat()]]);
-  if (isError(answer))
-    throw new Error(`the server on ${guest.name} does not say of which slots it has keys: ${answer.error}`);
+  if (isError(answer)) throw new Error(`cannot list the slots in which ${guest.name} has keys: ${answer.error}`);
   return answer as number[];
 }
