@@ -9,7 +9,7 @@ import type { Machines } from "../cloud/machines";
 import type { Member } from "../planning/spec";
 
 /** The dependencies of a key rotation: the SSH connections, the lease, and the members' servers in the cloud. */
-interface Tools {
+interface RotationDependencies {
   guests: Guests;
   held: Held;
   machines: Machines;
@@ -24,12 +24,12 @@ export class Admission {
   constructor(
     private readonly cluster: Pick<Inputs, "access" | "owner">,
     private readonly former: string[],
-    private readonly tools: Tools,
+    private readonly tools: RotationDependencies,
   ) {}
 
   /** Authorizes the new key on these members, and switches their connections to it. It runs before all other steps. */
   async admit(members: Member[]): Promise<void> {
-    const { present, former } = await this.keys();
+    const { present: currentKey, former } = await this.keys();
     if (former.length === 0) return;
     const { bastion } = this.cluster.access;
     if (bastion && (await this.tools.guests.bastionByFormer()))
@@ -39,7 +39,7 @@ export class Admission {
         "authorize the public key of access.privateKey on the bastion, then run `pulumi up` again",
       );
     await this.step(1, admission(namesOf(members)), async () => {
-      await onEach(members, (member) => this.prove(member, present));
+      await forEachInParallel(members, (member) => this.prove(member, currentKey));
       await this.tools.machines.giveKeys();
     });
   }
@@ -49,20 +49,20 @@ export class Admission {
    * server that was created or rebuilt during the run may have received a previous key.
    */
   async dismiss(members: Member[]): Promise<void> {
-    const { present, former } = await this.keys();
+    const { present: currentKey, former } = await this.keys();
     if (former.length === 0) return;
     await this.step(2, dismissal(namesOf(members)), async () => {
-      await onEach(members, (member) => this.prove(member, present));
-      await onEach(members, async ({ name }) =>
-        dismiss(await this.tools.guests.reach(name), this.cluster.access.user, former, present),
+      await forEachInParallel(members, (member) => this.prove(member, currentKey));
+      await forEachInParallel(members, async ({ name }) =>
+        dismiss(await this.tools.guests.reach(name), this.cluster.access.user, former, currentKey),
       );
     });
   }
 
   /** Authorizes the new key on a member and logs in with it. Throws if that fails, so that the previous key is kept. */
-  private async prove({ name }: Member, present: string): Promise<void> {
+  private async prove({ name }: Member, currentKey: string): Promise<void> {
     const guest = await this.tools.guests.reach(name);
-    await admit(guest, this.cluster.access.user, present);
+    await admit(guest, this.cluster.access.user, currentKey);
     await this.tools.held
       .switchConnection(guest, () => this.tools.guests.byPresentKey(name))
       .catch((error) => {
@@ -78,26 +78,26 @@ export class Admission {
   /** Returns the new and the previous public keys. A previous key that is the new key in another format is left out. */
   private async keys(): Promise<{ present: string; former: string[] }> {
     if (this.former.length === 0) return { present: "", former: [] };
-    const [present = "", ...former] = await Promise.all(
+    const [currentKey = "", ...former] = await Promise.all(
       [this.cluster.access.privateKey, ...this.former].map(publicHalf),
     );
-    return { present, former: former.filter((key) => !isSameKey(key, present)) };
+    return { present: currentKey, former: former.filter((key) => !isSameKey(key, currentKey)) };
   }
 
-  private async step(number: number, line: string, act: () => Promise<void>): Promise<void> {
+  private async step(number: number, line: string, action: () => Promise<void>): Promise<void> {
     const log = (text: string) => console.log(`[${this.cluster.owner.cluster}] access step ${number}/2 ${text}`);
-    const began = Date.now();
+    const startedAt = Date.now();
     log(line);
-    await act();
-    log(`${line}: done in ${((Date.now() - began) / 1000).toFixed(1)} s`);
+    await action();
+    log(`${line}: done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
   }
 }
 
 /**
  * Acts on members in parallel. It throws only after all have finished, so that none is still busy during a reconnect.
  */
-async function onEach(members: Member[], act: (member: Member) => Promise<void>): Promise<void> {
-  const results = await Promise.allSettled(members.map(act));
+async function forEachInParallel(members: Member[], action: (member: Member) => Promise<void>): Promise<void> {
+  const results = await Promise.allSettled(members.map(action));
   const failed = results.find((result) => result.status === "rejected");
   if (failed) throw failed.reason;
 }

@@ -27,7 +27,7 @@ export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Pr
     acceptRebuilt(run.guests, run.olds, run.cloud, { stored: olds, wanted: imageOf(run.news.servers) });
   await refuseSecondCluster({ members: run.news.members, known: olds?.known }, run.cloud);
   try {
-    return await changeAlone(run, approved);
+    return await changeUnderLease(run, approved);
   } catch (error) {
     throw await failureOf(run, error);
   } finally {
@@ -36,29 +36,29 @@ export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Pr
 }
 
 /** Changes a cluster while holding its lease, which excludes other runs. Returns the cluster's outputs. */
-async function changeAlone(run: Run, approved: Approved): Promise<Raw> {
+async function changeUnderLease(run: Run, approved: Approved): Promise<Raw> {
   const { news, leaving, guests, cluster } = run;
   const reconnection = new Reconnection(guests, news.forget ?? [], (line) =>
     console.log(`[${news.owner.cluster}] ${line}`),
   );
-  const everyone = names({ members: [...news.members, ...leaving] }).sort();
+  const allNames = names({ members: [...news.members, ...leaving] }).sort();
   const [title = ""] = Object.keys(news.plan);
-  const held = await reconnection.retry(async () => {
+  const heldLease = await reconnection.retry(async () => {
     // Unreachable members get no lease. The planner observes them as unreachable and decides how to proceed.
-    const reached = (await Promise.allSettled(everyone.map(guests.reach))).flatMap((answer) =>
+    const reached = (await Promise.allSettled(allNames.map(guests.reach))).flatMap((answer) =>
       answer.status === "fulfilled" ? [answer.value] : [],
     );
     return lease(reached, cluster.run, `${news.owner.project}/${news.owner.stack}: ${title}`);
   });
   try {
-    return await change(run, { approved, held, reconnection });
+    return await applyChanges(run, { approved, held: heldLease, reconnection });
   } finally {
-    await held.release();
+    await heldLease.release();
   }
 }
 
 /** The context of a run that holds the cluster's lease. */
-interface Hold {
+interface LeasedRun {
   /** The steps that the preview listed. */
   approved: Approved;
   held: Held;
@@ -66,28 +66,28 @@ interface Hold {
 }
 
 /** Authorizes the new SSH key, runs all steps, and revokes the previous keys. Returns the cluster's outputs. */
-async function change(run: Run, { approved, held, reconnection }: Hold): Promise<Raw> {
+async function applyChanges(run: Run, { approved, held: heldLease, reconnection }: LeasedRun): Promise<Raw> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
    * Runs a Nova operation that reboots a member's server, then reconnects. The server must present its previous host
    * keys, or the ones that `operation` returns.
    */
-  const through = async (member: Member, act: (log: Guest["log"]) => Promise<string[] | void>) => {
+  const withReboot = async (member: Member, operation: (log: Guest["log"]) => Promise<string[] | void>) => {
     const guest = await guests.reach(member.name);
-    await held.through(guest, () =>
-      reconnection.rebooting(async () => guests.again(member.name, await act(guest.log))),
+    await heldLease.through(guest, () =>
+      reconnection.rebooting(async () => guests.again(member.name, await operation(guest.log))),
     );
   };
-  const acts = {
+  const serverOperations = {
     pendingServerChanges: () => machines.pending(names(news).filter((name) => !guests.isReached(name))),
-    resize: (member: Member) => through(member, (log) => machines.resize(member, log)),
-    rebuild: (member: Member) => through(member, (log) => machines.rebuild(member, log)),
+    resize: (member: Member) => withReboot(member, (log) => machines.resize(member, log)),
+    rebuild: (member: Member) => withReboot(member, (log) => machines.rebuild(member, log)),
   };
-  const keys = new Admission(news, former, { guests, held, machines });
+  const keyRotation = new Admission(news, former, { guests, held: heldLease, machines });
   const isReached = ({ name }: Member) => guests.isReached(name);
-  await reconnection.retry(() => keys.admit([...news.members, ...leaving].filter(isReached)), held);
-  const observed = await reconnection.reconcile(datastore, { ...cluster, ...acts }, approved, held);
-  await reconnection.retry(() => keys.dismiss(news.members), held);
+  await reconnection.retry(() => keyRotation.admit([...news.members, ...leaving].filter(isReached)), heldLease);
+  const observed = await reconnection.reconcile(datastore, { ...cluster, ...serverOperations }, approved, heldLease);
+  await reconnection.retry(() => keyRotation.dismiss(news.members), heldLease);
   tellOfKeptVolumes(news.owner.cluster, leaving);
   return outputsOf(run, "ready", news.members, { seen: toStored(datastore.model, observed), unreached: [] });
 }

@@ -12,18 +12,18 @@ export function endWithEngine(address: string | undefined = process.argv[2]): vo
   const match = /^(?:.*\/\/)?([\w.:[\]-]*):(\d+)$/.exec(address ?? "");
   if (!match) return;
   watching = true;
-  let missed = 0;
-  const look = () => {
+  let failedProbes = 0;
+  const probeEngine = () => {
     const socket = connect({ host: match[1] || "127.0.0.1", port: Number(match[2]), timeout: 1000 });
     socket.unref();
     socket.once("connect", () => {
-      missed = 0;
+      failedProbes = 0;
       socket.destroy();
     });
     socket.once("error", () => {
-      missed += 1;
-      if (missed >= 2) process.exit(1);
+      failedProbes += 1;
+      if (failedProbes >= 2) process.exit(1);
     });
   };
-  setInterval(look, 500).unref();
+  setInterval(probeEngine, 500).unref();
 }

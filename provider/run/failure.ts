@@ -19,13 +19,14 @@ import type { Run } from "./run";
 export async function failureOf(run: Run, error: unknown): Promise<Error> {
   const { news, olds, datastore, leaving, cluster } = run;
   const reasons = error instanceof AggregateError ? error.errors.map(reason) : [reason(error)];
-  const before = olds ? sightsBefore(run, olds) : {};
-  const still = olds && (await withFormerOptions(datastore, cluster, olds.options));
-  const observed = still?.seen ?? (await observe(datastore, { ...cluster, ...(isAskedToEnd() && { passive: true }) }));
+  const before = olds ? validStoredStatuses(run, olds) : {};
+  const unchanged = olds && (await observeWithPreviousOptions(datastore, cluster, olds.options));
+  const observed =
+    unchanged?.seen ?? (await observe(datastore, { ...cluster, ...(isAskedToEnd() && { passive: true }) }));
   const known = [...news.members, ...leaving];
   const properties = {
     ...(await outputsOf(run, "failed", known, remembering(datastore, before, observed))),
-    ...(still && { options: still.options }),
+    ...(unchanged && { options: unchanged.options }),
     failure: reasons,
   };
   return Object.assign(new Error(reasons.join("\n"), { cause: error }), {
@@ -36,16 +37,19 @@ export async function failureOf(run: Run, error: unknown): Promise<Error> {
 }
 
 /** Returns the stored member statuses that are still valid after a failed run. */
-function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, MemberStatus> {
+function validStoredStatuses({ news, leaving }: Run, olds: Outputs): Record<string, MemberStatus> {
   const observed = sightsIn(olds);
   // A stored status is invalid if it describes a different server with the same member name.
-  const isSame = ({ name, server }: Member) =>
+  const isSameServer = ({ name, server }: Member) =>
     observed[name] !== undefined && olds.known.some((old) => old.name === name && old.server === server);
   // An unreachable member may not have received this run's changes, so treat them as pending.
-  const outdated = outdatedBy(olds, news);
+  const withPendingChanges = outdatedBy(olds, news);
   return Object.fromEntries([
-    ...names({ members: news.members.filter(isSame) }).map((name) => [name, outdated(name, observed[name]!)]),
-    ...names({ members: leaving.filter(isSame) }).map((name) => [name, observed[name]!]),
+    ...names({ members: news.members.filter(isSameServer) }).map((name) => [
+      name,
+      withPendingChanges(name, observed[name]!),
+    ]),
+    ...names({ members: leaving.filter(isSameServer) }).map((name) => [name, observed[name]!]),
   ]);
 }
 
@@ -53,14 +57,14 @@ function sightsBefore({ news, leaving }: Run, olds: Outputs): Record<string, Mem
  * Returns the previous options and the statuses observed against them, if every member still runs with those options.
  * Storing the new options in that case would make the next preview revert a change that no member received.
  */
-async function withFormerOptions(
+async function observeWithPreviousOptions(
   datastore: AnyDatastore,
   cluster: RunContext<unknown>,
-  former: Inputs["options"],
+  previous: Inputs["options"],
 ): Promise<{ options: Inputs["options"]; seen: Record<string, MemberStatus> } | undefined> {
-  const options = optionsOf(datastore.options.schema, former);
+  const options = optionsOf(datastore.options.schema, previous);
   if (isDeepStrictEqual(options, cluster.spec.options)) return undefined;
   const observed = await observe(datastore, { ...cluster, spec: { ...cluster.spec, options }, passive: true });
-  const runsByThem = (status: MemberStatus) => status.is === "up" && status.configured && status.current;
-  return Object.values(observed).every(runsByThem) ? { options: former, seen: observed } : undefined;
+  const runsWithOptions = (status: MemberStatus) => status.is === "up" && status.configured && status.current;
+  return Object.values(observed).every(runsWithOptions) ? { options: previous, seen: observed } : undefined;
 }

@@ -9,23 +9,23 @@ export interface Finding extends Omit<Complaint, "grave"> {
  */
 export function findings(machines: Machine[]): Finding[] {
   // New hosts are compared with an existing member, if there is one.
-  const first = machines.find(({ newcomer }) => !newcomer) ?? machines[0];
-  const same = new Map<string, { finding: Finding; names: string[] }>();
-  for (const demand of [...ofNewcomers, ...ofAll]) {
-    for (const machine of machines.filter(({ newcomer }) => newcomer || ofAll.includes(demand))) {
-      const complaint = demand(
+  const reference = machines.find(({ newcomer }) => !newcomer) ?? machines[0];
+  const merged = new Map<string, { finding: Finding; names: string[] }>();
+  for (const check of [...ofNewcomers, ...ofAll]) {
+    for (const machine of machines.filter(({ newcomer }) => newcomer || ofAll.includes(check))) {
+      const complaint = check(
         machine,
         machines.filter((each) => each !== machine),
-        machine === first ? undefined : first,
+        machine === reference ? undefined : reference,
       );
       if (!complaint) continue;
       const { grave, ...rest } = complaint;
-      const finding: Finding = { severity: grave && mayHold(machine) ? "error" : "warning", ...rest };
+      const finding: Finding = { severity: grave && canBlockRun(machine) ? "error" : "warning", ...rest };
       const key = JSON.stringify(finding);
-      same.set(key, { finding, names: [...(same.get(key)?.names ?? []), machine.name] });
+      merged.set(key, { finding, names: [...(merged.get(key)?.names ?? []), machine.name] });
     }
   }
-  const all = [...same.values()].map(({ finding, names }) => ({
+  const all = [...merged.values()].map(({ finding, names }) => ({
     ...finding,
     saw: `${names.join(", ")}: ${finding.saw}`,
   }));
@@ -39,4 +39,4 @@ export function findings(machines: Machine[]): Finding[] {
  * Checks whether a finding on this host may block the run. A host that an earlier run started to change never blocks
  * it: the step that fails reports the cause.
  */
-const mayHold = ({ newcomer, sight: status }: Machine): boolean => newcomer === "error" && !status.begun;
+const canBlockRun = ({ newcomer, sight: status }: Machine): boolean => newcomer === "error" && !status.begun;

@@ -19,7 +19,7 @@ export async function pauseRecovery(state: Outputs): Promise<void> {
   try {
     // Every run takes the leases in the order of the members' names.
     const members = [...state.members].sort((a, b) => (a.name < b.name ? -1 : 1));
-    const dialled = await Promise.all(
+    const connections = await Promise.all(
       members.map((member) =>
         guests.reach(member.name).then(
           (guest) => [{ member, guest }],
@@ -30,16 +30,16 @@ export async function pauseRecovery(state: Outputs): Promise<void> {
         ),
       ),
     );
-    const reached = dialled.flat();
+    const reached = connections.flat();
     if (reached.length === 0)
       return warn("automatic recovery is still on. Once a member is reachable, set `maintenance` to false and back");
     const title = `${owner.project}/${owner.stack}: start maintenance`;
-    const held = await lease(
+    const heldLease = await lease(
       reached.map(({ guest }) => guest),
       cluster.run,
       title,
     );
-    await Promise.all(reached.map(({ member }) => pause(cluster, member))).finally(held.release);
+    await Promise.all(reached.map(({ member }) => pause(cluster, member))).finally(heldLease.release);
   } finally {
     await guests.close();
   }

@@ -30,7 +30,7 @@ export function remembering(
 }
 
 /** Returns the outputs that Pulumi stores after a run. `known` lists the members that exist or may still exist. */
-export async function outputsOf(run: Run, status: Outputs["status"], known: Member[], look: Look): Promise<Raw> {
+export async function outputsOf(run: Run, status: Outputs["status"], known: Member[], observation: Look): Promise<Raw> {
   const { raw, news, olds, former, guests, cloud, machines } = run;
   return plain({
     ...raw,
@@ -38,8 +38,8 @@ export async function outputsOf(run: Run, status: Outputs["status"], known: Memb
     stateVersion: 1,
     status,
     known,
-    seen: Object.fromEntries(names({ members: known }).map((name) => [name, look.seen[name]])),
-    unreached: look.unreached,
+    seen: Object.fromEntries(names({ members: known }).map((name) => [name, observation.seen[name]])),
+    unreached: observation.unreached,
     ...machines.given,
     warnings: await warningsOf(news, cloud, olds?.warnings),
     pins: await guests.shown(known),

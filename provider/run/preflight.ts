@@ -20,41 +20,41 @@ export async function preflight<O, S extends MemberStatus, Action extends string
   log: (line: string) => void,
 ): Promise<boolean> {
   const { members, options, volumeSizes } = cluster.spec;
-  const newcomers = newHosts(
+  const severities = newHosts(
     datastore.model,
     members.map(({ name }) => name),
     observed,
   );
-  if (Object.keys(newcomers).length === 0) return false;
-  const needsOf = (name: string) => datastore.requirements(options, name);
+  if (Object.keys(severities).length === 0) return false;
+  const requirementsOf = (name: string) => datastore.requirements(options, name);
   // Probe only the ports of new hosts, never those of a running server. Galera has crashed on a connection that sent
   // nothing (MDEV-25068), and a joiner treats any incoming connection as its donor.
-  const called = members.map(({ name, address }) => ({
+  const probeTargets = members.map(({ name, address }) => ({
     name,
     address,
-    ports: newcomers[name] ? needsOf(name).ports.members : [],
+    ports: severities[name] ? requirementsOf(name).ports.members : [],
   }));
-  const look = async (member: Member): Promise<Machine[]> => {
-    const needs = needsOf(member.name);
+  const inspectHost = async (member: Member): Promise<Machine[]> => {
+    const needs = requirementsOf(member.name);
     try {
       const status = await lookAtMachine(await cluster.guest(member.name), {
         member,
         needs,
-        others: called.filter(({ name }) => name !== member.name),
+        others: probeTargets.filter(({ name }) => name !== member.name),
       });
       return [
-        { ...member, needs, volumeSize: volumeSizes?.[member.name], newcomer: newcomers[member.name], sight: status },
+        { ...member, needs, volumeSize: volumeSizes?.[member.name], newcomer: severities[member.name], sight: status },
       ];
     } catch (error) {
       log(`warning: cannot run the preflight checks on ${member.name}: ${reason(error)}`);
       return [];
     }
   };
-  const found = findings((await Promise.all(members.map(look))).flat());
-  const all = (wanted: Severity) => found.filter(({ severity }) => severity === wanted);
-  for (const { rule, saw, wayForward } of all("warning"))
+  const found = findings((await Promise.all(members.map(inspectHost))).flat());
+  const withSeverity = (wanted: Severity) => found.filter(({ severity }) => severity === wanted);
+  for (const { rule, saw, wayForward } of withSeverity("warning"))
     log(`warning: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`);
-  const errors = all("error").map(({ rule, saw, wayForward }) => new Refused(rule, saw, wayForward));
+  const errors = withSeverity("error").map(({ rule, saw, wayForward }) => new Refused(rule, saw, wayForward));
   if (errors.length > 0) throw new AggregateError(errors, errors.map(reason).join("\n"));
   return true;
 }

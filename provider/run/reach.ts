@@ -42,37 +42,42 @@ export function acceptRebuilt(
  * refresh and the command line pass the stored state. A run passes its inputs, and calls `acceptRebuiltHostKeys`
  * itself.
  */
-export function reach(of: Inputs | Outputs, { leaving, pins, former = [], seconds, log }: Reach) {
+export function reach(source: Inputs | Outputs, { leaving, pins, former = [], seconds, log }: Reach) {
   const run = randomUUID();
-  const guests = new Guests([...of.members, ...leaving], pins, {
+  const guests = new Guests([...source.members, ...leaving], pins, {
     run,
     // Members in `forget` are still contacted, but with a short timeout.
-    seconds: (name) => (of.forget?.includes(name) ? Math.min(loginSeconds, seconds ?? loginSeconds) : seconds),
-    access: of.access,
+    seconds: (name) => (source.forget?.includes(name) ? Math.min(loginSeconds, seconds ?? loginSeconds) : seconds),
+    access: source.access,
     former,
-    secrets: [...passwordsOf(of), of.access.privateKey, ...former, ...each(of.authority).map(({ key }) => key)],
-    log: (name, line) => log(`[${of.owner.cluster}/${name}] ${line}`),
+    secrets: [
+      ...passwordsOf(source),
+      source.access.privateKey,
+      ...former,
+      ...each(source.authority).map(({ key }) => key),
+    ],
+    log: (name, line) => log(`[${source.owner.cluster}/${name}] ${line}`),
   });
-  if ("known" in of) acceptRebuilt(guests, of, cloudWhenAsked(of));
-  const options = optionsOf(byName(of.datastore).options.schema, of.options);
+  if ("known" in source) acceptRebuilt(guests, source, cloudWhenAsked(source));
+  const options = optionsOf(byName(source.datastore).options.schema, source.options);
   const cluster: RunContext<unknown> & { run: string } = {
     run,
     leaving,
     spec: {
-      owner: of.owner,
-      members: of.members,
+      owner: source.owner,
+      members: source.members,
       options,
-      forget: of.forget,
-      authorities: of.authorities,
-      recovery: of.recovery,
-      rollout: of.rollout,
-      state: of.state,
+      forget: source.forget,
+      authorities: source.authorities,
+      recovery: source.recovery,
+      rollout: source.rollout,
+      state: source.state,
       volumeSizes: Object.fromEntries(
-        [...of.members, ...leaving].map(({ name }) => [name, volumeOf(of.servers, name).size]),
+        [...source.members, ...leaving].map(({ name }) => [name, volumeOf(source.servers, name).size]),
       ),
     },
-    passwords: passwordsOf(of),
-    authority: of.authority,
+    passwords: passwordsOf(source),
+    authority: source.authority,
     rollout: {},
     guest: guests.reach,
   };

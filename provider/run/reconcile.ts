@@ -13,10 +13,10 @@ import { preflight } from "./preflight";
 import { takesAway } from "../planning/rollout";
 import type { Member, ClusterSpec } from "../planning/spec";
 
-type Say = (line: string) => void;
+type Log = (line: string) => void;
 
 /** The maximum number of plans that one run executes. Needing more means that the run is not converging. */
-const rounds = 3;
+const maxRounds = 3;
 
 /** Observes all members in parallel, including leaving ones. A member that cannot be observed is `unreachable`. */
 export async function observe<O, S extends MemberStatus, Action extends string>(
@@ -24,12 +24,12 @@ export async function observe<O, S extends MemberStatus, Action extends string>(
   cluster: RunContext<O>,
 ): Promise<Record<string, S>> {
   // Every datastore's planner handles unreachable members, so a failed observation is not an error.
-  const look = async (member: Member) =>
+  const observeMember = async (member: Member) =>
     [member.name, await datastore.observe(cluster, member).catch((error) => unreachable(reason(error)) as S)] as const;
-  return Object.fromEntries(await Promise.all(everyone(cluster).map(look)));
+  return Object.fromEntries(await Promise.all(allMembers(cluster).map(observeMember)));
 }
 
-const everyone = ({ spec, leaving }: RunContext<unknown>): Member[] => [...spec.members, ...leaving];
+const allMembers = ({ spec, leaving }: RunContext<unknown>): Member[] => [...spec.members, ...leaving];
 
 /**
  * Observes, plans and executes steps until the plan is empty. Several rounds may be needed, because some plans end
@@ -40,39 +40,39 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
   approved: Approved,
-  log: Say,
+  log: Log,
 ): Promise<Record<string, S>> {
   const { rollout = {} } = cluster;
-  const pause = pauseBetween(cluster.spec, rollout);
-  let isLookedAt = false;
+  const pause = createRolloutPause(cluster.spec, rollout);
+  let preflightDone = false;
   for (let round = 1; ; round++) {
     const [observed, pending] = await Promise.all([observe(datastore, cluster), cluster.pendingServerChanges?.()]);
     const progress = { deferred: rollout.deferred, resuming: approved.resuming };
-    const { steps: plan, deferred: back } = planCluster(
+    const { steps: plan, deferred } = planCluster(
       datastore,
       desiredState(cluster.spec, { pending }),
       observed,
       progress,
     );
-    rollout.deferred = back;
+    rollout.deferred = deferred;
     refuseUnapproved(plan, withReturningMembers(approved, observed), datastore.actions.approval);
     if (plan.length === 0) {
-      if (back.length > 0) log(`the canary is healthy; the next \`pulumi up\` updates ${back.join(", ")}`);
+      if (deferred.length > 0) log(`the canary is healthy; the next \`pulumi up\` updates ${deferred.join(", ")}`);
       return observed;
     }
-    if (round > rounds)
+    if (round > maxRounds)
       throw new Error(
-        `the cluster did not converge after ${rounds} plans. Remaining steps: ${describe(plan).join("; ")}. Run \`pulumi up\` again`,
+        `the cluster did not converge after ${maxRounds} plans. Remaining steps: ${describe(plan).join("; ")}. Run \`pulumi up\` again`,
       );
     log(`plan: ${describe(plan).join("; ")}`);
     // A host whose image started its own database server is recognized as new only after that server is stopped.
-    isLookedAt ||= await preflight(datastore, cluster, observed, log);
+    preflightDone ||= await preflight(datastore, cluster, observed, log);
     const steps = plan.filter(({ on }) => on.length > 0);
     for (const [index, step] of steps.entries()) {
-      refuseToGoOn(steps.slice(index));
-      const sayOfStep = (line: string) => log(`step ${index + 1}/${steps.length} ${line}`);
-      await pause(step, sayOfStep);
-      await perform(datastore, cluster, step, sayOfStep);
+      throwIfCancelled(steps.slice(index));
+      const logStep = (line: string) => log(`step ${index + 1}/${steps.length} ${line}`);
+      await pause(step, logStep);
+      await performStep(datastore, cluster, step, logStep);
     }
   }
 }
@@ -99,17 +99,17 @@ function refuseUnapproved(plan: Step[], approved: Approved, rules: ApprovalRules
 }
 
 /** Throws between two steps if the user has cancelled the run. */
-function refuseToGoOn(left: Step<string>[]): void {
+function throwIfCancelled(remaining: Step<string>[]): void {
   if (!isAskedToEnd()) return;
   throw new Error(
-    `cancelled before these steps: ${describe(left).join("; ")}. Run \`pulumi up\` again to continue from the current state`,
+    `cancelled before these steps: ${describe(remaining).join("; ")}. Run \`pulumi up\` again to continue from the current state`,
   );
 }
 
 /** Returns a function that waits `rollout.pauseSeconds` before each disruptive step, except the first of a run. */
-function pauseBetween(spec: ClusterSpec<unknown>, rollout: RolloutProgress) {
+function createRolloutPause(spec: ClusterSpec<unknown>, rollout: RolloutProgress) {
   const seconds = spec.rollout?.pauseSeconds ?? 0;
-  return async (step: Step<string>, log: Say): Promise<void> => {
+  return async (step: Step<string>, log: Log): Promise<void> => {
     if (!takesAway(step)) return;
     if (rollout.hasBegun && seconds > 0) {
       log(`pausing for ${seconds} s (rollout.pauseSeconds)`);
@@ -119,24 +119,24 @@ function pauseBetween(spec: ClusterSpec<unknown>, rollout: RolloutProgress) {
   };
 }
 
-async function perform<O, S extends MemberStatus, Action extends string>(
+async function performStep<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
   step: Step<Action>,
-  log: Say,
+  log: Log,
 ) {
   const [line] = describe([step]);
-  const began = Date.now();
+  const startedAt = Date.now();
   log(`${line}`);
-  const done = await Promise.allSettled(
+  const results = await Promise.allSettled(
     step.on.map(async (name) => {
-      const member = everyone(cluster).find((each) => each.name === name)!;
+      const member = allMembers(cluster).find((each) => each.name === name)!;
       await datastore.actions.handlers[step.do](cluster, member, step).catch((error) => {
         throw new StepFailed(step.do, name, error);
       });
     }),
   );
-  const failed = done.filter((each) => each.status === "rejected").map((each) => each.reason as StepFailed);
+  const failed = results.filter((each) => each.status === "rejected").map((each) => each.reason as StepFailed);
   if (failed.length > 0) throw new AggregateError(failed, failed.map(reason).join("\n"));
-  log(`${line}: done in ${((Date.now() - began) / 1000).toFixed(1)} s`);
+  log(`${line}: done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
 }

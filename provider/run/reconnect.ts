@@ -30,28 +30,28 @@ export class Reconnection {
    * Calls `attempt`, and calls it again after reconnecting if it fails while a connection is down. The state of the
    * connections decides, because steps wrap the error of a dropped connection or mistake it for a database that is down.
    */
-  async retry<Result>(attempt: () => Promise<Result>, held?: Held): Promise<Result> {
+  async retry<Result>(attempt: () => Promise<Result>, heldLease?: Held): Promise<Result> {
     for (;;) {
       try {
         return await attempt();
       } catch (error) {
-        await this.recover(error, held);
+        await this.recover(error, heldLease);
       }
     }
   }
 
   /** Reconnects after `failure`. Throws it, with the reason to give up, if the run cannot continue. */
-  private async recover(failure: unknown, held?: Held): Promise<void> {
+  private async recover(failure: unknown, heldLease?: Held): Promise<void> {
     if (!this.canReconnect()) throw failure;
     this.log(`interrupted: ${reason(failure).replaceAll("\n", "; ")}`);
     while (this.count++ < limits.reconnections) {
       try {
-        return await this.reconnect(held);
+        return await this.reconnect(heldLease);
       } catch (error) {
-        if (!this.canReconnect()) throw combined([failure, error]);
+        if (!this.canReconnect()) throw combineErrors([failure, error]);
       }
     }
-    throw combined([failure, this.tooManyDrops()]);
+    throw combineErrors([failure, this.tooManyDrops()]);
   }
 
   private canReconnect(): boolean {
@@ -73,7 +73,7 @@ export class Reconnection {
     datastore: AnyDatastore,
     cluster: RunContext<unknown>,
     approved: Approved,
-    held: Held,
+    heldLease: Held,
   ): Promise<Record<string, MemberStatus>> {
     let hasActed = false;
     let { rollout } = cluster;
@@ -91,7 +91,7 @@ export class Reconnection {
       } finally {
         hasEnded = true;
       }
-    }, held);
+    }, heldLease);
   }
 
   /**
@@ -121,26 +121,26 @@ export class Reconnection {
     };
   }
 
-  private async reconnect(held?: Held): Promise<void> {
+  private async reconnect(heldLease?: Held): Promise<void> {
     const dropped = this.guests.dropped().join(", ");
     this.log(`lost the SSH connection to ${dropped}; reconnecting (${this.count} of ${limits.reconnections})`);
-    const names = this.guests.reconnect(limits.seconds, held?.suspend());
+    const names = this.guests.reconnect(limits.seconds, heldLease?.suspend());
     // Each lease is renewed as soon as its member answers, because another member may take minutes.
-    const results = await Promise.allSettled(names.map((name) => this.resume(name, held)));
+    const results = await Promise.allSettled(names.map((name) => this.resume(name, heldLease)));
     const errors = results.flatMap((result) => (result.status === "rejected" ? [result.reason as unknown] : []));
-    if (errors.length > 0) throw combined(errors);
-    await held?.awaitCommands();
+    if (errors.length > 0) throw combineErrors(errors);
+    await heldLease?.awaitCommands();
     this.log("reconnected; continuing from the current state of the members");
   }
 
-  private async resume(name: string, held?: Held): Promise<void> {
+  private async resume(name: string, heldLease?: Held): Promise<void> {
     const guest = await this.guests.reach(name).catch((error: unknown) => {
       if (this.dispensable.includes(name)) return undefined;
       this.isAllowed = false;
       const remedy = "Run `pulumi up` again once it is reachable";
       throw new Error(`cannot reconnect to ${name}: ${reason(error)}. ${remedy}`, { cause: error });
     });
-    if (guest) await held?.resume(guest);
+    if (guest) await heldLease?.resume(guest);
   }
 
   private tooManyDrops(): Error {
@@ -152,7 +152,7 @@ export class Reconnection {
 }
 
 /** Returns one error that has all of these as its reasons. */
-function combined(errors: unknown[]): unknown {
+function combineErrors(errors: unknown[]): unknown {
   if (errors.length === 1) return errors[0];
   const all = errors.flatMap((error) => (error instanceof AggregateError ? (error.errors as unknown[]) : [error]));
   return new AggregateError(all, all.map(reason).join("\n"));

@@ -16,51 +16,57 @@ export const people = "admin";
  * factor of the system keyspaces to the step's argument. The users' role comes last, so a successful login with it
  * proves that the rest is done.
  */
-export const secure: ActionHandler = async (cluster, member, { argument: what }) => {
+export const secure: ActionHandler = async (cluster, member, { argument: replicationFactor }) => {
   const guest = await cluster.guest(member.name);
-  const own = await ownAccount(guest, member, cluster);
+  const providerAccount = await ensureProviderAccount(guest, member, cluster);
   const { dataCenter } = cluster.spec.options;
-  const isSpread = (await ask(guest)).told?.copies.system_auth === Number(what);
-  if (!isSpread) await spread(guest, member, { own, copies: Number(what), dataCenter });
+  const hasReplicationFactor = (await ask(guest)).told?.copies.system_auth === Number(replicationFactor);
+  if (!hasReplicationFactor)
+    await setSystemReplication(guest, member, { own: providerAccount, copies: Number(replicationFactor), dataCenter });
   for (const name of await serving(cluster)) await repairAccounts(await cluster.guest(name));
-  await execute(guest, member, own, `DROP ROLE IF EXISTS ${known.name};`);
+  await execute(guest, member, providerAccount, `DROP ROLE IF EXISTS ${known.name};`);
   const admin = { name: people, password: cluster.passwords[0] };
-  if (!(await letsIn(guest, member, admin))) await makeRole(cluster, member, own, admin);
+  if (!(await letsIn(guest, member, admin))) await createOrUpdateRole(cluster, member, providerAccount, admin);
 };
 
 /**
  * Creates a role or sets its password, logged in as `login`. It never does both, because Cassandra allows only one
  * password change per five seconds. A role that alters itself must not mention its privileges, even unchanged ones.
  */
-async function makeRole(cluster: Cassandra, member: Member, by: Account, { name, password }: Account): Promise<void> {
+async function createOrUpdateRole(
+  cluster: Cassandra,
+  member: Member,
+  login: Account,
+  { name, password }: Account,
+): Promise<void> {
   const guest = await cluster.guest(member.name);
-  const found = await query(guest, member, by, `SELECT role FROM system_auth.roles WHERE role = ${text(name)};`);
-  const act = found.includes("(0 rows)") ? "CREATE" : "ALTER";
-  const rights = by.name === name ? "" : " AND SUPERUSER = true AND LOGIN = true";
-  await execute(guest, member, by, `${act} ROLE ${name} WITH PASSWORD = ${text(password)}${rights};`);
+  const rows = await query(guest, member, login, `SELECT role FROM system_auth.roles WHERE role = ${text(name)};`);
+  const verb = rows.includes("(0 rows)") ? "CREATE" : "ALTER";
+  const privileges = login.name === name ? "" : " AND SUPERUSER = true AND LOGIN = true";
+  await execute(guest, member, login, `${verb} ROLE ${name} WITH PASSWORD = ${text(password)}${privileges};`);
   // Each member caches the previous password for the duration of `credentials_validity`.
-  for (const each of await serving(cluster))
-    await (await cluster.guest(each)).run(nodetool("invalidatecredentialscache", name));
+  for (const memberName of await serving(cluster))
+    await (await cluster.guest(memberName)).run(nodetool("invalidatecredentialscache", name));
 }
 
 /** Returns the provider's account, after creating it or updating its password if necessary. */
-async function ownAccount(guest: Guest, member: Member, cluster: Cassandra): Promise<Account> {
+async function ensureProviderAccount(guest: Guest, member: Member, cluster: Cassandra): Promise<Account> {
   const { authority } = cluster;
-  const present = await letIn(guest, member, authority);
-  const wanted = accounts(authority)[0]!;
-  if (present.password !== wanted.password) await makeRole(cluster, member, present, wanted);
-  return wanted;
+  const current = await letIn(guest, member, authority);
+  const desired = accounts(authority)[0]!;
+  if (current.password !== desired.password) await createOrUpdateRole(cluster, member, current, desired);
+  return desired;
 }
 
 /** The seconds to wait for the first server of a new ring to create the default superuser. */
-const setupSeconds = 60;
+const superuserSetupSeconds = 60;
 
 /** Waits until a member accepts the provider's account or Cassandra's default superuser, and returns that account. */
 export async function letIn(guest: Guest, member: Member, authority: Authority): Promise<Account> {
   let account: Account | undefined;
   await eventually(
     `Cassandra on ${guest.name} to accept an administrator login`,
-    { seconds: setupSeconds, every: 2000, log: guest.log },
+    { seconds: superuserSetupSeconds, every: 2000, log: guest.log },
     async () => {
       try {
         account =
@@ -69,27 +75,31 @@ export async function letIn(guest: Guest, member: Member, authority: Authority):
         if (error instanceof NoLogins) return error.message;
         throw error;
       }
-      return account !== undefined || wayBackIn;
+      return account !== undefined || lockoutMessage;
     },
   );
   return account!;
 }
 
 /** The message and remedy for a member that rejects every account that the provider knows. */
-const wayBackIn = `it rejects both the provider's role datastores and the default role cassandra. Log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates the managed roles and drops this one`;
+const lockoutMessage = `it rejects both the provider's role datastores and the default role cassandra. Log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates the managed roles and drops this one`;
 
-interface Spread {
+interface SystemReplication {
   own: Account;
   copies: number;
   dataCenter: string;
 }
 
 /** Sets the replication factor of the replicated system keyspaces. */
-const spread = (guest: Guest, member: Member, { own, copies, dataCenter }: Spread): Promise<string> =>
+const setSystemReplication = (
+  guest: Guest,
+  member: Member,
+  { own: providerAccount, copies, dataCenter }: SystemReplication,
+): Promise<string> =>
   execute(
     guest,
     member,
-    own,
+    providerAccount,
     ownKeyspaces
       .map(
         (keyspace) =>

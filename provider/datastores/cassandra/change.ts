@@ -9,24 +9,24 @@ import type { Status } from "./status";
 /** Returns the status that a member would report before it receives a change of members, settings or password. */
 export function withPendingChange(status: Status, { members, options, passwords }: Change<Options>): Status {
   if (!("configured" in status)) return status;
-  const settings = options ? changes(options.was, options.wanted) : [];
-  const isRestarted = options !== undefined && header(options.was) !== header(options.wanted);
+  const settings = options ? describeChangedSettings(options.was, options.wanted) : [];
+  const needsRestart = options !== undefined && header(options.was) !== header(options.wanted);
   return {
     ...withVersion(status, options?.was),
     ...((members || settings.length > 0) && { configured: false }),
     ...(settings.length > 0 && { settings: settings.join(", ") }),
-    ...(status.is === "up" && isRestarted && { current: false }),
+    ...(status.is === "up" && needsRestart && { current: false }),
     ...(status.is === "up" && passwords !== undefined && { secured: false, passwords }),
   };
 }
 
 /** Lists the changed settings, each with a note on whether it applies live or needs a restart. */
-const changes = (was: Options, wanted: Options): string[] => [
-  ...differing(was.configuration, wanted.configuration)
+const describeChangedSettings = (previous: Options, desired: Options): string[] => [
+  ...differing(previous.configuration, desired.configuration)
     .sort()
-    .map((key) => (isLive(key, was, wanted) ? `${key} live` : `${key} at a restart`)),
+    .map((key) => (isLive(key, previous, desired) ? `${key} live` : `${key} at a restart`)),
   ...(["heap", "restartTrigger", "upgradeTrigger"] as const)
-    .filter((key) => was[key] !== wanted[key])
+    .filter((key) => previous[key] !== desired[key])
     .map((key) => `${key} at a restart`),
 ];
 

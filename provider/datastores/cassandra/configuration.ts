@@ -47,15 +47,15 @@ export const rackOf = ({ racks }: Pick<Options, "racks">, name: string): string 
   racks[(Number(/-(\d+)$/.exec(name)![1]) - 1) % racks.length]!;
 
 /** Returns a hash of the settings that apply only at startup, and of the restart and upgrade triggers. */
-function fixedOf(options: Options): string {
+function hashStartupSettings(options: Options): string {
   const { configuration, heap, numTokens, dataCenter, restartTrigger = "", upgradeTrigger } = options;
-  const fixed = Object.entries(configuration).filter(([key, value]) => !liveWords(key, value));
+  const startupSettings = Object.entries(configuration).filter(([key, value]) => !liveWords(key, value));
   const triggers = [restartTrigger, upgradeTrigger || undefined].filter((each) => each !== undefined);
-  return sha256(JSON.stringify([fixed.sort(), heap, numTokens, dataCenter, ...triggers]));
+  return sha256(JSON.stringify([startupSettings.sort(), heap, numTokens, dataCenter, ...triggers]));
 }
 
 /** Returns the first line of the options file. A server that was started with a different line needs a restart. */
-export const header = (options: Options): string => `# settings ${fixedOf(options)}`;
+export const header = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
 
 /** Returns the contents of cassandra.yaml for one member. */
 export function optionsText(

@@ -20,13 +20,13 @@ export const known: Account = { name: "cassandra", password: "cassandra" };
 /** Quotes a string as a CQL literal. */
 export const text = (value: string): string => `'${value.replaceAll("'", "''")}'`;
 
-type Where = Pick<Member, "address">;
+type MemberAddress = Pick<Member, "address">;
 
 /**
  * Returns a script that reads credentials and then CQL statements from its input, and runs them with `cqlsh`. The
  * credentials are kept in a file that only root can read and that is deleted when `cqlsh` exits.
  */
-export const cqlsh = ({ address }: Where): string =>
+export const cqlsh = ({ address }: MemberAddress): string =>
   sh`set -o pipefail; umask 077; mkdir -p /run/datastores; files=$(mktemp -d -p /run/datastores); trap 'rm -rf "$files"' EXIT
 while IFS= read -r line && [ "$line" != --- ]; do echo "$line"; done >"$files/credentials"
 printf '[auth_provider]\nmodule = cassandra.auth\nclassname = PlainTextAuthProvider\n[ssl]\ncertfile = %s\nvalidate = true\n' ${authorityFile} >"$files/cqlshrc"
@@ -44,15 +44,15 @@ export function accountLines({ name, password }: Account): string {
   return `[PlainTextAuthProvider]\nusername = ${name}\npassword = ${password}\n---\n`;
 }
 
-const inputOf = (by: Account, statements: string): string => `${accountLines(by)}${statements}\n`;
+const cqlshInput = (login: Account, statements: string): string => `${accountLines(login)}${statements}\n`;
 
 /** Runs read-only CQL statements on a member, and returns their output. */
-export const query = (guest: Guest, where: Where, by: Account, statements: string): Promise<string> =>
-  guest.probe(cqlsh(where), inputOf(by, statements));
+export const query = (guest: Guest, member: MemberAddress, login: Account, statements: string): Promise<string> =>
+  guest.probe(cqlsh(member), cqlshInput(login, statements));
 
 /** Runs CQL statements that may make changes. Only the run that holds the lease may call it. */
-export const execute = (guest: Guest, where: Where, by: Account, statements: string): Promise<string> =>
-  guest.run(cqlsh(where), inputOf(by, statements));
+export const execute = (guest: Guest, member: MemberAddress, login: Account, statements: string): Promise<string> =>
+  guest.run(cqlsh(member), cqlshInput(login, statements));
 
 /**
  * The error for a member that cannot verify any password. The accounts may be intact, so this error must never cause
@@ -68,7 +68,7 @@ export class NoLogins extends Error {
 }
 
 /** Checks whether a member accepts an account's password. Throws if the member cannot verify it. */
-export async function letsIn(guest: Guest, member: Where, account: Account): Promise<boolean> {
+export async function letsIn(guest: Guest, member: MemberAddress, account: Account): Promise<boolean> {
   try {
     await query(guest, member, account, "SELECT key FROM system.local;");
     return true;
@@ -82,7 +82,11 @@ export async function letsIn(guest: Guest, member: Where, account: Account): Pro
 }
 
 /** Returns the provider's account with the first password that a member accepts, or undefined if it accepts none. */
-export async function administrator(guest: Guest, member: Where, authority: Authority): Promise<Account | undefined> {
+export async function administrator(
+  guest: Guest,
+  member: MemberAddress,
+  authority: Authority,
+): Promise<Account | undefined> {
   for (const account of accounts(authority)) if (await letsIn(guest, member, account)) return account;
   return undefined;
 }

@@ -9,10 +9,11 @@ import { mountPoint, writtenBy } from "../../guest/volume";
 export const filesMark = ".files";
 const path = `${mountPoint}/${filesMark}`;
 
-const note = sh`cp ${mountPoint}/${writtenBy} ${path}.new && sync ${path}.new && mv ${path}.new ${path}`;
+const recordVersionScript = sh`cp ${mountPoint}/${writtenBy} ${path}.new && sync ${path}.new && mv ${path}.new ${path}`;
 
 /** Records the version that a member first runs, unless a version is already recorded. */
-export const noteFirstFiles = (guest: Guest): Promise<string> => guest.run(`[ -s ${path} ] || { ${note}; }`);
+export const noteFirstFiles = (guest: Guest): Promise<string> =>
+  guest.run(`[ -s ${path} ] || { ${recordVersionScript}; }`);
 
 /** Records that all SSTables are in the format of the running version. */
-export const noteUpgradedFiles = (guest: Guest): Promise<string> => guest.run(note);
+export const noteUpgradedFiles = (guest: Guest): Promise<string> => guest.run(recordVersionScript);

@@ -17,9 +17,9 @@ export const startSeconds = 300;
 type Ring = Told["ring"];
 
 /** Returns a member's view of the ring, keyed by member name. Unmanaged nodes are keyed by their address. */
-async function ringBy(cluster: Cassandra, name: string): Promise<Ring | undefined> {
+async function readNamedRing(cluster: Cassandra, name: string): Promise<Ring | undefined> {
   const ring = await cluster.guest(name).then(ringOn, () => undefined);
-  return ring && Object.fromEntries(Object.entries(ring).map(([address, place]) => [nameOf(cluster, address), place]));
+  return ring && Object.fromEntries(Object.entries(ring).map(([address, node]) => [nameOf(cluster, address), node]));
 }
 
 /**
@@ -27,11 +27,11 @@ async function ringBy(cluster: Cassandra, name: string): Promise<Ring | undefine
  * them does not respond, because a missing answer does not prove that the member owns no data.
  */
 export async function lettersBy(cluster: Cassandra, others: string[], name: string): Promise<string[]> {
-  const rings = await Promise.all(others.map((other) => ringBy(cluster, other)));
-  const silent = others.filter((_, index) => !rings[index]);
-  if (silent.length > 0)
+  const rings = await Promise.all(others.map((other) => readNamedRing(cluster, other)));
+  const unresponsive = others.filter((_, index) => !rings[index]);
+  if (unresponsive.length > 0)
     throw new Error(
-      `cannot determine whether ${name} owns data, because nodetool does not respond on ${silent.join(", ")}. Run \`pulumi up\` again once it responds`,
+      `cannot determine whether ${name} owns data, because nodetool does not respond on ${unresponsive.join(", ")}. Run \`pulumi up\` again once it responds`,
     );
   return rings.flatMap((ring) => ring![name]?.letters ?? []);
 }
@@ -41,11 +41,12 @@ export const nameOf = ({ spec, leaving }: Cassandra, address: string): string =>
   [...spec.members, ...leaving].find((member) => member.address === address)?.name ?? address;
 
 /** Returns the members that report their own state as normal and are not still joining. */
-export async function serving(cluster: Cassandra, among: string[] = allMemberNames(cluster)): Promise<string[]> {
-  const serves = async (name: string) =>
-    (await ringBy(cluster, name))?.[name]?.letters.endsWith("N") && !(await isJoining(await cluster.guest(name)));
-  const answers = await Promise.all(among.map(serves));
-  return among.filter((_, index) => answers[index]);
+export async function serving(cluster: Cassandra, candidates: string[] = allMemberNames(cluster)): Promise<string[]> {
+  const isMemberServing = async (name: string) =>
+    (await readNamedRing(cluster, name))?.[name]?.letters.endsWith("N") &&
+    !(await isJoining(await cluster.guest(name)));
+  const answers = await Promise.all(candidates.map(isMemberServing));
+  return candidates.filter((_, index) => answers[index]);
 }
 
 /**
@@ -53,16 +54,16 @@ export async function serving(cluster: Cassandra, among: string[] = allMemberNam
  * several seconds before it listens.
  */
 export async function closedAmong(cluster: Cassandra, names: string[]): Promise<string[]> {
-  const listener = (guest: Guest) => guest.probe(`ss -Hltn 'sport = :${port}'`);
-  const answers = await Promise.all(names.map((name) => cluster.guest(name).then(listener, () => "")));
+  const probeClientPort = (guest: Guest) => guest.probe(`ss -Hltn 'sport = :${port}'`);
+  const answers = await Promise.all(names.map((name) => cluster.guest(name).then(probeClientPort, () => "")));
   return names.filter((_, index) => answers[index] === "");
 }
 
 /** Returns the serving members that also listen for clients. A drained server still lists itself as normal. */
 export async function listening(cluster: Cassandra): Promise<string[]> {
-  const present = await serving(cluster);
-  const closed = await closedAmong(cluster, present);
-  return present.filter((name) => !closed.includes(name));
+  const servingNames = await serving(cluster);
+  const closed = await closedAmong(cluster, servingNames);
+  return servingNames.filter((name) => !closed.includes(name));
 }
 
 /**
@@ -74,44 +75,51 @@ export async function listening(cluster: Cassandra): Promise<string[]> {
  */
 export async function gate(
   cluster: Cassandra,
-  on: string[],
-  teller: Guest,
+  members: string[],
+  observer: Guest,
   { except = [], idle = false }: { except?: string[]; idle?: boolean } = {},
 ): Promise<void> {
-  if (idle) await Promise.all(on.map((name) => cluster.guest(name).then(waitForStreams)));
+  if (idle) await Promise.all(members.map((name) => cluster.guest(name).then(waitForStreams)));
   await eventually(
-    `${on.join(", ")} to form a healthy ring`,
-    { seconds: startSeconds, steady: 2, every: 2000, log: teller.log },
+    `${members.join(", ")} to form a healthy ring`,
+    { seconds: startSeconds, steady: 2, every: 2000, log: observer.log },
     async () => {
-      await refuseFailed(teller);
-      const closed = await closedAmong(cluster, on);
+      await refuseFailed(observer);
+      const closed = await closedAmong(cluster, members);
       if (closed.length > 0) return `the client port is closed on ${closed.join(", ")}`;
-      const answers = await Promise.all(on.map(async (name) => [name, await ringBy(cluster, name)] as const));
-      const complaints = answers.flatMap(([name, ring]) => disagreement(name, ring, on, except) ?? []);
-      if (complaints.length > 0) return complaints.join("; ");
+      const answers = await Promise.all(
+        members.map(async (name) => [name, await readNamedRing(cluster, name)] as const),
+      );
+      const mismatches = answers.flatMap(([name, ring]) => describeRingMismatch(name, ring, members, except) ?? []);
+      if (mismatches.length > 0) return mismatches.join("; ");
       if (except.length > 0) return true;
       // Each major version has different system tables, and therefore its own schema version.
-      const { schemas, majors } = await versionsOn(teller);
+      const { schemas, majors } = await versionsOn(observer);
       return (schemas > 0 && schemas <= Math.max(majors, 1)) || `the ring has ${schemas} schema versions`;
     },
   );
 }
 
 /** Describes how a member's view of the ring differs from the expected one. Returns undefined if it matches. */
-function disagreement(name: string, ring: Ring | undefined, on: string[], except: string[]): string | undefined {
+function describeRingMismatch(
+  name: string,
+  ring: Ring | undefined,
+  members: string[],
+  except: string[],
+): string | undefined {
   if (!ring) return `${name} does not respond`;
   const others = Object.entries(ring).filter(([other]) => !except.includes(other));
-  const missing = on.filter((other) => ring[other] === undefined);
-  const wrong = others.filter(([, { letters }]) => letters !== "UN");
-  const strange = others.filter(([other]) => !on.includes(other));
+  const missing = members.filter((other) => ring[other] === undefined);
+  const unhealthy = others.filter(([, { letters }]) => letters !== "UN");
+  const unexpected = others.filter(([other]) => !members.includes(other));
   if (missing.length > 0) return `${name} does not see ${missing.join(", ")}`;
-  if (wrong.length > 0) return seen(name, wrong);
-  return strange.length > 0 ? `${seen(name, strange)}, which is not expected in the ring` : undefined;
+  if (unhealthy.length > 0) return seen(name, unhealthy);
+  return unexpected.length > 0 ? `${seen(name, unexpected)}, which is not expected in the ring` : undefined;
 }
 
 /** Describes the status codes that a member reports for other nodes, such as "db-1 sees db-2 as DN". */
 export function seen(name: string, others: [who: string, as: { letters: string }][]): string {
-  const each = others.map(([who, { letters }]) => `${who} as ${letters}`);
+  const each = others.map(([node, { letters }]) => `${node} as ${letters}`);
   return `${name} sees ${each.join(", ")}`;
 }
 

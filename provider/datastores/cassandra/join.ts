@@ -18,14 +18,14 @@ import { compareRows, dropSurplus } from "./upkeep";
  * writes made since. Without this option Cassandra refuses a second attempt, and for the same reason `nodetool
  * bootstrap resume` is disabled (CASSANDRA-17679).
  */
-const fetchAll = "-Dcassandra.reset_bootstrap_progress=true";
+const resetBootstrapOption = "-Dcassandra.reset_bootstrap_progress=true";
 
 /**
  * Returns JVM options that allocate tokens for a replication factor of 2 if the ring has two racks. The configured
  * factor of 3 would fail there, because Cassandra requires either one rack or at least as many racks as replicas.
  */
-async function tokenOptions(witness: Guest): Promise<string[]> {
-  const racks = new Set(Object.values((await ringOn(witness)) ?? {}).map(({ rack }) => rack));
+async function tokenAllocationOptions(peer: Guest): Promise<string[]> {
+  const racks = new Set(Object.values((await ringOn(peer)) ?? {}).map(({ rack }) => rack));
   if (racks.size !== 2) return [];
   return [
     "-Dcassandra.config.allow_system_properties=true",
@@ -43,17 +43,19 @@ export const join: ActionHandler = async (cluster, member, step) => {
   const isLost = step.argument === "lost";
   // If an earlier run started this join, its streams are still running. `waitForJoinStreams` waits for them below.
   const idle = hasEnded(await stateOf(guest, unit));
-  const witness = await cluster.guest(others[0]!);
-  await gate(cluster, others, witness, { except: [member.name], idle });
+  const peer = await cluster.guest(others[0]!);
+  await gate(cluster, others, peer, { except: [member.name], idle });
   await refuseOtherThanOthers(cluster, member, server);
   if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${surplusFile}`);
   if ((await modeOf(guest)) === "JOINING_FAILED") await stop(guest);
   if (hasEnded(await stateOf(guest, unit))) {
     await writeOptions(cluster, member);
-    const place = isLost ? [`-Dcassandra.replace_address_first_boot=${member.address}`] : await tokenOptions(witness);
-    await startServer(guest, [fetchAll, ...place].join(" "));
+    const placementOptions = isLost
+      ? [`-Dcassandra.replace_address_first_boot=${member.address}`]
+      : await tokenAllocationOptions(peer);
+    await startServer(guest, [resetBootstrapOption, ...placementOptions].join(" "));
   }
-  await waitForRows(guest);
+  await waitForJoinStreams(guest);
   await gate(cluster, [...others, member.name], guest);
   // A replacement member misses the writes made while it streams, so it needs a repair. A new member may hold data from
   // an earlier attempt with different tokens, so it needs a cleanup.
@@ -65,7 +67,7 @@ export const join: ActionHandler = async (cluster, member, step) => {
  * Waits until a joining server has all its data, for as long as streaming makes progress. Throws if a stream fails,
  * because the server then keeps running without the data.
  */
-const waitForRows = (guest: Guest): Promise<void> =>
+const waitForJoinStreams = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to receive its data`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },

@@ -21,33 +21,33 @@ import { finish } from "./upkeep";
 export const leave: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   const others = (await serving(cluster)).filter((name) => name !== member.name);
-  const letters = await lettersBy(cluster, others, member.name);
-  const now = await modeOf(guest);
-  const isJoining = now.startsWith("JOINING") && letters.every((each) => each.endsWith("J"));
-  const isCounted = others.length === 0 || (letters.length > 0 && !isJoining);
-  if (isCounted && now !== "DECOMMISSIONED") {
-    if (now !== "LEAVING") await handOver(cluster, member, others, now === "DECOMMISSION_FAILED");
-    await waitUntilOut(guest);
+  const statusCodes = await lettersBy(cluster, others, member.name);
+  const mode = await modeOf(guest);
+  const isJoining = mode.startsWith("JOINING") && statusCodes.every((each) => each.endsWith("J"));
+  const ownsData = others.length === 0 || (statusCodes.length > 0 && !isJoining);
+  if (ownsData && mode !== "DECOMMISSIONED") {
+    if (mode !== "LEAVING") await decommission(cluster, member, others, mode === "DECOMMISSION_FAILED");
+    await waitForDecommission(guest);
   }
   await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
   await guest.run(sh`systemctl disable --quiet ${unit}`);
   await stop(guest);
-  const present = await serving(cluster);
-  if (present.length === 0) return;
-  const except = allMemberNames(cluster).filter((name) => ![...present, member.name].includes(name));
-  await gate(cluster, present, await cluster.guest(present[0]!), { except });
+  const remaining = await serving(cluster);
+  if (remaining.length === 0) return;
+  const except = allMemberNames(cluster).filter((name) => ![...remaining, member.name].includes(name));
+  await gate(cluster, remaining, await cluster.guest(remaining[0]!), { except });
 };
 
 /**
  * Runs `nodetool decommission` once all other members are up. The member stays marked as holding data until that
  * succeeds. After a failed attempt (`hasFailed`), the ring may still show it as leaving.
  */
-async function handOver(cluster: Cassandra, member: Member, others: string[], hasFailed: boolean): Promise<void> {
+async function decommission(cluster: Cassandra, member: Member, others: string[], hasFailed: boolean): Promise<void> {
   const guest = await cluster.guest(member.name);
   if (hasFailed) await gate(cluster, others, guest, { except: [member.name] });
   else await gate(cluster, [...others, member.name], guest, { idle: true });
   await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
-  await forgetEarlierTries(cluster, guest, member);
+  await clearTransferredRanges(cluster, guest, member);
   await finish(guest, "decommission", ["decommission"]);
 }
 
@@ -55,14 +55,14 @@ async function handOver(cluster: Cassandra, member: Member, others: string[], ha
  * Clears the server's record of the ranges that earlier decommission attempts transferred. Cassandra skips those
  * ranges, even after a restart returned the member to normal, so the writes that it acknowledged since would be lost.
  */
-async function forgetEarlierTries({ authority }: Cassandra, guest: Guest, member: Member): Promise<void> {
+async function clearTransferredRanges({ authority }: Cassandra, guest: Guest, member: Member): Promise<void> {
   await execute(guest, member, await letIn(guest, member, authority), "TRUNCATE system.transferred_ranges_v2;");
 }
 
 /**
  * Waits until a server reports that it is decommissioned. Throws if that failed, or a restart returned it to normal.
  */
-const waitUntilOut = (guest: Guest): Promise<void> =>
+const waitForDecommission = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to decommission`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },

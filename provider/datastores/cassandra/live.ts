@@ -1,5 +1,5 @@
 /** A setting that `nodetool` can change on a running server. */
-interface Live {
+interface LiveSetting {
   /** For each unit allowed in cassandra.yaml, the factor that converts it to the unit that `nodetool` expects. */
   units: Record<string, number>;
   /** The default value in Cassandra 5.0. */
@@ -11,23 +11,23 @@ const megabytes = { "MiB/s": 1 };
 const kilobytes = { KiB: 1, MiB: 1024 };
 const milliseconds = { ms: 1, s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 
-const timeout = (kind: string, byDefault: string): Live => ({
+const timeoutSetting = (kind: string, byDefault: string): LiveSetting => ({
   units: milliseconds,
   byDefault,
   words: ["settimeout", kind],
 });
 
-const settings: Record<string, Live> = {
+const liveSettings: Record<string, LiveSetting> = {
   compaction_throughput: { units: megabytes, byDefault: "64MiB/s", words: ["setcompactionthroughput"] },
   stream_throughput_outbound: { units: megabytes, byDefault: "24MiB/s", words: ["setstreamthroughput", "--mib"] },
   hinted_handoff_throttle: { units: kilobytes, byDefault: "1024KiB", words: ["sethintedhandoffthrottlekb"] },
   max_hint_window: { units: milliseconds, byDefault: "3h", words: ["setmaxhintwindow"] },
-  read_request_timeout: timeout("read", "5s"),
-  range_request_timeout: timeout("range", "10s"),
-  write_request_timeout: timeout("write", "2s"),
-  counter_write_request_timeout: timeout("counterwrite", "5s"),
-  cas_contention_timeout: timeout("cascontention", "1800ms"),
-  truncate_request_timeout: timeout("truncate", "60s"),
+  read_request_timeout: timeoutSetting("read", "5s"),
+  range_request_timeout: timeoutSetting("range", "10s"),
+  write_request_timeout: timeoutSetting("write", "2s"),
+  counter_write_request_timeout: timeoutSetting("counterwrite", "5s"),
+  cas_contention_timeout: timeoutSetting("cascontention", "1800ms"),
+  truncate_request_timeout: timeoutSetting("truncate", "60s"),
 };
 
 /**
@@ -35,17 +35,17 @@ const settings: Record<string, Live> = {
  * the change needs a restart.
  */
 export function liveWords(key: string, value: unknown): string[] | undefined {
-  const setting = settings[key];
+  const setting = liveSettings[key];
   const [, count, unit = ""] = /^(\d+)([A-Za-z/]+)$/.exec(String(value ?? setting?.byDefault)) ?? [];
   const factor = setting?.units[unit];
   return factor === undefined ? undefined : [...setting!.words, String(Number(count) * factor)];
 }
 
-type Values = Record<string, unknown>;
+type SettingValues = Record<string, unknown>;
 
 /** Returns the arguments of one `nodetool` command for each changed setting that can be applied without a restart. */
-export const liveChanges = (was: Values, wanted: Values): string[][] =>
-  Object.keys(settings).flatMap((key) => {
-    const [before, now] = [liveWords(key, was[key]), liveWords(key, wanted[key])];
-    return now && before?.join() !== now.join() ? [now] : [];
+export const liveChanges = (previous: SettingValues, desired: SettingValues): string[][] =>
+  Object.keys(liveSettings).flatMap((key) => {
+    const [before, after] = [liveWords(key, previous[key]), liveWords(key, desired[key])];
+    return after && before?.join() !== after.join() ? [after] : [];
   });

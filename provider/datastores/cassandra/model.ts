@@ -6,7 +6,7 @@ import { serves, type Status, type Statuses, type RunningStatus } from "./status
 export const model: Model<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
-    ...well(members, name),
+    ...healthyStatus(members, name),
     ...(last && "installed" in last && lastingOf(last, ["surplus", "files"])),
   }),
   afterServerReplaced: (status) => ({
@@ -20,7 +20,7 @@ export const model: Model<Status> = {
 };
 
 /** Returns the status of a healthy member in a ring of the given members. */
-const well = (names: string[], name: string): RunningStatus => ({
+const healthyStatus = (names: string[], name: string): RunningStatus => ({
   is: "up",
   id: `known-${name}`,
   rack: "known",
@@ -45,24 +45,29 @@ function settle(statuses: Statuses, observed: Record<string, Status | undefined>
     statuses.map(([name, status]) => [
       name,
       status.is === "up" && serves(status)
-        ? { ...status, ring: { ...lettersOf(gone, "DN", status.ring), ...Object.fromEntries(serving.map(isUp)) } }
+        ? {
+            ...status,
+            ring: { ...withStatusCode(gone, "DN", status.ring), ...Object.fromEntries(serving.map(upEntry)) },
+          }
         : status,
     ]),
   );
 }
 
-const isUp = (name: string): [string, string] => [name, "UN"];
+const upEntry = (name: string): [string, string] => [name, "UN"];
 
 /** Returns a copy of `ring` in which the named members have this status code. It adds no members. */
-const lettersOf = (names: string[], letters: string, ring: RunningStatus["ring"]): RunningStatus["ring"] =>
-  Object.fromEntries(Object.entries(ring).map(([name, was]) => [name, names.includes(name) ? letters : was]));
+const withStatusCode = (names: string[], statusCode: string, ring: RunningStatus["ring"]): RunningStatus["ring"] =>
+  Object.fromEntries(
+    Object.entries(ring).map(([name, previous]) => [name, names.includes(name) ? statusCode : previous]),
+  );
 
 /** Marks the lost members as down in the others' rings. They keep their tokens. */
 function afterLoss(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status> {
   return Object.fromEntries(
     Object.entries(others).map(([name, status]) => [
       name,
-      status.is === "up" ? { ...status, ring: lettersOf(Object.keys(lost), "DN", status.ring) } : status,
+      status.is === "up" ? { ...status, ring: withStatusCode(Object.keys(lost), "DN", status.ring) } : status,
     ]),
   );
 }

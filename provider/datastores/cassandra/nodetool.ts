@@ -22,37 +22,37 @@ const systemKeyspaces = [...ownKeyspaces, "system", "system_schema", "system_vie
 /** Returns a `nodetool` shell command. Each such command starts a JVM, which takes about a second. */
 export const nodetool = (...words: string[]): string => sh`nodetool ${words}`;
 
-const underWay = new WeakMap<Guest, Map<Query, Promise<string>>>();
+const pendingQueries = new WeakMap<Guest, Map<Query, Promise<string>>>();
 
 /**
  * Returns what `nodetool` prints on a member, or an empty string if its server does not answer. Concurrent callers share
  * one answer: otherwise a step on 50 members would send 50 queries to each of them.
  */
 export function answerTo(query: Query, guest: Guest): Promise<string> {
-  const asked = underWay.get(guest) ?? new Map<Query, Promise<string>>();
+  const pending = pendingQueries.get(guest) ?? new Map<Query, Promise<string>>();
   const answer =
-    asked.get(query) ??
+    pending.get(query) ??
     runQuery(guest, query)
       .then(({ output }) => output)
-      .finally(() => asked.delete(query));
-  underWay.set(guest, asked.set(query, answer));
+      .finally(() => pending.delete(query));
+  pendingQueries.set(guest, pending.set(query, answer));
   return answer;
 }
 
 /** Returns a server's view of its ring, or the reason why it does not answer. */
 export async function ask(guest: Guest): Promise<{ told?: Told; why: string }> {
   const status = await runQuery(guest, "status");
-  if (status.error !== undefined) return { why: reasonIn(status.output + status.error) };
+  if (status.error !== undefined) return { why: parseFailureReason(status.output + status.error) };
   const description = await runQuery(guest, "describecluster");
-  if (description.error !== undefined) return { why: reasonIn(description.output + description.error) };
-  return { told: { ring: ringIn(status.output), ...clusterIn(description.output) }, why: "" };
+  if (description.error !== undefined) return { why: parseFailureReason(description.output + description.error) };
+  return { told: { ring: parseRing(status.output), ...parseClusterDescription(description.output) }, why: "" };
 }
 
 /**
  * Returns only a server's view of the ring, with one query instead of two. Returns undefined if it does not respond.
  */
 export async function ringOn(guest: Guest): Promise<Told["ring"] | undefined> {
-  const ring = ringIn(await answerTo("status", guest));
+  const ring = parseRing(await answerTo("status", guest));
   return Object.keys(ring).length > 0 ? ring : undefined;
 }
 
@@ -62,24 +62,24 @@ export async function ringOn(guest: Guest): Promise<Told["ring"] | undefined> {
 export async function versionsOn(guest: Guest): Promise<{ schemas: number; majors: number }> {
   const description = await answerTo("describecluster", guest);
   const majors = [...description.matchAll(/^\s+(\d+\.\d+)\.\S+: \[/gm)].map(([, major]) => major);
-  return { schemas: clusterIn(description).schemas, majors: new Set(majors).size };
+  return { schemas: parseClusterDescription(description).schemas, majors: new Set(majors).size };
 }
 
 /** Returns the line of `nodetool`'s output that explains its failure. */
-const reasonIn = (answer: string): string =>
+const parseFailureReason = (answer: string): string =>
   answer
     .split("\n")
     .find((line) => /^(nodetool|error|java|Caused)/i.test(line))
     ?.trim() ?? "nodetool says nothing";
 
-const ringIn = (status: string): Told["ring"] =>
+const parseRing = (status: string): Told["ring"] =>
   Object.fromEntries(
     [...status.matchAll(/^([UD?][NLJM]) +(\S+) .* ([0-9a-f-]{36}) +(\S.*?) *$/gm)].map(
       ([, letters = "", address = "", id = "", rack = ""]) => [address, { letters, id, rack }],
     ),
   );
 
-const clusterIn = (description: string): Pick<Told, "schemas" | "copies"> => ({
+const parseClusterDescription = (description: string): Pick<Told, "schemas" | "copies"> => ({
   schemas: [...description.matchAll(/^\s+[0-9a-f-]{36}: \[/gm)].length,
   copies: Object.fromEntries(
     [...description.matchAll(/^\s+(\S+) -> Replication class: \S+ \{(.*)\}$/gm)].map(([, keyspace = "", text = ""]) => [
@@ -94,10 +94,12 @@ const clusterIn = (description: string): Pick<Told, "schemas" | "copies"> => ({
  * replicated system keyspaces (`own`).
  */
 export function copiesIn({ copies }: Told): { copies: number; fewest?: number; own: number } {
-  const clients = Object.entries(copies).flatMap(([name, count]) => (systemKeyspaces.includes(name) ? [] : [count]));
+  const userFactors = Object.entries(copies).flatMap(([name, count]) =>
+    systemKeyspaces.includes(name) ? [] : [count],
+  );
   return {
-    copies: Math.max(1, ...clients),
-    ...(clients.length > 0 && { fewest: Math.min(...clients) }),
+    copies: Math.max(1, ...userFactors),
+    ...(userFactors.length > 0 && { fewest: Math.min(...userFactors) }),
     own: Math.min(...ownKeyspaces.map((name) => copies[name] ?? 0)),
   };
 }

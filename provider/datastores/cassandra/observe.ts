@@ -46,7 +46,7 @@ const surplus = ".surplus";
 export const surplusFile = `${mountPoint}/${surplus}`;
 
 /** A script that prints whether the volume has data, whether it needs a cleanup, and its recorded SSTable version. */
-const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}/data" 2>/dev/null)" ] || echo data=yes
+const printDataStateScript = `[ -z "$(ls -A "$root/${dataDirectory}/data" 2>/dev/null)" ] || echo data=yes
 [ ! -e "$root/${surplus}" ] || echo surplus=yes
 echo "files=$(cat "$root/${filesMark}" 2>/dev/null)"`;
 
@@ -56,14 +56,18 @@ const settleSeconds = 90;
 /** Returns a member's status: its packages, volume, data and server. Changes nothing. */
 export async function observe(cluster: Cassandra, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const { state, told, why } = await (cluster.passive ? serverOf(guest) : settled(cluster, guest));
+  const {
+    state,
+    told: info,
+    why,
+  } = await (cluster.passive ? observeServer(guest) : observeSettledServer(cluster, guest));
   const down = isDown(state);
   const volume = await lookAtOwnVolume(guest, cluster, member, {
-    below: lookAtData,
+    below: printDataStateScript,
     ...(!down && { server: `Cassandra is ${state}` }),
   });
   if ("is" in volume) return volume;
-  const { current, hasRetry, ...software } = await softwareOf(guest, cluster, member, volume.marks.hasHadData);
+  const { current, hasRetry, ...software } = await observeSoftware(guest, cluster, member, volume.marks.hasHadData);
   const { data, surplus, files } = assignments(volume.answer);
   const { held, ...marks } = volume.marks;
   const prepared: Prepared = {
@@ -74,15 +78,15 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Statu
     ...(files && { files }),
   };
   if (down) return { is: "down", data: data === "yes", ...prepared };
-  if (await hasWithdrawn(cluster, member, { state, told }))
+  if (await hasStoppedServing(cluster, member, { state, told: info }))
     return {
       is: "silent",
       why: "Cassandra runs, but was drained or has stopped serving after a disk error: `sudo systemctl restart cassandra` brings it back",
       withdrawn: true,
       ...prepared,
     };
-  if (told) {
-    const view = await viewOf(cluster, member, told, state === "activating");
+  if (info) {
+    const view = await buildRingView(cluster, member, info, state === "activating");
     // Require the retry service only on a member that responds. An unresponsive one would be restarted for lacking it.
     return { is: "up", ...view, current, ...prepared, configured: prepared.configured && hasRetry };
   }
@@ -95,48 +99,53 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Statu
  * Only a restart recovers it. Throws if only the client port is closed, because the server still accepts replicated
  * writes.
  */
-async function hasWithdrawn(
+async function hasStoppedServing(
   cluster: Cassandra,
   { name, address }: Member,
-  { state, told }: Omit<Server, "why">,
+  { state, told: info }: Omit<ServerState, "why">,
 ): Promise<boolean> {
-  if (state !== "active" || stateIn(told?.ring[address]?.letters) !== "normal") return false;
+  if (state !== "active" || stateFromStatusCode(info?.ring[address]?.letters) !== "normal") return false;
   if ((await closedAmong(cluster, [name])).length === 0) return false;
   if ((await answerTo("statusgossip", await cluster.guest(name))).includes("not running")) return true;
   throw new Error("Cassandra does not listen for clients: run `sudo nodetool enablebinary` there");
 }
 
 /** Returns a member's view of itself and of the ring, by member name. `isStreaming` means that it is still joining. */
-async function viewOf(cluster: Cassandra, member: Member, told: Told, joins: boolean): Promise<Omit<View, "current">> {
+async function buildRingView(
+  cluster: Cassandra,
+  member: Member,
+  info: Told,
+  isStreaming: boolean,
+): Promise<Omit<View, "current">> {
   const guest = await cluster.guest(member.name);
-  const own = told.ring[member.address];
-  const state = joins ? "joining" : stateIn(own?.letters);
-  const serves = state === "normal";
+  const self = info.ring[member.address];
+  const state = isStreaming ? "joining" : stateFromStatusCode(self?.letters);
+  const isNormal = state === "normal";
   return {
-    id: own?.id ?? "",
-    rack: own?.rack ?? "",
+    id: self?.id ?? "",
+    rack: self?.rack ?? "",
     state,
     ring: Object.fromEntries(
-      Object.entries(told.ring).map(([address, { letters }]) => [nameOf(cluster, address), letters]),
+      Object.entries(info.ring).map(([address, { letters: statusCode }]) => [nameOf(cluster, address), statusCode]),
     ),
-    ...copiesIn(told),
-    secured: serves && (await isSecured(cluster, guest, member)),
+    ...copiesIn(info),
+    secured: isNormal && (await isSecured(cluster, guest, member)),
     space: await spaceOn(guest, `${dataPath}/data`),
   };
 }
 
 /** Converts a member's own status code to its state. A member that is missing from its own ring is decommissioned. */
-function stateIn(letters: string | undefined): View["state"] {
-  if (letters === undefined) return "gone";
-  return ({ J: "joining", L: "leaving" } as const)[letters[1]!] ?? "normal";
+function stateFromStatusCode(statusCode: string | undefined): View["state"] {
+  if (statusCode === undefined) return "gone";
+  return ({ J: "joining", L: "leaving" } as const)[statusCode[1]!] ?? "normal";
 }
 
 /** Checks whether the users' and the provider's superuser roles accept their desired passwords. */
 async function isSecured({ passwords, authority }: Cassandra, guest: Guest, member: Member): Promise<boolean> {
-  const own = accounts(authority)[0]!;
+  const providerAccount = accounts(authority)[0]!;
   const admin = { name: "admin", password: passwords[0] };
   try {
-    return (await letsIn(guest, member, admin)) && (await letsIn(guest, member, own));
+    return (await letsIn(guest, member, admin)) && (await letsIn(guest, member, providerAccount));
   } catch (error) {
     // Still report this member's status, so that the plan can start the members that hold the accounts' replicas.
     if (error instanceof NoLogins) return false;
@@ -144,7 +153,7 @@ async function isSecured({ passwords, authority }: Cassandra, guest: Guest, memb
   }
 }
 
-interface Server {
+interface ServerState {
   state: string;
   told?: Told;
   why: string;
@@ -154,20 +163,20 @@ interface Server {
  * Returns the unit's state and the server's view of the cluster. The unit is `activating` until clients can connect;
  * during that time only a joining server is queried.
  */
-async function serverOf(guest: Guest): Promise<Server> {
+async function observeServer(guest: Guest): Promise<ServerState> {
   const state = await stateOf(guest, unit);
   if (state === "activating" && !(await isJoining(guest))) return { state, why: "it does not listen for clients yet" };
   return { state, ...(isDown(state) ? { why: "" } : await ask(guest)) };
 }
 
 /** Returns the server's state, after giving starting members time to discover each other. */
-async function settled(cluster: Cassandra, guest: Guest): Promise<Server> {
-  let last: Server = { state: "", why: "" };
+async function observeSettledServer(cluster: Cassandra, guest: Guest): Promise<ServerState> {
+  let last: ServerState = { state: "", why: "" };
   await eventually("Cassandra to rejoin its ring or stop", { seconds: settleSeconds, log: guest.log }, async () => {
-    last = await serverOf(guest);
+    last = await observeServer(guest);
     if (!last.told) return isDown(last.state) || `it is ${last.state}: ${last.why}`;
-    const coming = await comingBack(cluster, last.told);
-    return coming.length === 0 || `it still sees ${coming.join(", ")} as down`;
+    const returning = await findReturningMembers(cluster, last.told);
+    return returning.length === 0 || `it still sees ${returning.join(", ")} as down`;
   }).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
   });
@@ -178,22 +187,22 @@ async function settled(cluster: Cassandra, guest: Guest): Promise<Server> {
  * Returns the members that a server still sees as down although they are starting or serving. It leaves out joining
  * members, which appear as down until they have their data.
  */
-async function comingBack(cluster: Cassandra, { ring }: Told): Promise<string[]> {
+async function findReturningMembers(cluster: Cassandra, { ring }: Told): Promise<string[]> {
   const down = Object.keys(ring)
     .filter((address) => ring[address]!.letters === "DN")
     .map((address) => nameOf(cluster, address))
     .filter((name) => allMemberNames(cluster).includes(name));
-  const comes = async (name: string) => {
+  const isReturning = async (name: string) => {
     const guest = await cluster.guest(name);
     if ((await stateOf(guest, unit)) === "activating") return !(await isJoining(guest));
     return (await closedAmong(cluster, [name])).length === 0;
   };
-  const answers = await Promise.all(down.map((name) => comes(name).catch(() => false)));
+  const answers = await Promise.all(down.map((name) => isReturning(name).catch(() => false)));
   return down.filter((_, index) => answers[index]);
 }
 
 /** Observes a member's packages, settings and certificates. With `hasHadData`, the member may be its own seed. */
-async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasHadData: boolean) {
+async function observeSoftware(guest: Guest, cluster: Cassandra, member: Member, hasHadData: boolean) {
   const { spec, authority } = cluster;
   const missing = await missingPackages(guest, packages);
   const answers = assignments(
@@ -210,13 +219,14 @@ async function softwareOf(guest: Guest, cluster: Cassandra, member: Member, hasH
       ].join("\n"),
     ),
   );
-  const decoded = (value = "") => Buffer.from(value, "base64").toString();
+  const decodeBase64 = (value = "") => Buffer.from(value, "base64").toString();
   return {
     ...packagesIn(answers, missing, cluster),
     configured:
       !answers.keyless &&
-      decoded(answers.options) === optionsText(spec, member, authority, seedsOf(spec.members, member, hasHadData)) &&
-      decoded(answers.rack) === rackText(spec.options, member.name),
+      decodeBase64(answers.options) ===
+        optionsText(spec, member, authority, seedsOf(spec.members, member, hasHadData)) &&
+      decodeBase64(answers.rack) === rackText(spec.options, member.name),
     hasRetry: answers.retry === "yes",
     current: answers.running === header(spec.options) && isUpgraded(answers, cluster),
     ...certificatesIn(answers, cluster),

@@ -2,7 +2,7 @@ import { z } from "zod";
 import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
 
 /** The cassandra.yaml settings that this package manages, each with the reason why users cannot set it. */
-const ours: [RegExp, string][] = [
+const reservedSettings: [RegExp, string][] = [
   [/^(cluster_name|seed_provider|endpoint_snitch|initial_token|auto_bootstrap)$/, "members use it to find their ring"],
   [/^(num_tokens|allocate_tokens_.*|partitioner)$/, "it determines data placement (see `numTokens`)"],
   [/(_directory|_directories)$/, "the data must stay at a known path on the member's volume"],
@@ -18,9 +18,10 @@ const ours: [RegExp, string][] = [
 ];
 
 /** Returns the reason why users cannot set a setting, or undefined if they can. */
-export const whyOurs = (key: string): string | undefined => ours.find(([pattern]) => pattern.test(key))?.[1];
+export const whyOurs = (key: string): string | undefined =>
+  reservedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
-const heap = must('a size such as "512M" or "8G", as a string');
+const heapError = must('a size such as "512M" or "8G", as a string');
 
 /** Converts a heap size such as "8G" to MiB. */
 export const mibOf = (size: string): number => parseInt(size, 10) * (size.endsWith("G") ? 1024 : 1);
@@ -37,8 +38,8 @@ export const options = z.strictObject({
   racks: z.array(z.string()).min(1),
   numTokens: z.number(must("a whole number, 1 to 256")).int().min(1).max(256).default(16),
   heap: z
-    .string(heap)
-    .regex(/^[1-9]\d*[MG]$/, heap)
+    .string(heapError)
+    .regex(/^[1-9]\d*[MG]$/, heapError)
     .optional(),
   packages,
   configuration: z

@@ -1,5 +1,5 @@
-import { planContextOf, prepareMembers, restartsOf, type PlanContext as OutlookOf } from "../../member/planContext";
-import { namesOf, namesWhere, sightsWhere, type Statuses as SightsOf } from "../../member/status";
+import { planContextOf, prepareMembers, restartsOf, type PlanContext as BaseContext } from "../../member/planContext";
+import { namesOf, namesWhere, sightsWhere, type Statuses as StatusesOf } from "../../member/status";
 import { membershipOf } from "../../member/membership";
 import { inBatches, announced, oneByOne, restartsOfSilent, together, noteFor, type Step } from "../../planning/step";
 import { planShutdown } from "../../planning/stopping";
@@ -44,9 +44,9 @@ export type Action =
   | "verify";
 
 /** The input of the planning phases. It is built after the safety checks have passed. */
-interface PlanContext extends OutlookOf<Status> {
+interface PlanContext extends BaseContext<Status> {
   /** Members whose guests this plan prepares. */
-  guests: SightsOf<Status & Prepared>;
+  guests: StatusesOf<Status & Prepared>;
   /** Each member's relation to the ring. */
   standings: Map<string, Standing>;
   /** Members that own their share of the data and respond. */
@@ -75,12 +75,12 @@ interface PlanContext extends OutlookOf<Status> {
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
   const { counted } = membership;
-  if (desired.state === "stopped") return stopTogether(desired.members, counted);
+  if (desired.state === "stopped") return planStop(desired.members, counted);
   const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [] });
   if (refusal) throw refusal;
 
-  const context = withRing(planContextOf(desired, observed, membership, upgradePaths));
-  const { guests, serving, standings } = context;
+  const context = withRingStates(planContextOf(desired, observed, membership, upgradePaths));
+  const { guests, serving, standings: ringStates } = context;
   // Installing a package can restart its server, so serving members are prepared one at a time.
   const preparation = prepareMembers(context, {
     guests,
@@ -88,73 +88,73 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
     mayRun: ({ is }) => is !== "down",
     evidence: describeMembers,
   });
-  const returning = [...standings].filter(([, standing]) => standing === "returns").map(([name]) => name);
+  const returning = [...ringStates].filter(([, ringState]) => ringState === "returns").map(([name]) => name);
   const silent = namesWhere(membership.staying, ({ is }) => is === "silent");
   // Only running members can report the state of the ring, so the rest is planned after these have started.
   if (returning.length > 0 || silent.length > 0)
-    return [...preparation, ...startAgain(returning, context), ...restartsOfSilent(silent), ...lookAgain(context)];
-  const refused = noStreamBetweenMajors(context, moversIn(context));
+    return [...preparation, ...planStarts(returning, context), ...restartsOfSilent(silent), ...announceRest(context)];
+  const refused = noStreamBetweenMajors(context, findStreamingMembers(context));
   if (refused) throw refused;
 
   const steps = [
     ...preparation,
-    ...endMoves(context),
-    ...cleanJoining(context),
-    ...beginRing(context),
-    ...mendRing(context),
-    ...secureAccounts(context),
-    ...joinMembers(context),
-    ...tidyMembers(context),
-    ...restartMembers(context),
-    ...letLeave(context),
+    ...finishInterruptedMoves(context),
+    ...planDataReset(context),
+    ...planBootstrap(context),
+    ...planLostMemberRecovery(context),
+    ...planPasswordUpdate(context),
+    ...planJoins(context),
+    ...planCleanups(context),
+    ...planRestarts(context),
+    ...planDecommissions(context),
   ];
-  return steps.length > 0 || isUntidy(context) ? [...steps, { do: "verify", on: desired.members }] : [];
+  return steps.length > 0 || needsVerify(context) ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
-const stopTogether = (members: string[], counted: Statuses): Step<"hold">[] =>
+const planStop = (members: string[], counted: Statuses): Step<"hold">[] =>
   planShutdown({
     members,
     sights: counted,
     evidence: describeMembers(counted),
-    isIn: (status) => status.is === "up" && isWhole(status.ring, members),
+    isIn: (status) => status.is === "up" && isRingHealthy(status.ring, members),
     inOrder: (running) => [running],
   });
 
 /** Checks whether a ring consists of exactly these members, all up and normal. */
-const isWhole = (ring: Record<string, string>, members: string[]): boolean =>
+const isRingHealthy = (ring: Record<string, string>, members: string[]): boolean =>
   Object.keys(ring).length === members.length && members.every((name) => ring[name] === "UN");
 
 /** Adds each member's relation to the ring to the common planning context. */
-function withRing(context: OutlookOf<Status>): PlanContext {
+function withRingStates(context: BaseContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
-  const standings = standingsOf(counted);
+  const ringStates = standingsOf(counted);
   const serving = namesWhere(counted, serves);
-  const { lost, dead } = missingIn(context, standings);
-  const isHalfway = (status: Status, name: string) => standings.get(name) === "new" && status.is !== "down";
-  const joining = namesWhere(staying, (_, name) => ["new", "left", "leaves"].includes(standings.get(name)!));
-  const begins = (name: string) => serving.length === 0 && name === joining[0];
-  const halfway = namesWhere(counted, isHalfway).filter((name) => !begins(name));
+  const { lost, dead } = findMissingOwners(context, ringStates);
+  const isJoinInProgress = (status: Status, name: string) => ringStates.get(name) === "new" && status.is !== "down";
+  const joining = namesWhere(staying, (_, name) => ["new", "left", "leaves"].includes(ringStates.get(name)!));
+  const isBootstrapMember = (name: string) => serving.length === 0 && name === joining[0];
+  const halfway = namesWhere(counted, isJoinInProgress).filter((name) => !isBootstrapMember(name));
   // A join needs every token owner to be up, so joins in progress are abandoned while one of them is lost.
-  const isRingWhole = serving.length > 0 && lost.length + dead.length === 0;
-  const mayEnd = (name: string) => desired.members.includes(name) && isRingWhole;
-  const ending = halfway.filter(mayEnd);
+  const hasAllOwners = serving.length > 0 && lost.length + dead.length === 0;
+  const canFinishJoin = (name: string) => desired.members.includes(name) && hasAllOwners;
+  const resumableJoins = halfway.filter(canFinishJoin);
   const isPrepared = (name: string) =>
-    [...desired.members, ...lost].includes(name) || standings.get(name) === "returns";
+    [...desired.members, ...lost].includes(name) || ringStates.get(name) === "returns";
   return {
     ...context,
-    standings,
+    standings: ringStates,
     guests: counted.flatMap(([name, status]) =>
       "installed" in status && isPrepared(name) ? [[name, status] as const] : [],
-    ) as SightsOf<Status & Prepared>,
+    ) as StatusesOf<Status & Prepared>,
     serving,
     departing: [
-      ...namesWhere(counted, (_, name) => standings.get(name) === "leaves"),
-      ...halfway.filter((name) => !mayEnd(name)),
+      ...namesWhere(counted, (_, name) => ringStates.get(name) === "leaves"),
+      ...halfway.filter((name) => !canFinishJoin(name)),
     ],
     lost,
     dead,
-    joining: [...ending, ...joining.filter((name) => !ending.includes(name))],
-    halfway: ending,
+    joining: [...resumableJoins, ...joining.filter((name) => !resumableJoins.includes(name))],
+    halfway: resumableJoins,
     accounts: {
       on: [...serving, ...joining][0]!,
       copies: Math.min(
@@ -168,11 +168,11 @@ function withRing(context: OutlookOf<Status>): PlanContext {
 /**
  * Returns the members that own tokens but lack their data: `lost` ones will stream it again, `dead` ones are removed.
  */
-function missingIn(
-  { desired, counted, forgotten }: OutlookOf<Status>,
-  standings: Map<string, Standing>,
+function findMissingOwners(
+  { desired, counted, forgotten }: BaseContext<Status>,
+  ringStates: Map<string, Standing>,
 ): Pick<PlanContext, "lost" | "dead"> {
-  const all = sightsWhere(counted, (_, name) => standings.get(name) === "lost");
+  const all = sightsWhere(counted, (_, name) => ringStates.get(name) === "lost");
   // A removed member that is partly restored may hold unique rows. It streams the rest first, and then decommissions.
   const lost = namesWhere(all, (status, name) => desired.members.includes(name) || status.is !== "down" || status.data);
   return {
@@ -185,7 +185,7 @@ function missingIn(
 }
 
 /** Returns the members whose join, replacement or removal would stream data. */
-const moversIn = ({ desired, serving, departing, lost, dead, joining }: PlanContext): string[] => [
+const findStreamingMembers = ({ desired, serving, departing, lost, dead, joining }: PlanContext): string[] => [
   ...new Set([
     ...lost,
     ...joining,
@@ -199,7 +199,7 @@ const moversIn = ({ desired, serving, departing, lost, dead, joining }: PlanCont
  * Starts the members that have their data, seeds first. Members that are no longer desired start only once a serving
  * member can report whether they are still in the ring, or if there is no other member to start.
  */
-function startAgain(returning: string[], { desired, serving }: PlanContext): Step<"start">[] {
+function planStarts(returning: string[], { desired, serving }: PlanContext): Step<"start">[] {
   if (serving.length > 0) return together("start", returning);
   const staying = returning.filter((name) => desired.members.includes(name));
   const seeds = seedsAmong(desired.members).filter((name) => staying.includes(name));
@@ -208,8 +208,8 @@ function startAgain(returning: string[], { desired, serving }: PlanContext): Ste
 }
 
 /** Announces the steps that may follow once the ring can be observed. Their members are not known until then. */
-function lookAgain({ staying, leaving, pending }: PlanContext): Step<Action>[] {
-  const isAny = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
+function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[] {
+  const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
   return announced({
     verify: true,
     clean: isAny((status) => "left" in status && status.left),
@@ -221,7 +221,7 @@ function lookAgain({ staying, leaving, pending }: PlanContext): Step<Action>[] {
 }
 
 /** Finishes the joins and decommissions of an interrupted run, because only one member may join or leave at a time. */
-const endMoves = ({ departing, halfway, desired }: PlanContext): Step<"leave" | "join">[] => [
+const finishInterruptedMoves = ({ departing, halfway, desired }: PlanContext): Step<"leave" | "join">[] => [
   ...oneByOne("leave", departing).map((step) => ({
     ...step,
     ...(desired.members.includes(step.on[0]!) && { note: "will rejoin as a new member" }),
@@ -230,13 +230,13 @@ const endMoves = ({ departing, halfway, desired }: PlanContext): Step<"leave" | 
 ];
 
 /** Moves aside the old data of members that left the ring or were removed from it, so that they join as new members. */
-function cleanJoining({ staying, joining, departing, standings }: PlanContext): Step<"clean">[] {
-  const out = joining.filter((name) => departing.includes(name) || standings.get(name) === "left");
-  const unmarked = namesWhere(staying, (status, name) => out.includes(name) && status.is === "down" && !status.left);
+function planDataReset({ staying, joining, departing, standings: ringStates }: PlanContext): Step<"clean">[] {
+  const gone = joining.filter((name) => departing.includes(name) || ringStates.get(name) === "left");
+  const unmarked = namesWhere(staying, (status, name) => gone.includes(name) && status.is === "down" && !status.left);
   return [
     ...together(
       "clean",
-      out.filter((name) => !unmarked.includes(name)),
+      gone.filter((name) => !unmarked.includes(name)),
     ),
     ...together("clean", unmarked).map((step) => ({
       ...step,
@@ -249,7 +249,7 @@ function cleanJoining({ staying, joining, departing, standings }: PlanContext): 
  * Bootstraps a ring of one member if there is no ring. It is secured at once, because a new ring has a superuser with a
  * public password.
  */
-const beginRing = ({ serving, joining }: PlanContext): Step<"bootstrap" | "secure">[] =>
+const planBootstrap = ({ serving, joining }: PlanContext): Step<"bootstrap" | "secure">[] =>
   serving.length > 0
     ? []
     : [...together("bootstrap", joining.slice(0, 1)), { do: "secure", on: joining.slice(0, 1), argument: "1" }];
@@ -258,7 +258,7 @@ const beginRing = ({ serving, joining }: PlanContext): Step<"bootstrap" | "secur
  * Restores the data of lost members, and removes permanently dead members from the ring. The serving members are
  * repaired first: otherwise a write could be lost by streaming from a replica that missed it.
  */
-function mendRing({ lost, dead, serving, observed }: PlanContext): Step<"repair" | "remove" | "join">[] {
+function planLostMemberRecovery({ lost, dead, serving, observed }: PlanContext): Step<"repair" | "remove" | "join">[] {
   // A lost member that is running is already streaming, so the repair has already been done for it.
   const isAnyDown = [...dead, ...lost.filter((name) => observed[name]!.is === "down")].length > 0;
   return [
@@ -281,11 +281,11 @@ function mendRing({ lost, dead, serving, observed }: PlanContext): Step<"repair"
  * Updates the passwords on one member, because roles are shared by the whole ring. The replication factor stays the
  * same. The provider's password also changes when the signing CA does.
  */
-function secureAccounts({ desired, counted, accounts }: PlanContext): Step<"secure">[] {
-  const [signer] = desired.authorities ?? defaultAuthorities;
-  const isDue = (status: RunningStatus) =>
-    serves(status) && (!status.secured || (status.authorities?.[0] ?? signer) !== signer);
-  const on = namesWhere(runningMembers(counted), isDue).slice(0, 1);
+function planPasswordUpdate({ desired, counted, accounts }: PlanContext): Step<"secure">[] {
+  const [signingCa] = desired.authorities ?? defaultAuthorities;
+  const needsUpdate = (status: RunningStatus) =>
+    serves(status) && (!status.secured || (status.authorities?.[0] ?? signingCa) !== signingCa);
+  const on = namesWhere(runningMembers(counted), needsUpdate).slice(0, 1);
   return together("secure", on).map((step) => ({
     ...step,
     argument: String(accounts.copies),
@@ -297,22 +297,22 @@ function secureAccounts({ desired, counted, accounts }: PlanContext): Step<"secu
  * Joins new members one at a time, because concurrent joins would take token ranges from each other. The replication
  * factor of the accounts is raised right after each join, because losing a member before that would lose accounts.
  */
-function joinMembers({ desired, serving, lost, joining, halfway, accounts }: PlanContext): Step<"join" | "secure">[] {
-  const coming = serving.length > 0 ? joining.slice(halfway.length) : joining.slice(1);
-  const there =
-    desired.members.filter((name) => [...serving, ...lost, ...joining].includes(name)).length - coming.length;
-  const most = (count: number) => Math.max(accounts.copies, ownCopies(count));
+function planJoins({ desired, serving, lost, joining, halfway, accounts }: PlanContext): Step<"join" | "secure">[] {
+  const newMembers = serving.length > 0 ? joining.slice(halfway.length) : joining.slice(1);
+  const existingCount =
+    desired.members.filter((name) => [...serving, ...lost, ...joining].includes(name)).length - newMembers.length;
+  const factorFor = (count: number) => Math.max(accounts.copies, ownCopies(count));
   return [
-    ...spreadAccounts(accounts.copies, most(there), accounts.on),
-    ...coming.flatMap((name, index) => [
+    ...spreadAccounts(accounts.copies, factorFor(existingCount), accounts.on),
+    ...newMembers.flatMap((name, index) => [
       ...together("join", [name]),
-      ...spreadAccounts(most(there + index), most(there + index + 1), accounts.on),
+      ...spreadAccounts(factorFor(existingCount + index), factorFor(existingCount + index + 1), accounts.on),
     ]),
   ];
 }
 
 /** Runs `nodetool cleanup` after joins. It runs on one member at a time, because it rewrites all of a member's data. */
-function tidyMembers({ staying, serving, joining }: PlanContext): Step<"tidy">[] {
+function planCleanups({ staying, serving, joining }: PlanContext): Step<"tidy">[] {
   const last = serving.length + joining.length > 1 ? joining.at(-1) : undefined;
   const hasSurplus = (status: Status) => "surplus" in status && status.surplus === true;
   return oneByOne(
@@ -322,7 +322,7 @@ function tidyMembers({ staying, serving, joining }: PlanContext): Step<"tidy">[]
 }
 
 /** Restarts, resizes or rebuilds the serving members that need it, one at a time and in rack order. */
-function restartMembers(context: PlanContext): Step<Action>[] {
+function planRestarts(context: PlanContext): Step<Action>[] {
   const { staying, pending } = context;
   const waiting = runningMembers(staying)
     .filter(
@@ -330,24 +330,24 @@ function restartMembers(context: PlanContext): Step<Action>[] {
     )
     .sort(([, a], [, b]) => a.rack.localeCompare(b.rack))
     .map(([name]) => name);
-  const comesBack = (name: string): Step<Action>[] => [{ do: "start", on: [name] }];
+  const startSteps = (name: string): Step<Action>[] => [{ do: "start", on: [name] }];
   const rounds = inBatches(
-    restartsOf(waiting, context, comesBack).map((round) => [round]),
+    restartsOf(waiting, context, startSteps).map((round) => [round]),
     1,
     [],
   );
-  return [...rounds, ...upgradeFiles(context)];
+  return [...rounds, ...planSstableUpgrades(context)];
 }
 
 /** Rewrites each member's SSTables in the format of a new major version, after all members run that version. */
-function upgradeFiles({ upgrades: hop, desired, staying }: PlanContext): Step<"upgrade">[] {
-  const [change] = Object.values(hop);
+function planSstableUpgrades({ upgrades, desired, staying }: PlanContext): Step<"upgrade">[] {
+  const [change] = Object.values(upgrades);
   // A new server has no version installed yet. It gets the one that last opened the data on its volume.
-  const installed = ({ version, writtenBy }: Prepared) => version ?? writtenBy;
-  const isOld = (status: Status) =>
-    "files" in status && status.files !== undefined && status.files !== installed(status);
-  const on = change ? desired.members : namesWhere(staying, isOld);
-  const versionOf = (name: string) => change?.to ?? installed(new Map(staying).get(name) as Prepared);
+  const installedVersion = ({ version, writtenBy }: Prepared) => version ?? writtenBy;
+  const hasOldSstables = (status: Status) =>
+    "files" in status && status.files !== undefined && status.files !== installedVersion(status);
+  const on = change ? desired.members : namesWhere(staying, hasOldSstables);
+  const versionOf = (name: string) => change?.to ?? installedVersion(new Map(staying).get(name) as Prepared);
   return oneByOne("upgrade", on).map((step) => ({ ...step, note: `rewrites SSTables for ${versionOf(step.on[0]!)}` }));
 }
 
@@ -355,17 +355,17 @@ function upgradeFiles({ upgrades: hop, desired, staying }: PlanContext): Step<"u
  * Decommissions the members that are no longer desired, one at a time. The replication factor of the accounts is
  * lowered first, because Cassandra refuses a decommission that would leave fewer members than replicas.
  */
-function letLeave({ desired, leaving, serving, lost, accounts }: PlanContext): Step<"leave" | "secure">[] {
+function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanContext): Step<"leave" | "secure">[] {
   const leavers = namesWhere(leaving, (_, name) => [...serving, ...lost].includes(name));
-  const now = Math.max(accounts.copies, ownCopies(desired.members.length));
-  const copiesWithout = (left: number) => Math.min(now, ownCopies(desired.members.length + leavers.length - left));
+  const factor = Math.max(accounts.copies, ownCopies(desired.members.length));
+  const factorWithout = (left: number) => Math.min(factor, ownCopies(desired.members.length + leavers.length - left));
   return [
     ...leavers.flatMap((name, index) => [
-      ...spreadAccounts(index === 0 ? now : copiesWithout(index), copiesWithout(index + 1), accounts.on),
+      ...spreadAccounts(index === 0 ? factor : factorWithout(index), factorWithout(index + 1), accounts.on),
       ...together("leave", [name]),
     ]),
     ...spreadAccounts(
-      leavers.length === 0 ? now : copiesWithout(leavers.length),
+      leavers.length === 0 ? factor : factorWithout(leavers.length),
       ownCopies(desired.members.length),
       accounts.on,
     ),
@@ -373,7 +373,7 @@ function letLeave({ desired, leaving, serving, lost, accounts }: PlanContext): S
 }
 
 /** Checks whether a member's volume marker is stale, or a serving member is not seen as up and normal by all. */
-const isUntidy = ({ guests, counted, serving }: PlanContext): boolean =>
+const needsVerify = ({ guests, counted, serving }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held === true) ||
   serving.some((name) => lettersIn(counted, name).some((letters) => letters !== "UN"));
 

@@ -7,7 +7,7 @@ import { addSource } from "../../guest/sources";
 import { isDown, stateOf } from "../../guest/unit";
 import { lookAtVolume } from "../../guest/volume";
 import { installVersion } from "../../member/prepare";
-import type { Step as Planned } from "../../planning/step";
+import type { Step } from "../../planning/step";
 import type { Member } from "../../planning/spec";
 import {
   folder,
@@ -32,10 +32,10 @@ import { seedsOf } from "./seeds";
 import { guarded, unit } from "./unit";
 
 /** A function that performs one step on one member. */
-export type ActionHandler = (cluster: Cassandra, member: Member, step: Planned<Action>) => Promise<void>;
+export type ActionHandler = (cluster: Cassandra, member: Member, step: Step<Action>) => Promise<void>;
 
 /** Returns Apache's APT repository, which is used unless the arguments or the image provide the packages. */
-const apache = ({ version = "5.0" }: Pick<Options, "version">) => ({
+const apacheRepository = ({ version = "5.0" }: Pick<Options, "version">) => ({
   source: `deb https://debian.cassandra.apache.org ${version.replace(".", "")}x main`,
   key: "https://downloads.apache.org/cassandra/KEYS",
 });
@@ -50,7 +50,7 @@ export const install: ActionHandler = async (cluster, member) => {
   await spareUnit(guest, unit);
   await guarded(cluster, guest, member.address);
   const isOffered = (await guest.probe(offeredVersion(server.name))).trim() !== "";
-  if (!options.packages && !isOffered) await addSource(guest, apache(options));
+  if (!options.packages && !isOffered) await addSource(guest, apacheRepository(options));
   await installVersion(cluster, member, {
     ...own,
     packages: () => packages,
@@ -69,7 +69,7 @@ export const configure: ActionHandler = async (cluster, member, step) => {
   const owner = "cassandra:cassandra";
   await guest.run(sh`mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
   await guarded(cluster, guest, member.address);
-  const { authority, anew } = await writeCertificates(
+  const { authority, anew: isNewCertificate } = await writeCertificates(
     guest,
     member,
     { wanted: cluster.authority, step: step.argument },
@@ -80,7 +80,7 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
   await writeOptions(cluster, member, authority);
   if (!isDown(await stateOf(guest, unit))) {
     await guest.run(nodetool("reloadssl"));
-    if (anew) await showsNewCertificate(guest, member, authority);
+    if (isNewCertificate) await waitForNewCertificate(guest, member, authority);
   }
   await noteRead(guest, folder);
 };
@@ -100,19 +100,19 @@ export async function writeOptions(
   const text = optionsText(spec, member, authority, seeds);
   const isRunning = !isDown(await stateOf(guest, unit));
   // Write the file last, so that the next run applies the live settings again if this one is interrupted.
-  if (isRunning) await changeLive(guest, text);
+  if (isRunning) await applyLiveSettings(guest, text);
   const wrote = await guest.write(optionsFile, text, file);
   if (wrote && isRunning) await guest.run(`${nodetool("reloadseeds")} || true`);
 }
 
 /** Applies the settings of a new options file that a running server can change without a restart. */
-async function changeLive(guest: Guest, text: string): Promise<void> {
-  const former = await guest.probe(sh`cat ${optionsFile} 2>/dev/null || true`);
-  const changes = liveChanges(settingsIn(former), settingsIn(text)).map((words) => nodetool(...words));
+async function applyLiveSettings(guest: Guest, text: string): Promise<void> {
+  const previous = await guest.probe(sh`cat ${optionsFile} 2>/dev/null || true`);
+  const changes = liveChanges(settingsIn(previous), settingsIn(text)).map((args) => nodetool(...args));
   if (changes.length > 0) await guest.run(changes.join("\n"));
 }
 
-const showsNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
+const waitForNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
   showsCertificate(
     guest,
     authority,

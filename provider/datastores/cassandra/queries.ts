@@ -29,7 +29,7 @@ const jvmOptions = [
 ];
 
 /** Returns a script that runs the installed `nodetool` classes in one JVM until its input ends. */
-const sharedJvm = (): string =>
+const sharedJvmScript = (): string =>
   sh`folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
 printf %s ${render(__dirname, "Queries.java", word, { seconds })} >"$folder/Queries.java"
 java ${jvmOptions} "$folder/Queries.java"`;
@@ -40,7 +40,7 @@ java ${jvmOptions} "$folder/Queries.java"`;
  * compiler.
  */
 export async function runQuery(guest: Guest, query: Query): Promise<QueryResult> {
-  const reply = await guest.probe(sharedJvm(), `${query}\n`, { keep: true }).catch((error: unknown) => {
+  const reply = await guest.probe(sharedJvmScript(), `${query}\n`, { keep: true }).catch((error: unknown) => {
     if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return "failed\n";
   });

@@ -10,7 +10,7 @@ import { unit } from "./unit";
 /** Refuses options that would prevent a server from starting at its next boot. Call it before writing them. */
 export async function refuseUnfitOptions(cluster: Cassandra, guest: Guest): Promise<void> {
   await refuseLargeHeap(cluster, guest);
-  await refuseOtherPlacement(cluster, guest);
+  await refusePlacementChange(cluster, guest);
 }
 
 /**
@@ -32,7 +32,7 @@ async function refuseLargeHeap(cluster: Cassandra, guest: Guest): Promise<void> 
  * Refuses to change the token count, data center or rack of a running server. The preview refuses this too, but after a
  * failed run the stored state does not show which values the servers received.
  */
-async function refuseOtherPlacement({ spec: { options } }: Cassandra, guest: Guest): Promise<void> {
+async function refusePlacementChange({ spec: { options } }: Cassandra, guest: Guest): Promise<void> {
   if (isDown(await stateOf(guest, unit))) return;
   const read = (file: string) => guest.probe(sh`cat ${file} 2>/dev/null || true`);
   const { dc, rack } = assignments(await read(rackFile));

@@ -4,13 +4,13 @@ import { mibOf, type Options } from "./options";
 import { unit } from "./unit";
 
 /** The memory needed in addition to the heap, for file buffers and the JVM itself. */
-const beside = 512;
+const offHeapMib = 512;
 /** The smallest heap with which a member starts. */
-const least = 256;
+const minHeapMib = 256;
 
 /** Returns a member's requirements for its host. */
 export function needs({ heap }: Pick<Options, "heap">): Needs {
-  const mib = heap === undefined ? least : mibOf(heap);
+  const mib = heap === undefined ? minHeapMib : mibOf(heap);
   return {
     server: "Cassandra",
     release: "12",
@@ -20,11 +20,11 @@ export function needs({ heap }: Pick<Options, "heap">): Needs {
     rivals: ["dse*", "scylla*"],
     ports: { clients: [port], members: [memberPort, 7199] },
     memory: {
-      mib: mib + beside,
+      mib: mib + offHeapMib,
       by:
         heap === undefined
-          ? `a heap of ${least} MiB and ${beside} MiB of off-heap memory`
-          : `heap = ${heap} and ${beside} MiB of off-heap memory`,
+          ? `a heap of ${minHeapMib} MiB and ${offHeapMib} MiB of off-heap memory`
+          : `heap = ${heap} and ${offHeapMib} MiB of off-heap memory`,
     },
     files: { wanted: 10_000, by: "SSTables and connections", packaged: 1_048_576 },
     space: 700,

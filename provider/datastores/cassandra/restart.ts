@@ -11,9 +11,9 @@ import { start, stop } from "./start";
 export const restart: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const isSilent = step.argument === "silent";
-  const open = await (isSilent ? listening(cluster) : serving(cluster));
-  if (isSilent && open.includes(member.name)) return;
-  const others = open.filter((name) => name !== member.name);
+  const available = await (isSilent ? listening(cluster) : serving(cluster));
+  if (isSilent && available.includes(member.name)) return;
+  const others = available.filter((name) => name !== member.name);
   if (!isSilent) await gate(cluster, [...others, member.name], guest, { idle: true });
   // Recovering an unresponsive server must not depend on a package repository, so its upgrade waits for a later
   // restart.

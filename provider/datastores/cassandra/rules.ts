@@ -7,8 +7,8 @@ import {
   othersServe,
   type Rule as RuleOf,
 } from "../../member/rules";
-import { namesOf, namesWhere, sightsWhere, type Statuses as SightsOf } from "../../member/status";
-import type { Membership as SituationOf } from "../../member/membership";
+import { namesOf, namesWhere, sightsWhere, type Statuses as StatusesOf } from "../../member/status";
+import type { Membership as BaseMembership } from "../../member/membership";
 import { madeAnew, type MajorUpgrade } from "../../planning/versions";
 import {
   copiesOf,
@@ -23,7 +23,7 @@ import {
   type RunningStatus,
 } from "./status";
 
-interface Membership extends SituationOf<Status> {
+interface Membership extends BaseMembership<Status> {
   /** Members whose server is about to be replaced. */
   replaced: string[];
 }
@@ -33,83 +33,83 @@ type Rule = RuleOf<Membership>;
 /** Returns the refusal of the first safety rule that fails. The rules are in the order in which users must fix them. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
-    () => allAreSeen(membership, describeMembers, (status) => isRestarted(status, membership)),
+    () => allAreSeen(membership, describeMembers, (status) => willBeRestarted(status, membership)),
     () => noVolumeIsForeign(membership.counted, describeMembers),
-    () => noDataVanished(membership, describeMembers, namesAre(membership.counted, "serves", "returns")),
-    theyAreOneRing,
-    nobodyDeadIsUnknown,
-    nobodyForgottenRuns,
-    noRingBesideData,
-    mostOfEachRowIsThere,
-    nobodyLeavesMeanwhile,
-    theyCompareWithAll,
-    oneAtMostWasLeftBehind,
-    nobodyIsForgottenByNone,
-    eachRowKeepsItsCopies,
-    othersHaveRoom,
-    allOthersServe,
+    () => noDataVanished(membership, describeMembers, namesInRingState(membership.counted, "serves", "returns")),
+    checkSingleRing,
+    checkNoUnknownDeadNodes,
+    checkForgottenAreDown,
+    checkSafeToBootstrap,
+    checkReplicaQuorumSurvives,
+    checkNoDecommissionDuringRestore,
+    checkRepairReachesAll,
+    checkAtMostOneOrphan,
+    checkRingExistsToForget,
+    checkEnoughMembersForReplicas,
+    checkFreeSpaceForDecommission,
+    checkOthersServeBeforeReplace,
   ];
   return firstRefusal(rules, membership);
 }
 
 /** Checks whether the plan will restart this unresponsive member, because it is drained and still desired. */
-const isRestarted = (status: Status, { staying }: Membership): boolean =>
+const willBeRestarted = (status: Status, { staying }: Membership): boolean =>
   "withdrawn" in status && staying.some(([, each]) => each === status);
 
 /** Returns the names of the members that are in one of these ring states. */
-function namesAre(statuses: SightsOf<Status>, ...those: Standing[]): string[] {
-  const standings = standingsOf(statuses);
-  return namesOf(statuses).filter((name) => those.includes(standings.get(name)!));
+function namesInRingState(statuses: StatusesOf<Status>, ...states: Standing[]): string[] {
+  const ringStates = standingsOf(statuses);
+  return namesOf(statuses).filter((name) => states.includes(ringStates.get(name)!));
 }
 
 /**
  * Returns the members that own tokens but lack their data, including those in `forget`. Returns none while other
  * members only need to be started, because that happens first and their data counts.
  */
-const missingIn = ({ counted, forgotten }: Membership): string[] =>
-  namesAre(counted, "returns").length > 0
+const findMissingOwners = ({ counted, forgotten }: Membership): string[] =>
+  namesInRingState(counted, "returns").length > 0
     ? []
-    : [...namesAre(counted, "lost"), ...forgotten.filter((name) => hasPlace(counted, name))];
+    : [...namesInRingState(counted, "lost"), ...forgotten.filter((name) => hasPlace(counted, name))];
 
 /** Refuses if the ring has a live unmanaged node, or if the serving members are in different rings. */
-const theyAreOneRing: Rule = ({ counted, forgotten }) => {
+const checkSingleRing: Rule = ({ counted, forgotten }) => {
   const serving = runningMembers(counted).filter(([, view]) => serves(view));
   const known = [...namesOf(counted), ...forgotten];
-  const strange = serving.filter(
+  const mismatched = serving.filter(
     ([, { ring }]) =>
       Object.entries(ring).some(([name, letters]) => !known.includes(name) && !letters.startsWith("D")) ||
       serving.some(([name]) => ring[name] === undefined),
   );
-  if (strange.length === 0) return undefined;
+  if (mismatched.length === 0) return undefined;
   return new Refused(
     "must have all running members in one ring, with no unmanaged nodes",
-    describeMembers(strange),
+    describeMembers(mismatched),
     "if the members have just started, run `pulumi up` again. Otherwise an interrupted run may have added nodes: restore that run's arguments, let `pulumi up` finish, and then change them",
   );
 };
 
 /** Refuses if the ring has an unmanaged node that is down. Only a user can confirm that it is permanently gone. */
-const nobodyDeadIsUnknown: Rule = ({ counted, forgotten }) => {
+const checkNoUnknownDeadNodes: Rule = ({ counted, forgotten }) => {
   const known = [...namesOf(counted), ...forgotten];
-  const witnesses = runningMembers(counted).filter(
+  const observers = runningMembers(counted).filter(
     ([, view]) => serves(view) && Object.keys(view.ring).some((name) => !known.includes(name)),
   );
-  const [witness] = witnesses;
-  if (!witness) return undefined;
-  const strangers = Object.keys(witness[1].ring).filter((name) => !known.includes(name));
+  const [observer] = observers;
+  if (!observer) return undefined;
+  const unknownNodes = Object.keys(observer[1].ring).filter((name) => !known.includes(name));
   return new Refused(
     "cannot change a ring that contains an unknown node that is down",
-    describeMembers([witness]),
-    `bring ${strangers.join(", ")} back if it is a member. If it is permanently gone, ${takenOut(strangers, witness[0])}`,
+    describeMembers([observer]),
+    `bring ${unknownNodes.join(", ")} back if it is a member. If it is permanently gone, ${removeNodeInstructions(unknownNodes, observer[0])}`,
   );
 };
 
 /** Returns the instructions for removing dead nodes from the ring by hand, from the running member `on`. */
-const takenOut = (those: string[], on: string): string =>
-  `run \`sudo nodetool repair --full --force -iuk\` on each running member. Then, on ${on}, run \`sudo nodetool removenode ID\` with the host ID that \`nodetool status\` shows for ${those.join(", then for ")}, and for no other node. Then run \`pulumi refresh\` and \`pulumi up\``;
+const removeNodeInstructions = (states: string[], on: string): string =>
+  `run \`sudo nodetool repair --full --force -iuk\` on each running member. Then, on ${on}, run \`sudo nodetool removenode ID\` with the host ID that \`nodetool status\` shows for ${states.join(", then for ")}, and for no other node. Then run \`pulumi refresh\` and \`pulumi up\``;
 
 /** Refuses to forget a member that other members see as up, because it is still accepting writes. */
-const nobodyForgottenRuns: Rule = ({ counted, forgotten }) => {
+const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
   const alive = forgotten.filter((name) => lettersIn(counted, name).some((letters) => !letters.startsWith("D")));
   return (
     alive.length > 0 &&
@@ -125,15 +125,16 @@ const nobodyForgottenRuns: Rule = ({ counted, forgotten }) => {
  * Refuses to bootstrap a ring while any member but the first is running or has data, because that may be all that
  * remains of another ring. Unmarked data on the first member comes from an interrupted bootstrap.
  */
-const noRingBesideData: Rule = ({ counted, staying }) => {
-  if (namesAre(counted, "serves", "returns").length > 0) return undefined;
-  const isBare = (status: Status) => status.is === "down" && !status.data;
+const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
+  if (namesInRingState(counted, "serves", "returns").length > 0) return undefined;
+  const isDownAndEmpty = (status: Status) => status.is === "down" && !status.data;
   const [first] = staying;
-  const holders = sightsWhere(counted, (status) => !isBare(status));
+  const holders = sightsWhere(counted, (status) => !isDownAndEmpty(status));
   // A member that was still joining is not marked yet either.
   const isUnmarked = (status: Status) => "hasHadData" in status && !status.hasHadData;
-  const began = first !== undefined && !isBare(first[1]) && holders.every(([, status]) => isUnmarked(status));
-  if (holders.length === 0 || began) return undefined;
+  const isInterruptedBootstrap =
+    first !== undefined && !isDownAndEmpty(first[1]) && holders.every(([, status]) => isUnmarked(status));
+  if (holders.length === 0 || isInterruptedBootstrap) return undefined;
   return new Refused(
     "cannot bootstrap a new ring while another member is running or has data",
     describeMembers(counted),
@@ -145,34 +146,34 @@ const noRingBesideData: Rule = ({ counted, staying }) => {
  * Refuses if so many members lost their data that an acknowledged write may have existed only on them. A write is
  * acknowledged by a quorum of its replicas, such as two of three, so in that case one member may be lost.
  */
-const mostOfEachRowIsThere: Rule = (membership) => {
+const checkReplicaQuorumSurvives: Rule = (membership) => {
   const { counted } = membership;
-  const lost = missingIn(membership);
+  const lost = findMissingOwners(membership);
   // A lost member with data either was already allowed to stream, or finished joining and was interrupted before its
   // volume was marked.
-  const holdsSome = (status: Status) => status.is !== "down" || status.data;
-  const isHalfway = lost.length === 1 && namesWhere(counted, holdsSome).includes(lost[0]!);
+  const mayHaveData = (status: Status) => status.is !== "down" || status.data;
+  const isRestoreInProgress = lost.length === 1 && namesWhere(counted, mayHaveData).includes(lost[0]!);
   const serving = runningMembers(counted).filter(([, status]) => serves(status));
   const copies = Math.min(...serving.map(([, { fewest = Infinity, own }]) => Math.min(fewest, own)));
-  if (lost.length === 0 || isHalfway || lost.length <= Math.floor(copies / 2)) return undefined;
-  const held = copies === 1 ? "one replica" : `${copies} replicas`;
+  if (lost.length === 0 || isRestoreInProgress || lost.length <= Math.floor(copies / 2)) return undefined;
+  const replicaCount = copies === 1 ? "one replica" : `${copies} replicas`;
   return new Refused(
     "cannot restore lost members, because some rows may have lost a quorum of their replicas",
-    `${describeMembers(counted)}; the data of ${lost.join(", ")} is gone, and some rows had only ${held}`,
-    `attach the volumes that hold their data. If the volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster. To continue with the remaining data instead, ${takenOut(lost, serving[0]![0])}`,
+    `${describeMembers(counted)}; the data of ${lost.join(", ")} is gone, and some rows had only ${replicaCount}`,
+    `attach the volumes that hold their data. If the volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster. To continue with the remaining data instead, ${removeNodeInstructions(lost, serving[0]![0])}`,
   );
 };
 
 /** Refuses to restore a lost member while another is decommissioning, because each would wait for the other. */
-const nobodyLeavesMeanwhile: Rule = (membership) => {
+const checkNoDecommissionDuringRestore: Rule = (membership) => {
   const { counted } = membership;
-  const lost = missingIn(membership);
-  const halfOut = namesWhere(counted, (status) => status.is === "up" && status.state === "leaving");
-  if (lost.length === 0 || halfOut.length === 0) return undefined;
+  const lost = findMissingOwners(membership);
+  const decommissioning = namesWhere(counted, (status) => status.is === "up" && status.state === "leaving");
+  if (lost.length === 0 || decommissioning.length === 0) return undefined;
   return new Refused(
     "cannot restore a lost member while another member is decommissioning",
     describeMembers(counted),
-    `run \`sudo systemctl restart cassandra\` on ${halfOut.join(", ")} to cancel the decommission. Then run \`pulumi up\` again, which repeats the decommission later`,
+    `run \`sudo systemctl restart cassandra\` on ${decommissioning.join(", ")} to cancel the decommission. Then run \`pulumi up\` again, which repeats the decommission later`,
   );
 };
 
@@ -180,17 +181,17 @@ const nobodyLeavesMeanwhile: Rule = (membership) => {
  * Refuses to restore a lost member while one running member sees another as down. The repair would skip that member, so
  * a write that only it and the lost member had could be lost.
  */
-const theyCompareWithAll: Rule = (membership) => {
+const checkRepairReachesAll: Rule = (membership) => {
   const { counted } = membership;
-  const lost = missingIn(membership);
-  const isHidden = (status: Status, name: string) =>
+  const lost = findMissingOwners(membership);
+  const isSeenAsDown = (status: Status, name: string) =>
     serves(status) && lettersIn(counted, name).some((letters) => !letters.startsWith("U"));
-  const hidden = namesWhere(counted, isHidden);
-  if (lost.length === 0 || hidden.length === 0) return undefined;
+  const seenAsDown = namesWhere(counted, isSeenAsDown);
+  if (lost.length === 0 || seenAsDown.length === 0) return undefined;
   return new Refused(
     "cannot restore a lost member until all other members see each other as up",
     describeMembers(counted),
-    `if ${hidden.join(", ")} has just started, run \`pulumi up\` again. Otherwise make sure that the members can reach each other on port 7000. \`sudo nodetool status\` shows each member's view of the ring`,
+    `if ${seenAsDown.join(", ")} has just started, run \`pulumi up\` again. Otherwise make sure that the members can reach each other on port 7000. \`sudo nodetool status\` shows each member's view of the ring`,
   );
 };
 
@@ -199,22 +200,22 @@ const theyCompareWithAll: Rule = (membership) => {
  * decommissioned but not marked as such. Several such members are more likely the real ring, and the running members a
  * different one.
  */
-const oneAtMostWasLeftBehind: Rule = ({ counted, staying }) => {
-  const left = namesAre(counted, "left");
-  const behind = sightsWhere(staying, (status, name) => left.includes(name) && status.is === "down" && !status.left);
-  if (behind.length < 2) return undefined;
-  const [running] = namesAre(counted, "serves");
+const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
+  const left = namesInRingState(counted, "left");
+  const orphans = sightsWhere(staying, (status, name) => left.includes(name) && status.is === "down" && !status.left);
+  if (orphans.length < 2) return undefined;
+  const [running] = namesInRingState(counted, "serves");
   return new Refused(
     "cannot add several members that have data but are unknown to the running ring",
-    `${describeMembers(counted)}; the ring of ${running} does not include ${namesOf(behind).join(", ")}`,
+    `${describeMembers(counted)}; the ring of ${running} does not include ${namesOf(orphans).join(", ")}`,
     `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${madeAnew}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on the running members and move /var/lib/datastore/cassandra aside there`,
   );
 };
 
 /** Refuses to forget a member if no other member has the ring's data, because it may hold the only remaining copy. */
-const nobodyIsForgottenByNone: Rule = ({ counted, forgotten }) =>
+const checkRingExistsToForget: Rule = ({ counted, forgotten }) =>
   forgotten.length > 0 &&
-  namesAre(counted, "serves", "returns").length === 0 &&
+  namesInRingState(counted, "serves", "returns").length === 0 &&
   new Refused(
     "cannot forget a member while no ring is running, because it may hold the only remaining data",
     `${describeMembers(counted)}; ${forgotten.join(", ")} cannot be reached`,
@@ -222,10 +223,10 @@ const nobodyIsForgottenByNone: Rule = ({ counted, forgotten }) =>
   );
 
 /** Refuses to shrink the cluster below the highest replication factor. */
-const eachRowKeepsItsCopies: Rule = ({ counted, staying, leaving }) => {
+const checkEnoughMembersForReplicas: Rule = ({ counted, staying, leaving }) => {
   const copies = copiesOf(counted);
-  const isInIt = (_: Status, name: string) => hasPlace(counted, name);
-  if (namesWhere(leaving, isInIt).length === 0 || staying.length >= copies) return undefined;
+  const isTokenOwner = (_: Status, name: string) => hasPlace(counted, name);
+  if (namesWhere(leaving, isTokenOwner).length === 0 || staying.length >= copies) return undefined;
   return new Refused(
     "cannot have fewer members than a keyspace's replication factor",
     `a keyspace has replication factor ${copies}, but only ${staying.length} ${staying.length === 1 ? "member" : "members"} would remain; ${describeMembers(counted)}`,
@@ -237,35 +238,37 @@ const eachRowKeepsItsCopies: Rule = ({ counted, staying, leaving }) => {
  * Refuses to decommission a member if the others lack the disk space for its data. The data goes to the members of its
  * own rack, if there are any, because Cassandra keeps a row's replicas in different racks.
  */
-const othersHaveRoom: Rule = ({ staying, leaving }) => {
-  const heirs = runningMembers(staying).filter(([, view]) => serves(view));
-  const comes = new Map<string, number>();
+const checkFreeSpaceForDecommission: Rule = ({ staying, leaving }) => {
+  const remaining = runningMembers(staying).filter(([, view]) => serves(view));
+  const incomingBytes = new Map<string, number>();
   for (const [, { rack, space }] of runningMembers(leaving).filter(([, view]) => serves(view))) {
-    const sameRack = heirs.filter(([, heir]) => heir.rack === rack);
-    const takers = sameRack.length > 0 ? sameRack : heirs;
-    for (const [name] of takers) comes.set(name, (comes.get(name) ?? 0) + (space?.held ?? 0) / takers.length);
+    const sameRack = remaining.filter(([, candidate]) => candidate.rack === rack);
+    const receivers = sameRack.length > 0 ? sameRack : remaining;
+    for (const [name] of receivers)
+      incomingBytes.set(name, (incomingBytes.get(name) ?? 0) + (space?.held ?? 0) / receivers.length);
   }
   // Compaction temporarily needs twice the space.
   const isFull = ([name, { space }]: [string, RunningStatus]) =>
-    space !== undefined && space.free < 2 * (comes.get(name) ?? 0);
-  const full = heirs.filter(isFull);
+    space !== undefined && space.free < 2 * (incomingBytes.get(name) ?? 0);
+  const full = remaining.filter(isFull);
   if (full.length === 0) return undefined;
-  const rooms = full.map(
-    ([name, { space }]) => `${name} would receive about ${gib(comes.get(name)!)}, and has ${gib(space!.free)} free`,
+  const shortages = full.map(
+    ([name, { space }]) =>
+      `${name} would receive about ${formatGib(incomingBytes.get(name)!)}, and has ${formatGib(space!.free)} free`,
   );
   return new Refused(
     "cannot remove a member unless the others have free space for twice the data that they would receive",
-    rooms.join("; "),
+    shortages.join("; "),
     "increase `volume.size` first, in a separate `pulumi up`. Or keep more members",
   );
 };
 
-const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
+const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
 
 /** Refuses to replace a server while another member is not serving, because some rows would lose their quorum. */
-const allOthersServe: Rule = ({ counted, staying, replaced }) => {
-  const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
-  return replaced.length > 0 && othersServe(idle, describeMembers(counted));
+const checkOthersServeBeforeReplace: Rule = ({ counted, staying, replaced }) => {
+  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
+  return replaced.length > 0 && othersServe(notServing, describeMembers(counted));
 };
 
 /**
@@ -273,20 +276,20 @@ const allOthersServe: Rule = ({ counted, staying, replaced }) => {
  * `movers` are the members that would send or receive data.
  */
 export function noStreamBetweenMajors(
-  { upgrades: hop, counted }: { upgrades: Record<string, MajorUpgrade>; counted: SightsOf<Status> },
+  { upgrades, counted }: { upgrades: Record<string, MajorUpgrade>; counted: StatusesOf<Status> },
   movers: string[],
 ): Refused | undefined {
   const serving = runningMembers(counted).filter(([, status]) => serves(status));
   const versions = new Set(serving.flatMap(([, { version }]) => version ?? []));
   const isMixed = versions.size > 1;
   const changes = namesOf(serving).flatMap((name) =>
-    hop[name] ? [`${name} would be upgraded to ${hop[name].to}`] : [],
+    upgrades[name] ? [`${name} would be upgraded to ${upgrades[name].to}`] : [],
   );
   if (movers.length === 0 || (changes.length === 0 && !isMixed)) return undefined;
-  const have = serving.map(([name, { version }]) => `${name} has ${version ?? "an unknown version"}`);
+  const installed = serving.map(([name, { version }]) => `${name} has ${version ?? "an unknown version"}`);
   return new Refused(
     "cannot stream data between members with different major versions",
-    `${[...have, ...changes].join(", ")}; data would be streamed to or from ${movers.join(", ")}`,
+    `${[...installed, ...changes].join(", ")}; data would be streamed to or from ${movers.join(", ")}`,
     isMixed
       ? "bring all members to the same version before adding or removing any. If a member is lost, rebuild the others with the desired image, one at a time, with `openstack server rebuild --image`. Then run `pulumi refresh` and `pulumi up`"
       : "add or remove members first, with the current `version` and `image`. Then change those in a separate `pulumi up`",

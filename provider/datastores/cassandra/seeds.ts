@@ -1,9 +1,9 @@
 import type { Step } from "../../planning/step";
 
 /** The maximum number of seeds. The first three members are in different racks, if there are that many racks. */
-const most = 3;
+const maxSeeds = 3;
 
-export const seedsAmong = <Member>(members: Member[]): Member[] => members.slice(0, most);
+export const seedsAmong = <Member>(members: Member[]): Member[] => members.slice(0, maxSeeds);
 
 /**
  * Returns the seeds for one member. A member without data is never its own seed, because a seed joins without streaming
@@ -23,9 +23,9 @@ export const ownCopies = (members: number): number => Math.min(3, members);
  * such a step always overlap, so logins see every account and password change throughout.
  */
 export function spreadAccounts(from: number, to: number, on: string): Step<"secure">[] {
-  const way = Math.sign(to - from);
+  const direction = Math.sign(to - from);
   return Array.from({ length: Math.abs(to - from) }, (_, index) => {
-    const copies = from + way * (index + 1);
+    const copies = from + direction * (index + 1);
     return {
       do: "secure",
       on: [on],

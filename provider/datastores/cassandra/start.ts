@@ -18,13 +18,13 @@ import { stillSeconds } from "./streams";
 import { onceFile, unit } from "./unit";
 
 /** Starts the server with systemd, and enables it at boot. `oneTimeOptions` are JVM options for this start only. */
-export async function startServer(guest: Guest, once = ""): Promise<void> {
-  const options = `JVM_EXTRA_OPTS=${once}`;
+export async function startServer(guest: Guest, oneTimeOptions = ""): Promise<void> {
+  const options = `JVM_EXTRA_OPTS=${oneTimeOptions}`;
   await guest.run(
     [
       letStart,
       sh`[ -d ${dataPath} ] || install -d -o cassandra -g cassandra -m 750 ${dataPath}`,
-      once === "" ? sh`rm -f ${onceFile}` : sh`echo ${options} >${onceFile}`,
+      oneTimeOptions === "" ? sh`rm -f ${onceFile}` : sh`echo ${options} >${onceFile}`,
       startedAtBoots(unit),
       sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
       sh`systemctl start --no-block ${unit}`,
@@ -44,7 +44,7 @@ export async function markAsMember(cluster: Cassandra, member: Member): Promise<
 
 /** Bootstraps a ring of one member, which is its own seed. No other member may be running or have data. */
 export const bootstrap: ActionHandler = async (cluster, member) => {
-  await refuseWhileAnyIsUp(cluster, member.name);
+  await refuseIfOthersRunOrHaveData(cluster, member.name);
   const guest = await cluster.guest(member.name);
   await refuseOtherThanOthers(cluster, member, server);
   await guest.write(optionsFile, optionsText(cluster.spec, member, cluster.authority, [member]), {
@@ -57,7 +57,7 @@ export const bootstrap: ActionHandler = async (cluster, member) => {
 };
 
 /** Refuses to bootstrap while another member is running or has data, because two separate rings would accept writes. */
-async function refuseWhileAnyIsUp(cluster: Cassandra, first: string): Promise<void> {
+async function refuseIfOthersRunOrHaveData(cluster: Cassandra, first: string): Promise<void> {
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => name !== first)) {
     const guest = await cluster.guest(other.name);
     const state = await stateOf(guest, unit);
@@ -82,8 +82,8 @@ export const start: ActionHandler = async (cluster, member) => {
   const others = allMemberNames(cluster).filter((name) => name !== member.name);
   await gate(cluster, [member.name], guest, { except: others });
   // The other members may still see it as down for a while.
-  const present = await listening(cluster);
-  await gate(cluster, present, guest, { except: others.filter((name) => !present.includes(name)) });
+  const listeningNames = await listening(cluster);
+  await gate(cluster, listeningNames, guest, { except: others.filter((name) => !listeningNames.includes(name)) });
 };
 
 /** Waits until a server has opened its tables and replayed its commit log, for as long as it shows disk activity. */

@@ -4,7 +4,7 @@ import {
   summarizeMembers,
   type Prepared as PreparedMember,
   type StatusOf,
-  type Statuses as SightsOf,
+  type Statuses as StatusesOf,
 } from "../../member/status";
 
 export interface Prepared extends PreparedMember {
@@ -49,7 +49,7 @@ export interface View {
 export type Status = StatusOf<Prepared, View>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
-export type Statuses = SightsOf<Status>;
+export type Statuses = StatusesOf<Status>;
 
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
@@ -88,14 +88,14 @@ export const hasPlace = (statuses: Statuses, name: string): boolean =>
 export function standingsOf(statuses: Statuses): Map<string, Standing> {
   const isRunning = statuses.some(([, status]) => serves(status));
   return new Map(
-    statuses.map(([name, status]) => [name, standingOf(status, { isRunning, hasPlace: hasPlace(statuses, name) })]),
+    statuses.map(([name, status]) => [name, ringStateOf(status, { isRunning, hasPlace: hasPlace(statuses, name) })]),
   );
 }
 
-function standingOf(status: Status, ring: { isRunning: boolean; hasPlace: boolean }): Standing {
+function ringStateOf(status: Status, ring: { isRunning: boolean; hasPlace: boolean }): Standing {
   if (!("installed" in status) || status.is === "silent") return "hidden";
   if (serves(status)) return "serves";
-  if (isOut(status, ring)) return status.is === "down" ? "left" : "leaves";
+  if (hasLeftRing(status, ring)) return status.is === "down" ? "left" : "leaves";
   if (status.is === "up" && status.state === "leaving") return "leaves";
   // A server that has just started responds before it appears in its own ring.
   if (status.hasHadData) return "returns";
@@ -103,7 +103,7 @@ function standingOf(status: Status, ring: { isRunning: boolean; hasPlace: boolea
 }
 
 /** Checks whether a member used to be in the ring and no longer is. */
-const isOut = ({ left, hasHadData }: Prepared, ring: { isRunning: boolean; hasPlace: boolean }): boolean =>
+const hasLeftRing = ({ left, hasHadData }: Prepared, ring: { isRunning: boolean; hasPlace: boolean }): boolean =>
   left || (hasHadData && ring.isRunning && !ring.hasPlace);
 
 /** Returns the highest replication factor that any running member reports. */
@@ -114,19 +114,19 @@ export const copiesOf = (statuses: Statuses): number =>
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {
-  if (status.is === "up") return viewWords(status);
+  if (status.is === "up") return describeRunningMember(status);
   if (status.is !== "down") return describeUncertainState(status);
-  return `${dataWords(status)}${describeMarker(status)}`;
+  return `${describeDownMember(status)}${describeMarker(status)}`;
 }
 
-function dataWords({ data, hasHadData }: Extract<Status, { is: "down" }>): string {
+function describeDownMember({ data, hasHadData }: Extract<Status, { is: "down" }>): string {
   if (data) return hasHadData ? "down with data" : "down with an incomplete join";
   return hasHadData ? "down without data (data lost)" : "down without data";
 }
 
-function viewWords({ state, ring }: View): string {
+function describeRunningMember({ state, ring }: View): string {
   const others = Object.entries(ring).filter(([, letters]) => letters !== "UN");
-  const words = others.map(([name, as]) => `${name} as ${as}`).join(", ");
-  const observed = words === "" ? "" : `, seeing ${words}`;
-  return `${state === "gone" ? "out of the ring" : state} in a ring of ${Object.keys(ring).length}${observed}`;
+  const abnormal = others.map(([name, statusCode]) => `${name} as ${statusCode}`).join(", ");
+  const suffix = abnormal === "" ? "" : `, seeing ${abnormal}`;
+  return `${state === "gone" ? "out of the ring" : state} in a ring of ${Object.keys(ring).length}${suffix}`;
 }

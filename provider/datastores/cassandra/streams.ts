@@ -25,9 +25,9 @@ export const isJoining = async (guest: Guest): Promise<boolean> =>
 /** Returns a member's streaming progress and its disk activity, which shows the index builds that follow streaming. */
 export async function progressOn(guest: Guest): Promise<Progress> {
   const streams = [...(await netstats(guest)).matchAll(/(\d+) bytes total\. Already .*, (\d+) bytes total/g)];
-  const mibIn = (group: number) => Math.round(streams.reduce((sum, each) => sum + Number(each[group]), 0) / 2 ** 20);
+  const totalMib = (group: number) => Math.round(streams.reduce((sum, each) => sum + Number(each[group]), 0) / 2 ** 20);
   return {
-    ...(streams.length > 0 && { "MiB streamed": mibIn(2), "MiB to stream in total": mibIn(1) }),
+    ...(streams.length > 0 && { "MiB streamed": totalMib(2), "MiB to stream in total": totalMib(1) }),
     ...(await traffic(guest)),
   };
 }

@@ -19,7 +19,7 @@ const heapSizes = (heap: string | undefined): string =>
  * repair in 5.0 then blocks that thread on each write to its history table until the write times out, so even an empty
  * table takes minutes.
  */
-const twoProcessors = "$$([ $$(nproc) -gt 2 ] || echo -Dcassandra.available_processors=2)";
+const minProcessorsOption = "$$([ $$(nproc) -gt 2 ] || echo -Dcassandra.available_processors=2)";
 
 /**
  * Returns the systemd unit. It replaces Apache's init script, which does not report when a server is ready. The unit
@@ -41,7 +41,7 @@ LimitMEMLOCK=infinity
 LimitAS=infinity
 Environment=${heapSizes(heap)}
 EnvironmentFile=-${onceFile}
-ExecStart=/bin/sh -c 'exec /usr/sbin/cassandra -f -Dcassandra.config=file://${optionsFile} -Dcassandra-rackdc.properties=file://${rackFile} ${twoProcessors}'
+ExecStart=/bin/sh -c 'exec /usr/sbin/cassandra -f -Dcassandra.config=file://${optionsFile} -Dcassandra-rackdc.properties=file://${rackFile} ${minProcessorsOption}'
 ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/${address}/${port}) 2>/dev/null && exit; sleep 1; done; exit 1'
 SuccessExitStatus=143
 
@@ -54,13 +54,13 @@ WantedBy=multi-user.target
  */
 export async function guarded(cluster: Cassandra, guest: Guest, address: string): Promise<void> {
   await guest.write(`/etc/systemd/system/${unit}`, unitText(cluster.spec.options.heap, address));
-  const first = `mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}`;
+  const snapshotOptions = `mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}`;
   await guardUnit(guest, unit, {
     server: server.name,
     user: "cassandra",
     configured: optionsFile,
     data: `${dataDirectory}/data`,
-    first: `/bin/sh -c "${first}"`,
+    first: `/bin/sh -c "${snapshotOptions}"`,
   });
   await installRetry(guest);
   await guest.run(sh`systemctl daemon-reload`);

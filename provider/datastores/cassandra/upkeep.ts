@@ -9,14 +9,14 @@ import { surplusFile } from "./observe";
 import type { ActionHandler } from "./prepare";
 import { progressOn, stillSeconds } from "./streams";
 
-const job = "datastores-upkeep.service";
+const jobUnit = "datastores-upkeep.service";
 
 /** Waits until no `nodetool` job is running on a member, including one left by an interrupted run. */
-const toRest = (guest: Guest, what: string): Promise<void> =>
+const waitForJob = (guest: Guest, task: string): Promise<void> =>
   eventually(
-    `${guest.name} to ${what}`,
+    `${guest.name} to ${task}`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
-    async () => (["active", "activating"].includes(await stateOf(guest, job)) ? "the job is still running" : true),
+    async () => (["active", "activating"].includes(await stateOf(guest, jobUnit)) ? "the job is still running" : true),
   );
 
 /**
@@ -24,16 +24,16 @@ const toRest = (guest: Guest, what: string): Promise<void> =>
  * earlier run is awaited first but not reused: it may be a different command, or predate a write that this one must
  * cover.
  */
-export async function finish(guest: Guest, what: string, words: string[]): Promise<void> {
-  await toRest(guest, "finish a job from an earlier run");
-  await guest.run(sh`systemctl reset-failed ${job} 2>/dev/null || true
-systemd-run --quiet --no-block --unit=${job} --service-type=oneshot nodetool ${words}`);
-  await toRest(guest, what);
-  if ((await stateOf(guest, job)) !== "failed") return;
+export async function finish(guest: Guest, task: string, args: string[]): Promise<void> {
+  await waitForJob(guest, "finish a job from an earlier run");
+  await guest.run(sh`systemctl reset-failed ${jobUnit} 2>/dev/null || true
+systemd-run --quiet --no-block --unit=${jobUnit} --service-type=oneshot nodetool ${args}`);
+  await waitForJob(guest, task);
+  if ((await stateOf(guest, jobUnit)) !== "failed") return;
   // `nodetool` prints the cause of a failure before the stack trace.
-  const noise = `^\\s|^-- StackTrace|^$|${job}`;
-  const log = await guest.probe(sh`journalctl -q -o cat -n 200 -u ${job} | grep -vE ${noise} | tail -n 3 || true`);
-  throw new Error(`${guest.name} could not ${what}: ${log.trim()}. Fix the cause, then run \`pulumi up\` again`);
+  const noise = `^\\s|^-- StackTrace|^$|${jobUnit}`;
+  const log = await guest.probe(sh`journalctl -q -o cat -n 200 -u ${jobUnit} | grep -vE ${noise} | tail -n 3 || true`);
+  throw new Error(`${guest.name} could not ${task}: ${log.trim()}. Fix the cause, then run \`pulumi up\` again`);
 }
 
 export const compareRows = (guest: Guest): Promise<void> =>
@@ -48,8 +48,10 @@ export const dropSurplus = (guest: Guest): Promise<void> =>
  */
 export const repair: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
-  const present = await serving(cluster);
-  await gate(cluster, present, guest, { except: allMemberNames(cluster).filter((each) => !present.includes(each)) });
+  const servingNames = await serving(cluster);
+  await gate(cluster, servingNames, guest, {
+    except: allMemberNames(cluster).filter((each) => !servingNames.includes(each)),
+  });
   await compareRows(guest);
 };
 
@@ -71,19 +73,19 @@ export const upgrade: ActionHandler = async (cluster, { name }) => {
 /**
  * Removes a permanently dead member from the ring with `nodetool removenode`. The others take over its token ranges.
  */
-export const remove: ActionHandler = async (cluster, { name }, { argument: what = "" }) => {
+export const remove: ActionHandler = async (cluster, { name }, { argument: deadMember = "" }) => {
   const guest = await cluster.guest(name);
-  await toRest(guest, "finish a job from an earlier run");
-  const { address } = [...cluster.spec.members, ...cluster.leaving].find((member) => member.name === what)!;
+  await waitForJob(guest, "finish a job from an earlier run");
+  const { address } = [...cluster.spec.members, ...cluster.leaving].find((member) => member.name === deadMember)!;
   const line = await guest.probe(sh`nodetool status | grep -E "^[UD?][NLJM] +${address} " || true`);
   const [id] = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/.exec(line) ?? [];
   if (id === undefined) return;
   if (!line.startsWith("D"))
-    throw new Error(`cannot remove ${what} from the ring, because ${name} still sees it as up`);
-  await finish(guest, `remove ${what} from the ring`, ["removenode", id]);
+    throw new Error(`cannot remove ${deadMember} from the ring, because ${name} still sees it as up`);
+  await finish(guest, `remove ${deadMember} from the ring`, ["removenode", id]);
   await gate(
     cluster,
-    (await serving(cluster)).filter((each) => allMemberNames(cluster).includes(each) && each !== what),
+    (await serving(cluster)).filter((each) => allMemberNames(cluster).includes(each) && each !== deadMember),
     guest,
   );
 };
