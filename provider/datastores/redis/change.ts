@@ -11,17 +11,19 @@ import type { Status } from "./status";
  */
 export function withPendingChange(status: Status, { options, passwords }: Change<Options>): Status {
   if (!("configured" in status)) return status;
-  const rights = options && rightsChange(options.was, options.wanted);
-  const client = [passwords, rights].filter((words) => words !== undefined).join(", ");
-  const others = options && changes(options.was, options.wanted) !== "" ? options : undefined;
+  const permissionChange = options && rightsChange(options.was, options.wanted);
+  const clientChange = [passwords, permissionChange].filter((note) => note !== undefined).join(", ");
+  const settingsChange = options && changes(options.was, options.wanted) !== "" ? options : undefined;
   return {
     ...withVersion(status, options?.was),
-    ...(others && {
+    ...(settingsChange && {
       configured: false,
-      settings: changes(others.was, others.wanted),
-      ...(status.is === "up" && { current: status.current && isCurrent(others.wanted, header(others.was)) }),
+      settings: changes(settingsChange.was, settingsChange.wanted),
+      ...(status.is === "up" && {
+        current: status.current && isCurrent(settingsChange.wanted, header(settingsChange.was)),
+      }),
     }),
     // A member that is not installed has no users yet. The `configure` step creates all of them.
-    ...(client !== "" && status.installed && { secured: false, passwords: client }),
+    ...(clientChange !== "" && status.installed && { secured: false, passwords: clientChange }),
   };
 }

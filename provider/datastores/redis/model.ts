@@ -25,22 +25,22 @@ export const model: Model<Status> = {
   isClustered: isIn,
   volatileFields: () => ["offset", "memory"],
   settle,
-  afterLoss: bereft,
+  afterLoss,
 };
 
 /** Completes a failover that was in progress, and makes the clustered members know each other. */
-function settle(now: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
-  const names = now.map(([name]) => name);
-  const knows = [...new Set([...idsIn(now), ...knownBefore(names, observed)])];
+function settle(assumed: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
+  const names = assumed.map(([name]) => name);
+  const knows = [...new Set([...clusteredNodeIds(assumed), ...previouslyKnownIds(names, observed)])];
   return Object.fromEntries(
-    afterFailover(now).map(([name, status]) => [
+    afterFailover(assumed).map(([name, status]) => [
       name,
       status.is === "up" && isIn(status) ? { ...status, knows } : status,
     ]),
   );
 }
 
-const idsIn = (statuses: Statuses): string[] =>
+const clusteredNodeIds = (statuses: Statuses): string[] =>
   runningMembers(statuses)
     .filter(([, view]) => isIn(view))
     .map(([, { id }]) => id);
@@ -49,7 +49,7 @@ const idsIn = (statuses: Statuses): string[] =>
  * Returns the node IDs that the members knew at the last observation. Returns none if a member was unreachable or
  * starting: its ID is then a placeholder, and its real ID would count as an unmanaged node.
  */
-function knownBefore(names: string[], observed: Record<string, Status | undefined>): string[] {
+function previouslyKnownIds(names: string[], observed: Record<string, Status | undefined>): string[] {
   if (names.some((name) => observed[name]?.is === "unreachable" || observed[name]?.is === "starting")) return [];
   return names.flatMap((name) => (observed[name]?.is === "up" && isIn(observed[name]) ? observed[name].knows : []));
 }
@@ -59,24 +59,25 @@ function knownBefore(names: string[], observed: Record<string, Status | undefine
  * catch one member before it and another after it, so that their slots appear to have no owner. A preview does not need
  * to know which member won, so the first candidate is chosen.
  */
-function afterFailover(now: Statuses): Statuses {
-  const candidates = midway(now);
-  const heads = [...new Set(candidates.map(shardOf))].map((shard) =>
+function afterFailover(assumed: Statuses): Statuses {
+  const candidates = midway(assumed);
+  const newPrimaries = [...new Set(candidates.map(shardOf))].map((shard) =>
     candidates.find((name) => shardOf(name) === shard)!,
   );
-  const shares = dealt(missing(joined(...ownedBy(now).values())), heads);
-  const views = new Map(runningMembers(now));
-  return now.map(([name, status]): [string, Status] => {
-    const head = heads.find((other) => shardOf(other) === shardOf(name));
-    if (head === undefined || status.is !== "up") return [name, status];
+  const shares = divideAmong(missing(joined(...ownedBy(assumed).values())), newPrimaries);
+  const views = new Map(runningMembers(assumed));
+  return assumed.map(([name, status]): [string, Status] => {
+    const newPrimary = newPrimaries.find((other) => shardOf(other) === shardOf(name));
+    if (newPrimary === undefined || status.is !== "up") return [name, status];
     const { of: _, ...self } = status;
-    if (name === head) return [name, { ...self, role: "primary", linked: false, slots: written(shares.get(head)!) }];
-    return [name, { ...self, role: "replica", of: views.get(head)!.id, slots: "" }];
+    if (name === newPrimary)
+      return [name, { ...self, role: "primary", linked: false, slots: written(shares.get(newPrimary)!) }];
+    return [name, { ...self, role: "replica", of: views.get(newPrimary)!.id, slots: "" }];
   });
 }
 
 /** Divides the slots evenly among the named members. */
-function dealt(slots: Slots, names: string[]): Map<string, Slots> {
+function divideAmong(slots: Slots, names: string[]): Map<string, Slots> {
   const shares = new Map<string, Slots>();
   let rest = slots;
   names.forEach((name, index) => {
@@ -115,15 +116,15 @@ function healthy(name: string, members: string[]): RunningStatus {
  * Returns the statuses of the remaining members after others have lost their data. The lost nodes are marked as failed,
  * and a synced replica replaces each lost primary.
  */
-function bereft(others: Record<string, Status>, gone: Record<string, Status>): Record<string, Status> {
+function afterLoss(others: Record<string, Status>, gone: Record<string, Status>): Record<string, Status> {
   return runningMembers(Object.entries(gone)).reduce((observed, [, lost]) => {
-    const heir = runningMembers(Object.entries(observed)).find(([, { of, linked }]) => of === lost.id && linked);
+    const candidate = runningMembers(Object.entries(observed)).find(([, { of, linked }]) => of === lost.id && linked);
     return Object.fromEntries(
       Object.entries(observed).map(([name, status]): [string, Status] => {
         if (status.is !== "up" || !status.knows.includes(lost.id)) return [name, status];
         const { of, ...self } = { ...status, failed: [...new Set([...status.failed, lost.id])] };
-        if (name === heir?.[0]) return [name, { ...self, role: "primary", linked: false, slots: lost.slots }];
-        return [name, { ...self, ...(of !== undefined && { of: of === lost.id && heir ? heir[1].id : of }) }];
+        if (name === candidate?.[0]) return [name, { ...self, role: "primary", linked: false, slots: lost.slots }];
+        return [name, { ...self, ...(of !== undefined && { of: of === lost.id && candidate ? candidate[1].id : of }) }];
       }),
     );
   }, others);

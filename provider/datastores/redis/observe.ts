@@ -46,14 +46,14 @@ const settleSeconds = 60;
 /** Observes one member's packages, volume, data and server. Changes nothing. */
 export async function observe(cluster: Redis, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const server = await (cluster.passive ? serverOf(cluster, guest) : settled(cluster, guest));
+  const server = await (cluster.passive ? observeServer(cluster, guest) : observeSettledServer(cluster, guest));
   const volume = await lookAtOwnVolume(guest, cluster, member, {
-    below: lookAtData(cluster),
+    below: printDataStateScript(cluster),
     ...(!isDown(server.state) && { server: `the server is ${server.state}` }),
   });
   if ("is" in volume) return volume;
   const { mounted, hasHadData, left, held, writtenBy } = volume.marks;
-  const { current, running, ...software } = await softwareOf(guest, cluster, member);
+  const { current, running, ...software } = await observeSoftware(guest, cluster, member);
   const data = assignments(volume.answer);
   const prepared: Prepared = {
     ...software,
@@ -65,30 +65,30 @@ export async function observe(cluster: Redis, member: Member): Promise<Status> {
   };
   const stopped = { is: "down" as const, data: data.data === "yes", ...(data.id ? { id: data.id } : {}) };
   if (isDown(server.state)) return { ...stopped, ...prepared };
-  const { said, why } = server;
-  if (said) return answered(cluster, guest, said, { prepared, current, first: data.first });
+  const { said: view, why } = server;
+  if (view) return respondingStatus(cluster, guest, view, { prepared, current, first: data.first });
   if (isEstranged(why) && !hasHadData) return { ...stopped, estranged: true, ...prepared };
-  return unanswered(server, prepared, running === header(cluster.spec.options));
+  return unresponsiveStatus(server, prepared, running === header(cluster.spec.options));
 }
 
 /**
  * Returns the status of a member whose server responds. `first` is "yes" during the first AOF rewrite after a full
  * sync.
  */
-async function answered(
+async function respondingStatus(
   cluster: Redis,
   guest: Guest,
-  said: Said,
+  view: Said,
   { prepared, current, first }: { prepared: Prepared; current: boolean; first: string | undefined },
 ): Promise<Status> {
-  if (said.info.loading === "1") return { is: "starting", ...prepared };
+  if (view.info.loading === "1") return { is: "starting", ...prepared };
   return {
     is: "up",
-    ...(await viewOfMember(cluster, guest, said)),
-    ...(isFirstRewrite(said.info, first) && { unsaved: true as const }),
+    ...(await observeServerStatus(cluster, guest, view)),
+    ...(isFirstRewrite(view.info, first) && { unsaved: true as const }),
     current,
     ...prepared,
-    ...securedBy(cluster, said, prepared),
+    ...checkClientPasswords(cluster, view, prepared),
   };
 }
 
@@ -96,34 +96,34 @@ async function answered(
  * Returns the status of a member whose server runs but does not respond. `isCurrent` says whether it runs with the
  * desired settings.
  */
-function unanswered({ state, why }: Server, prepared: Prepared, isCurrent: boolean): Status {
-  const words = `the server is ${state} and does not answer its administrator: ${why}`;
-  if (isEstranged(why)) throw new Error(words);
+function unresponsiveStatus({ state, why }: ServerObservation, prepared: Prepared, isCurrent: boolean): Status {
+  const message = `the server is ${state} and does not answer its administrator: ${why}`;
+  if (isEstranged(why)) throw new Error(message);
   if (isLoading(why) || ["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
-  return { is: "silent", why: words, ...prepared, configured: prepared.configured && isCurrent };
+  return { is: "silent", why: message, ...prepared, configured: prepared.configured && isCurrent };
 }
 
 /** Checks that the running server, like its configuration file, accepts exactly the desired client passwords. */
-const securedBy = ({ passwords }: Redis, said: Said, { secured }: Prepared): { secured?: boolean } =>
-  secured ? { secured: isDeepStrictEqual([...said.passwords].sort(), passwords.map(sha256).sort()) } : {};
+const checkClientPasswords = ({ passwords }: Redis, view: Said, { secured }: Prepared): { secured?: boolean } =>
+  secured ? { secured: isDeepStrictEqual([...view.passwords].sort(), passwords.map(sha256).sort()) } : {};
 
 /** Returns a member's server status. A slot counts as migrating in if the member has keys of it but does not own it. */
-async function viewOfMember(cluster: Redis, guest: Guest, said: Said): Promise<Omit<View, "current">> {
-  const strays = said.nodes.length < 2 ? [] : await straysOf(guest, cluster.authority, selfOf(said.nodes));
-  return viewIn(withStrays(said, strays), [...cluster.spec.members, ...cluster.leaving]);
+async function observeServerStatus(cluster: Redis, guest: Guest, view: Said): Promise<Omit<View, "current">> {
+  const strays = view.nodes.length < 2 ? [] : await straysOf(guest, cluster.authority, selfOf(view.nodes));
+  return toServerStatus(withStraySlots(view, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
 /** Marks the stray slots as migrating in. The server has keys of these slots, but may not report them as open. */
-function withStrays(said: Said, strays: number[]): Said {
-  const ownerOf = (slot: number) => said.nodes.find(({ slots }) => hasSlot(read(slots), slot));
+function withStraySlots(view: Said, strays: number[]): Said {
+  const ownerOf = (slot: number) => view.nodes.find(({ slots }) => hasSlot(read(slots), slot));
   const open = (self: Node): Node["open"] =>
     strays.flatMap((slot) => {
       const owner = self.open.some((each) => each.slot === slot) ? undefined : ownerOf(slot);
       return owner ? [{ slot, peer: owner.id, way: "in" as const }] : [];
     });
   return {
-    ...said,
-    nodes: said.nodes.map((node) => (isSelf(node) ? { ...node, open: [...node.open, ...open(node)] } : node)),
+    ...view,
+    nodes: view.nodes.map((node) => (isSelf(node) ? { ...node, open: [...node.open, ...open(node)] } : node)),
   };
 }
 
@@ -131,7 +131,7 @@ function withStrays(said: Said, strays: number[]): Said {
  * Returns a shell script that prints whether the volume at `$root` has data, whether a first AOF rewrite is in
  * progress, and the stored node ID and role.
  */
-const lookAtData = ({ spec }: Redis): string => `data=$root/${dataDirectory}
+const printDataStateScript = ({ spec }: Redis): string => `data=$root/${dataDirectory}
 [ -z "$(ls -A "$data/${dataFile(spec.options)}" 2>/dev/null)" ] || echo data=yes
 ${firstRewrite("$data")}
 sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesFile}" 2>/dev/null || true`;
@@ -143,7 +143,7 @@ sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$dat
 export const rewritesFirst = async (guest: Guest, info: Info): Promise<string | undefined> =>
   info.aof_rewrite_in_progress === "1" ? assignments(await guest.probe(firstRewrite(dataPath))).first : undefined;
 
-interface Server {
+interface ServerObservation {
   state: string;
   said?: Said;
   /** The reason why the server did not respond. */
@@ -154,7 +154,7 @@ interface Server {
 export const unitState = (guest: Guest, { spec }: Redis): Promise<string> =>
   stateOf(guest, vendorOf(spec.options).server);
 
-async function serverOf(cluster: Redis, guest: Guest): Promise<Server> {
+async function observeServer(cluster: Redis, guest: Guest): Promise<ServerObservation> {
   const state = await unitState(guest, cluster);
   return { state, ...(isDown(state) ? { why: "" } : await viewOf(guest, cluster.authority)) };
 }
@@ -163,13 +163,13 @@ async function serverOf(cluster: Redis, guest: Guest): Promise<Server> {
  * Queries the server once the cluster has agreed on which members have failed, or after `settleSeconds`. The check must
  * pass several times in a row, because a failed node briefly appears connected during each reconnection attempt.
  */
-async function settled(cluster: Redis, guest: Guest): Promise<Server> {
-  let last: Server = { state: "", why: "" };
+async function observeSettledServer(cluster: Redis, guest: Guest): Promise<ServerObservation> {
+  let last: ServerObservation = { state: "", why: "" };
   await eventually("the cluster state to settle", { seconds: settleSeconds, steady: 3, log: guest.log }, async () => {
-    last = await serverOf(cluster, guest);
-    const { state, said, why } = last;
+    last = await observeServer(cluster, guest);
+    const { state, said: view, why } = last;
     if (isDown(state)) return true;
-    return said ? isSettled(said) : isEstranged(why) || `the server is ${state} but does not respond: ${why}`;
+    return view ? checkSettled(view) : isEstranged(why) || `the server is ${state} but does not respond: ${why}`;
   }).catch((error) => {
     if (!(error instanceof TimedOut)) throw error;
   });
@@ -177,15 +177,15 @@ async function settled(cluster: Redis, guest: Guest): Promise<Server> {
 }
 
 /** Returns true if the server's view of the cluster has settled, or else the reason why it has not. */
-function isSettled({ info, nodes, cluster }: Said): true | string {
+function checkSettled({ info, nodes, cluster }: Said): true | string {
   if (info.loading === "1") return "the server is loading its data";
   // There is nothing to wait for if the server is not in a cluster, or if some slots are not assigned yet.
   if (nodes.length < 2 || cluster.cluster_slots_assigned !== String(slotCount)) return true;
-  const named = (some: Node[]) => some.map(({ address, id }) => address ?? id).join(", ");
-  const doubtful = nodes.filter(isInDoubt);
-  if (doubtful.length > 0) return `the server has no connection to ${named(doubtful)}`;
-  const leaderless = toBeSucceeded(nodes);
-  if (leaderless.length > 0) return `no replica has taken over from ${named(leaderless)} yet`;
+  const formatNodes = (listed: Node[]) => listed.map(({ address, id }) => address ?? id).join(", ");
+  const undecided = nodes.filter(isInDoubt);
+  if (undecided.length > 0) return `the server has no connection to ${formatNodes(undecided)}`;
+  const awaitingFailover = toBeSucceeded(nodes);
+  if (awaitingFailover.length > 0) return `no replica has taken over from ${formatNodes(awaitingFailover)} yet`;
   return cluster.cluster_state === "ok" || `the cluster state is ${cluster.cluster_state}`;
 }
 
@@ -193,12 +193,12 @@ function isSettled({ info, nodes, cluster }: Said): true | string {
  * The fraction of the host's memory that a server without `maxmemory` may use. The rest is reserved for copy-on-write
  * while the server saves its data.
  */
-const unlimited = 0.75;
+const defaultMemoryFraction = 0.75;
 
-type Address = Pick<Member, "name" | "address">;
+type MemberAddress = Pick<Member, "name" | "address">;
 
 /** Converts a server's replies into its status. */
-function viewIn({ id, nodes, cluster, info }: Said, members: Address[]): Omit<View, "current"> {
+function toServerStatus({ id, nodes, cluster, info }: Said, members: MemberAddress[]): Omit<View, "current"> {
   const self = selfOf(nodes);
   const isPrimary = self.of === undefined;
   // Nodes without an address are included, because they count until every member has forgotten them.
@@ -211,7 +211,7 @@ function viewIn({ id, nodes, cluster, info }: Said, members: Address[]): Omit<Vi
     linked: linkOf(info) === undefined,
     slots: isPrimary ? self.slots : "",
     // A Valkey replica copies its primary's open slots and may keep them forever. They have no effect there.
-    open: isPrimary ? openIn(nodes, members) : [],
+    open: isPrimary ? openSlotsWithPeers(nodes, members) : [],
     ok: cluster.cluster_state === "ok",
     knows: known.map((node) => node.id).sort(),
     failed: known
@@ -222,13 +222,13 @@ function viewIn({ id, nodes, cluster, info }: Said, members: Address[]): Omit<Vi
     memory: {
       keys: numberOf("used_memory_dataset"),
       used: numberOf("used_memory"),
-      most: numberOf("maxmemory") || Math.floor(numberOf("total_system_memory") * unlimited),
+      most: numberOf("maxmemory") || Math.floor(numberOf("total_system_memory") * defaultMemoryFraction),
     },
   };
 }
 
 /** Returns the slots that are migrating to or from a server, each with the member at the other end. */
-const openIn = (nodes: Node[], members: Address[]): Open[] =>
+const openSlotsWithPeers = (nodes: Node[], members: MemberAddress[]): Open[] =>
   selfOf(nodes).open.map(({ slot, peer, way }) => {
     const address = nodes.find((node) => node.id === peer)?.address;
     const member = members.find((each) => each.address === address);
@@ -239,14 +239,14 @@ const openIn = (nodes: Node[], members: Address[]): Open[] =>
  * Observes a member's packages, configuration and certificates. This lets the plan repair packages that an interrupted
  * run left half installed or that came with the image, a wrong version, and outdated options.
  */
-async function softwareOf(
+async function observeSoftware(
   guest: Guest,
   cluster: Redis,
   member: Member,
 ): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & { current: boolean; running: string }> {
   const { spec, authority, passwords } = cluster;
   const missing = await missingPackages(guest, packages(spec.options));
-  const answer = await guest.probe(
+  const output = await guest.probe(
     [
       tellInstalled(vendorOf(spec.options).server),
       tellUnheld(families),
@@ -257,15 +257,15 @@ async function softwareOf(
       `echo ---; cat ${runningFile} 2>/dev/null || true`,
     ].join("\n"),
   );
-  const [head = "", running = ""] = answer.split("---\n");
-  const answers = assignments(head);
-  const { options, client } = answers;
+  const [head = "", running = ""] = output.split("---\n");
+  const fields = assignments(head);
+  const { options, client } = fields;
   return {
-    ...packagesIn(answers, missing, cluster),
-    configured: !answers.keyless && options === sha256(withoutClient(optionsText(spec, member, passwords, authority))),
+    ...packagesIn(fields, missing, cluster),
+    configured: !fields.keyless && options === sha256(withoutClient(optionsText(spec, member, passwords, authority))),
     ...(client !== sha256("") && { secured: isClientLine(client, passwords, spec.options) }),
-    current: isCurrent(spec.options, running) && isUpgraded(answers, cluster),
+    current: isCurrent(spec.options, running) && isUpgraded(fields, cluster),
     running,
-    ...certificatesIn(answers, cluster),
+    ...certificatesIn(fields, cluster),
   };
 }

@@ -6,25 +6,25 @@ import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "..
  * `master`, but both still accept the old names (Redis 7.0 and 8.0, Valkey 8.1: `config.c`).
  */
 export function settingOf(name: string): string {
-  const plain = name
+  const normalized = name
     .toLowerCase()
     .replaceAll("_", "-")
     .replace("slave", "replica")
     .replace("primary", "master")
     .replace("ziplist", "listpack");
-  const others: Record<string, string> = {
+  const aliases: Record<string, string> = {
     "lua-time-limit": "busy-reply-threshold",
     "commandlog-execution-slower-than": "slowlog-log-slower-than",
     "commandlog-slow-execution-max-len": "slowlog-max-len",
   };
-  return others[plain] ?? plain;
+  return aliases[normalized] ?? normalized;
 }
 
 /**
  * The settings that this package or another argument controls. Overriding one would break the cluster, risk its data or
  * expose its secrets.
  */
-const ours = [
+const reservedSettings = [
   "port",
   "tls-",
   "bind",
@@ -68,10 +68,10 @@ const ours = [
 ];
 
 /** Returns whether a setting is reserved. A list entry that ends with a dash is a prefix. */
-const isOurs = (key: string): boolean =>
-  ours.some((name) => (name.endsWith("-") ? settingOf(key).startsWith(name) : settingOf(key) === name));
+const isReserved = (key: string): boolean =>
+  reservedSettings.some((name) => (name.endsWith("-") ? settingOf(key).startsWith(name) : settingOf(key) === name));
 
-const unescaped = (text: string): string =>
+const decodeEscapes = (text: string): string =>
   text.replace(/\\(?:x([0-9a-f]{2})|(.))/gi, (_, code?: string, letter?: string) =>
     code === undefined ? letter! : String.fromCharCode(parseInt(code, 16)),
   );
@@ -84,7 +84,7 @@ export function valueOf(given: string | number | boolean): string {
   if (typeof given === "boolean") return given ? "yes" : "no";
   const text = String(given).trim();
   if (/^'([^'\\]|\\.)*'$/.test(text)) return text.slice(1, -1).replaceAll("\\'", "'");
-  return /^"([^"\\]|\\.)*"$/.test(text) ? unescaped(text.slice(1, -1)) : text;
+  return /^"([^"\\]|\\.)*"$/.test(text) ? decodeEscapes(text.slice(1, -1)) : text;
 }
 
 /**
@@ -96,9 +96,9 @@ export const extraCommands = ["flushdb", "flushall", "restore"] as const;
 /** The persistence modes. They decide how many writes may be lost when all members of a shard lose power at once. */
 export const persistences = ["every-second", "always", "snapshots"] as const;
 
-const size = must('a size such as "512mb" or "2gb", as a string');
+const sizeError = must('a size such as "512mb" or "2gb", as a string');
 
-const commands = must("an object with `allow` and `refuse`, each a list of commands");
+const commandsError = must("an object with `allow` and `refuse`, each a list of commands");
 const clientCommands = z
   .strictObject(
     {
@@ -107,13 +107,13 @@ const clientCommands = z
           z.enum(extraCommands, {
             error: `must be one of ${extraCommands.join(", ")}. Every other command is either allowed already, or could reconfigure the cluster, stop it or reveal its secrets`,
           }),
-          commands,
+          commandsError,
         )
         .optional(),
       refuse: z
         .array(
           z
-            .string(commands)
+            .string(commandsError)
             .regex(/^@?[a-z][a-z0-9._-]*(\|[a-z][a-z0-9-]*)?$/i, {
               error:
                 "must be a command such as keys, a subcommand such as script|flush, or a category such as @scripting",
@@ -121,11 +121,11 @@ const clientCommands = z
             .refine((name) => name.toLowerCase() !== "@all", {
               error: "cannot be @all, because clients could then run no command. List the commands to refuse",
             }),
-          commands,
+          commandsError,
         )
         .optional(),
     },
-    commands,
+    commandsError,
   )
   .superRefine(({ allow = [], refuse = [] }, context) => {
     for (const command of allow.filter((each) => refuse.some((other) => other.toLowerCase() === each)))
@@ -145,8 +145,8 @@ export const options = z
     version: majorVersion("7.0"),
     persistence: z.enum(persistences, must(`one of ${persistences.join(", ")}`)).default("every-second"),
     maxMemory: z
-      .string(size)
-      .regex(/^[1-9]\d*([kmg]b?)?$/i, size)
+      .string(sizeError)
+      .regex(/^[1-9]\d*([kmg]b?)?$/i, sizeError)
       .optional(),
     clientCommands: clientCommands.optional(),
     configuration: z
@@ -156,7 +156,7 @@ export const options = z
           .regex(/^[a-z][a-z0-9_-]{0,79}$/i, {
             error: "must be a setting name as written in redis.conf, such as maxmemory-policy",
           })
-          .refine((key) => !isOurs(key), {
+          .refine((key) => !isReserved(key), {
             error: "cannot be set, because this package or another argument controls it. Remove it",
           }),
         z.union(
@@ -178,8 +178,8 @@ export const options = z
     const refuse = (key: string, message: string) =>
       context.addIssue({ code: "custom", path: ["configuration", key], message });
     for (const [index, key] of keys.entries()) {
-      const same = keys.slice(0, index).find((other) => settingOf(other) === settingOf(key));
-      if (same !== undefined) refuse(key, `cannot be set together with its alias ${same}. Remove one of them`);
+      const alias = keys.slice(0, index).find((other) => settingOf(other) === settingOf(key));
+      if (alias !== undefined) refuse(key, `cannot be set together with its alias ${alias}. Remove one of them`);
       if (settingOf(key) === "save" && persistence !== "snapshots" && valueOf(configuration[key]!) !== "")
         refuse(key, 'cannot be set unless persistence is "snapshots". Remove it, or use that persistence mode');
     }

@@ -1,5 +1,5 @@
-import { planContextOf, prepareMembers, type PlanContext as OutlookOf } from "../../member/planContext";
-import { namesWhere, type Statuses as SightsOf } from "../../member/status";
+import { planContextOf, prepareMembers, type PlanContext as BasePlanContext } from "../../member/planContext";
+import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { membershipOf } from "../../member/membership";
 import {
   inBatches,
@@ -54,9 +54,9 @@ export type Action =
   | "verify";
 
 /** The input of the planning phases, built after the safety checks have passed. */
-interface PlanContext extends OutlookOf<Status> {
+interface PlanContext extends BasePlanContext<Status> {
   /** The desired members whose hosts are reachable. */
-  guests: SightsOf<Status & Prepared>;
+  guests: StatusesOf<Status & Prepared>;
   /** The members that must leave and may still be serving. */
   gone: string[];
   /** The slots that each primary owns. */
@@ -72,45 +72,45 @@ interface PlanContext extends OutlookOf<Status> {
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
-  if (desired.state === "stopped") return stopInOrder(desired.members, membership.counted, observed);
+  if (desired.state === "stopped") return planStop(desired.members, membership.counted, observed);
   const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [] });
   if (refusal) throw refusal;
 
   const { vendor = "redis" } = desired;
-  const context = withSlots(
+  const context = withSlotOwnership(
     planContextOf(desired, observed, membership, upgradePaths[vendor as keyof typeof upgradePaths]),
   );
   const preparation = prepareGuests(context);
   const returning = namesWhere(membership.counted, waits);
   if (returning.length > 0 || membership.staying.some(([, { is }]) => is === "silent"))
-    return [...preparation, ...serveAgain(context, returning)];
+    return [...preparation, ...planReturnToService(context, returning)];
 
   const shards = shardsOf(desired.members, membership.counted);
   const steps = [
     ...preparation,
     ...finishMoves(context),
-    ...startNew(context),
+    ...startEmptyMembers(context),
     ...bootstrap(context, shards),
     ...joinMembers(context, shards),
     ...changeCluster(context, shards),
   ];
-  return steps.length > 0 || isUntidy(context) ? [...steps, { do: "verify", on: desired.members }] : [];
+  return steps.length > 0 || needsCleanup(context) ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
-const stopInOrder = (members: string[], counted: Statuses, observed: Record<string, Status>): Step<"hold">[] =>
+const planStop = (members: string[], counted: Statuses, observed: Record<string, Status>): Step<"hold">[] =>
   planShutdown({
     members,
     sights: counted,
     evidence: describeMembers(counted),
-    isIn: (status) => midway(counted).length === 0 && isWhole(status, members),
-    inOrder: (waiting) => inOrder(waiting, observed),
+    isIn: (status) => midway(counted).length === 0 && isStableMember(status, members),
+    inOrder: (waiting) => replicasFirst(waiting, observed),
   });
 
 /**
  * Returns whether the member is healthy, knows exactly as many nodes as there are members, and has no move or sync in
  * progress.
  */
-const isWhole = (status: Status, members: string[]): boolean =>
+const isStableMember = (status: Status, members: string[]): boolean =>
   status.is === "up" &&
   status.ok &&
   status.knows.length === members.length &&
@@ -122,13 +122,13 @@ const isWhole = (status: Status, members: string[]): boolean =>
  * Orders the members for a shutdown. Replicas stop first, so that no failover happens and each primary keeps all
  * writes.
  */
-function inOrder(waiting: string[], observed: Record<string, Status>): string[][] {
+function replicasFirst(waiting: string[], observed: Record<string, Status>): string[][] {
   const isPrimary = (name: string) => (observed[name] as Partial<RunningStatus>).role === "primary";
   return [waiting.filter((name) => !isPrimary(name)), waiting.filter(isPrimary)];
 }
 
 /** Adds slot ownership, the reachable members and the leaving members to the common planning context. */
-function withSlots(context: OutlookOf<Status>): PlanContext {
+function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const owned = ownedBy(counted);
   return {
@@ -163,13 +163,13 @@ function prepareGuests(context: PlanContext): Step<Action>[] {
  * Plans the start of the members that have data. Slot ownership is known only after they are up. Their addresses have
  * not changed, so they reconnect by themselves.
  */
-function serveAgain(context: PlanContext, returning: string[]): Step<Action>[] {
+function planReturnToService(context: PlanContext, returning: string[]): Step<Action>[] {
   const unconfigured = namesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
   return [
     ...startReturning(returning, context.observed),
     ...restartsOfSilent(unconfigured),
-    lookAgain(context),
-    ...announceDue(context),
+    stepAfterReturn(context),
+    ...announcePendingChanges(context),
   ];
 }
 
@@ -189,11 +189,11 @@ function startReturning(names: string[], observed: Record<string, Status>): Step
  * leaving, it only verifies them. Otherwise the step names no members, because they depend on how far the interrupted
  * run got.
  */
-function lookAgain({ staying, gone, begun }: PlanContext): Step<"verify" | "bootstrap"> {
+function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" | "bootstrap"> {
   const hadData = (status: Status) => "hasHadData" in status && status.hasHadData;
   const verified = namesWhere(staying, hadData);
-  const isAll = staying.every(([, status]) => hadData(status) && (isAlive(status) || isToTell(status)));
-  if (gone.length === 0 && isAll) return { do: "verify", on: verified };
+  const isEveryMemberVerified = staying.every(([, status]) => hadData(status) && (isAlive(status) || isToTell(status)));
+  if (gone.length === 0 && isEveryMemberVerified) return { do: "verify", on: verified };
   return { do: begun || verified.length > 0 ? "verify" : "bootstrap", on: [] };
 }
 
@@ -201,8 +201,8 @@ function lookAgain({ staying, gone, begun }: PlanContext): Step<"verify" | "boot
  * Announces the pending moves, restarts, resizes, rebuilds and removals. They happen once all members are serving, and
  * their order is known only then.
  */
-function announceDue({ staying, gone, pending, owned }: PlanContext): Step<Action>[] {
-  const isAny = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
+function announcePendingChanges({ staying, gone, pending, owned }: PlanContext): Step<Action>[] {
+  const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
   return announced({
     move: gone.some((name) => count(owned.get(name) ?? []) > 0),
     restart: isAny((status) => status.is === "up" && !status.current),
@@ -220,11 +220,11 @@ const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
   begun
     ? opened(counted)
         .filter((each) => canRead(each, counted))
-        .map(move)
+        .map(moveStep)
     : [];
 
 /** Plans the start of members that are down without data. Members that once had data are cleaned first. */
-function startNew({ staying }: PlanContext): Step<"clean" | "start">[] {
+function startEmptyMembers({ staying }: PlanContext): Step<"clean" | "start">[] {
   const used = namesWhere(staying, (status) => status.is === "down" && status.hasHadData);
   const down = namesWhere(staying, ({ is }) => is === "down");
   return [...together("clean", used), ...together("start", down)];
@@ -240,7 +240,7 @@ const bootstrap = ({ begun }: PlanContext, shards: Shard[]): Step<"bootstrap">[]
 function joinMembers(context: PlanContext, shards: Shard[]): Step<"join">[] {
   const queues = shards.map((shard) =>
     [shard.head, ...shard.members.filter((name) => name !== shard.head)].filter(
-      (name) => !isSettled(context, shard, name),
+      (name) => !needsNoJoin(context, shard, name),
     ),
   );
   const waves = Math.max(0, ...queues.map(({ length }) => length));
@@ -253,8 +253,8 @@ function joinMembers(context: PlanContext, shards: Shard[]): Step<"join">[] {
  * Returns whether a member needs no join: it is in the cluster and replicates its shard's primary, or another step will
  * make it so.
  */
-function isSettled(
-  { observed, begun, upgrades: hop, pending }: PlanContext,
+function needsNoJoin(
+  { observed, begun, upgrades, pending }: PlanContext,
   { head, instead = head }: Shard,
   name: string,
 ): boolean {
@@ -263,38 +263,38 @@ function isSettled(
   if (status.is !== "up") return false;
   // A replica that will be rebuilt with a newer version joins after the rebuild. Its primary may already run that
   // version, and then cannot sync an older replica.
-  if (name !== head && name in hop && name in pending.rebuild) return true;
+  if (name !== head && name in upgrades && name in pending.rebuild) return true;
   if (!isIn(status) || !isKnownToAll(status, observed)) return false;
-  return name === instead || follows(status, observed[instead]);
+  return name === instead || isReplicaOf(status, observed[instead]);
 }
 
 /** Returns whether every clustered member knows this node. Some may have forgotten it during an interrupted `leave`. */
 const isKnownToAll = ({ id }: RunningStatus, observed: Record<string, Status>): boolean =>
   runningMembers(Object.entries(observed)).every(([, other]) => !isIn(other) || other.knows.includes(id));
 
-const follows = ({ role, of }: RunningStatus, owner: Status | undefined): boolean =>
+const isReplicaOf = ({ role, of }: RunningStatus, owner: Status | undefined): boolean =>
   role === "replica" && owner?.is === "up" && of === owner.id;
 
 /** Plans the changes to a running cluster: promotions, slot moves, restarts and removals. */
 function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
-  const { desired, counted, gone, owned, upgrades: hop } = context;
+  const { desired, counted, gone, owned, upgrades } = context;
   if (!context.begun) return [];
-  const underWay = opened(counted);
-  const late = underWay.filter((each) => !canRead(each, counted));
-  const now = movedBy(
+  const unfinished = opened(counted);
+  const deferred = unfinished.filter((each) => !canRead(each, counted));
+  const afterUnfinished = movedBy(
     owned,
-    underWay.filter((each) => canRead(each, counted)),
+    unfinished.filter((each) => canRead(each, counted)),
   );
-  const then = takenOver(movedBy(now, late), shards);
-  const heads = shards.map(({ head }) => head);
-  const planned = moves(then, heads);
-  const refusal = tooMuch(planned, then, counted) ?? toOlder([...late, ...planned], counted, hop);
+  const beforeRebalance = takenOver(movedBy(afterUnfinished, deferred), shards);
+  const primaries = shards.map(({ head }) => head);
+  const planned = moves(beforeRebalance, primaries);
+  const refusal = tooMuch(planned, beforeRebalance, counted) ?? toOlder([...deferred, ...planned], counted, upgrades);
   if (refusal) throw refusal;
 
-  const upgrades = Object.keys(hop).length > 0;
-  const ownedNow = takenOver(now, shards);
+  const isUpgrading = Object.keys(upgrades).length > 0;
+  const ownedNow = takenOver(afterUnfinished, shards);
   const queues = shards.map((shard) =>
-    restartShard(context, shard, !upgrades || count(ownedNow.get(shard.head) ?? []) > 0),
+    restartShard(context, shard, !isUpgrading || count(ownedNow.get(shard.head) ?? []) > 0),
   );
   const restarts = inBatches<Action>(
     queues.filter((rounds) => rounds.length > 0),
@@ -302,17 +302,17 @@ function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
     ["promote"],
   );
   // Upgrades finish before slots move, because an older version cannot read the keys that a newer version sends.
-  const changes = upgrades
-    ? [...restarts, ...[...late, ...planned].map((each) => move(amongPrimaries(each, shards, queues)))]
-    : [...planned.map(move), ...restarts];
-  const heirs = shards.filter(({ instead }) => instead !== undefined).map(({ head }) => head);
+  const changes = isUpgrading
+    ? [...restarts, ...[...deferred, ...planned].map((each) => moveStep(betweenFinalPrimaries(each, shards, queues)))]
+    : [...planned.map(moveStep), ...restarts];
+  const successors = shards.filter(({ instead }) => instead !== undefined).map(({ head }) => head);
   // Replicas leave first. Otherwise they would replicate whichever member receives their primary's slots.
   const leavers = [...gone.filter((name) => !owned.has(name)), ...gone.filter((name) => owned.has(name))];
-  return [...oneByOne<Action>("promote", heirs), ...changes, ...oneByOne<Action>("leave", leavers)];
+  return [...oneByOne<Action>("promote", successors), ...changes, ...oneByOne<Action>("leave", leavers)];
 }
 
 /** Redirects a move to the members that will be the primaries of its two shards after the restarts. */
-function amongPrimaries({ from, to, slots }: Move<string>, shards: Shard[], queues: Step[][][]): Move<string> {
+function betweenFinalPrimaries({ from, to, slots }: Move<string>, shards: Shard[], queues: Step[][][]): Move<string> {
   const primaryOf = (name: string): string => {
     const index = shards.findIndex(({ head, instead }) => name === head || name === instead);
     const promotions = (queues[index] ?? []).flat().filter((step) => step.do === "promote");
@@ -321,7 +321,7 @@ function amongPrimaries({ from, to, slots }: Move<string>, shards: Shard[], queu
   return { from: primaryOf(from), to: primaryOf(to), slots };
 }
 
-const move = ({ from, to, slots }: Move<string>): Step<"move"> => ({
+const moveStep = ({ from, to, slots }: Move<string>): Step<"move"> => ({
   do: "move",
   on: [from],
   to,
@@ -333,7 +333,7 @@ const move = ({ from, to, slots }: Move<string>): Step<"move"> => ({
  * Returns whether a `verify` step is needed to clean up a stale volume marker, an unmanaged node or a slot that is
  * still marked as migrating.
  */
-const isUntidy = ({ guests, counted }: PlanContext): boolean =>
+const needsCleanup = ({ guests, counted }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held !== undefined) ||
   strangers(counted).length > 0 ||
   runningMembers(counted).some(([, { open }]) => open.length > 0);

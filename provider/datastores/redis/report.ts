@@ -21,20 +21,20 @@ export async function report(cluster: Redis, { name }: Member): Promise<Report> 
   const held = await reportIfHeld(guest, { unit: state, server: "the server", wanted: cluster.spec.state });
   if (held) return { ...held, version };
   if (isDown(state)) return { role: "down", state, version, wrong: { what: `the server on ${name} is ${state}` } };
-  const { said, why } = await viewOf(guest, cluster.authority);
-  if (!said) {
+  const { said: view, why } = await viewOf(guest, cluster.authority);
+  if (!view) {
     const isStarting = state === "activating" || isLoading(why);
-    const wrong = { what: `the server on ${name} does not respond: ${why}` };
-    return { role: isStarting ? "starting" : "silent", state, version, wrong };
+    const problem = { what: `the server on ${name} does not respond: ${why}` };
+    return { role: isStarting ? "starting" : "silent", state, version, wrong: problem };
   }
-  const { info, nodes } = said;
-  const wrong = wrongIn(name, await findingsOf(guest, server, said));
+  const { info, nodes } = view;
+  const problem = describeWorstProblem(name, await collectFindings(guest, server, view));
   return {
     role: roleOf(selfOf(nodes)),
     version: version ?? info.redis_version,
-    state: info.loading === "1" ? "loading data" : `cluster ${said.cluster.cluster_state}`,
+    state: info.loading === "1" ? "loading data" : `cluster ${view.cluster.cluster_state}`,
     ...(selfOf(nodes).of !== undefined && { lag: lagOf(info) }),
-    ...(wrong !== undefined && { wrong: { what: wrong } }),
+    ...(problem !== undefined && { wrong: { what: problem } }),
   };
 }
 
@@ -52,13 +52,13 @@ function lagOf(info: Info): Report["lag"] {
 }
 
 /** The number of full syncs in a day at which a disconnected replica is reported as stuck in a resync loop. */
-const manySyncs = 3;
+const resyncLoopThreshold = 3;
 
 /**
  * Counts the full syncs that a replica has begun in the last 24 hours, according to its journal. Only the current
  * server process counts, because every start causes one full sync.
  */
-const recentSyncs = async (guest: Guest, server: string): Promise<number> =>
+const countRecentFullSyncs = async (guest: Guest, server: string): Promise<number> =>
   Number(
     await guest.probe(
       sh`journalctl -q -o cat --since=-24h "_SYSTEMD_INVOCATION_ID=$(systemctl show --value -p InvocationID ${server})" | grep -c 'Full resync from' || true`,
@@ -83,12 +83,12 @@ interface Findings {
   failed: number;
 }
 
-async function findingsOf(guest: Guest, server: string, { info, nodes, cluster }: Said): Promise<Findings> {
+async function collectFindings(guest: Guest, server: string, { info, nodes, cluster }: Said): Promise<Findings> {
   const link = selfOf(nodes).of === undefined ? undefined : linkOf(info);
   return {
     link,
     lost: written(nobodys(nodes)),
-    syncs: link === undefined ? 0 : await recentSyncs(guest, server),
+    syncs: link === undefined ? 0 : await countRecentFullSyncs(guest, server),
     unsaved: isFirstRewrite(info, await rewritesFirst(guest, info)),
     writes: [info.aof_last_write_status, info.rdb_last_bgsave_status],
     state: cluster.cluster_state,
@@ -97,13 +97,13 @@ async function findingsOf(guest: Guest, server: string, { info, nodes, cluster }
 }
 
 /** Describes a member's most serious problem. Returns undefined if it has none. */
-function wrongIn(name: string, findings: Findings): string | undefined {
+function describeWorstProblem(name: string, findings: Findings): string | undefined {
   const { link, lost, syncs, unsaved, writes, state, failed } = findings;
   if (state !== "ok")
     return `${name} reports cluster state ${state}: some slots have no owner that a majority can reach`;
   if (lost !== "")
     return `${name} returns CLUSTERDOWN for slots ${lost}, because a failover of their source interrupted their move. Run \`pulumi up\` to finish the move`;
-  if (link !== undefined && syncs >= manySyncs)
+  if (link !== undefined && syncs >= resyncLoopThreshold)
     return `${name} has begun ${syncs} full syncs within a day and is still not in sync, because client writes overflow its primary's replication buffer. Raise \`client-output-buffer-limit\` and \`repl-backlog-size\` in \`configuration\``;
   if (link !== undefined) return `${name} is not in sync with its primary: ${link}`;
   if (writes.some((status) => status !== undefined && status !== "ok"))

@@ -3,21 +3,21 @@ import { busPort, families, port, vendorOf } from "./settings/configuration";
 import type { Options } from "./options";
 
 /** The MiB that a server needs for connections and replication, in addition to its keys. */
-const beside = 128;
+const overheadMib = 128;
 
 /**
  * Returns the minimum and the recommended memory. During an AOF rewrite or a snapshot, copy-on-write duplicates every
  * modified page, in the worst case all of them (Redis: Administration, "up to 2 times the memory normally used").
  * Without that headroom the kernel kills the server.
  */
-function memoryOf({ maxMemory }: Pick<Options, "maxMemory">): Needs["memory"] {
-  if (maxMemory === undefined) return { mib: beside, by: "connections and replication buffers" };
+function memoryRequirement({ maxMemory }: Pick<Options, "maxMemory">): Needs["memory"] {
+  if (maxMemory === undefined) return { mib: overheadMib, by: "connections and replication buffers" };
   const mib = Math.ceil(sizeOf(maxMemory)! / 2 ** 20);
   return {
-    mib: mib + beside,
-    by: `maxMemory = ${maxMemory} and ${beside} MiB of overhead`,
+    mib: mib + overheadMib,
+    by: `maxMemory = ${maxMemory} and ${overheadMib} MiB of overhead`,
     room: {
-      mib: Math.max(2 * mib, mib + beside),
+      mib: Math.max(2 * mib, mib + overheadMib),
       by: `maxMemory = ${maxMemory} and the same amount for copy-on-write during saves`,
     },
   };
@@ -28,11 +28,11 @@ function memoryOf({ maxMemory }: Pick<Options, "maxMemory">): Needs["memory"] {
  * applied.
  */
 export function tooLittle(options: Pick<Options, "maxMemory">, total: string | undefined): string | undefined {
-  const { room } = memoryOf(options);
-  const there = Math.floor(Number(total ?? Infinity) / 2 ** 20);
+  const { room } = memoryRequirement(options);
+  const hostMib = Math.floor(Number(total ?? Infinity) / 2 ** 20);
   // The kernel reserves part of the host's memory, so allow 10 % less.
-  if (room === undefined || room.mib * 0.9 <= there) return undefined;
-  return `warning: ${room.by} need ${room.mib} MiB, but the host has ${there} MiB. The kernel may kill the server under heavy writes. Lower \`maxMemory\`, or use a larger \`flavor\``;
+  if (room === undefined || room.mib * 0.9 <= hostMib) return undefined;
+  return `warning: ${room.by} need ${room.mib} MiB, but the host has ${hostMib} MiB. The kernel may kill the server under heavy writes. Lower \`maxMemory\`, or use a larger \`flavor\``;
 }
 
 /** Returns the requirements that the preflight checks apply to a member's host. */
@@ -47,7 +47,7 @@ export function needs(options: Options): Needs {
     packages: families,
     rivals: options.vendor === "redis" ? ["valkey-server*"] : ["redis-server*"],
     ports: { clients: [port], members: [port, busPort] },
-    memory: memoryOf(options),
+    memory: memoryRequirement(options),
     files: { wanted: clients + 32, by: "maxclients", packaged: 65_535 },
     space: 100,
   };

@@ -4,9 +4,10 @@ import { together, type Step } from "../../planning/step";
 import type { Shard } from "./shards";
 import { isIn, shardOf, type Status, type Statuses, type RunningStatus } from "./status";
 
-type Act = "install" | "mount" | "configure" | "start" | "join" | "restart" | "resize" | "rebuild" | "promote";
+type RestartAction =
+  "install" | "mount" | "configure" | "start" | "join" | "restart" | "resize" | "rebuild" | "promote";
 
-interface Cluster extends Pick<PlanContext<Status>, "counted" | "upgrades" | "pending"> {
+interface RestartContext extends Pick<PlanContext<Status>, "counted" | "upgrades" | "pending"> {
   /** The members that must leave and may still be serving. */
   gone: string[];
 }
@@ -16,9 +17,13 @@ interface Cluster extends Pick<PlanContext<Status>, "counted" | "upgrades" | "pe
  * first, then one of them is promoted, and then the old primary restarts. If no replica stays, a leaving one is
  * promoted temporarily. A primary without slots needs no promotion, and Redis would allow none.
  */
-export function restartShard(cluster: Cluster, { members, head }: Shard, ownsSlots: boolean): Step<Act>[][] {
-  const { counted, gone, pending } = cluster;
-  const old = namesWhere(
+export function restartShard(
+  context: RestartContext,
+  { members, head }: Shard,
+  ownsSlots: boolean,
+): Step<RestartAction>[][] {
+  const { counted, gone, pending } = context;
+  const outdated = namesWhere(
     counted,
     (status, name) =>
       members.includes(name) &&
@@ -26,31 +31,31 @@ export function restartShard(cluster: Cluster, { members, head }: Shard, ownsSlo
       (!status.current || name in pending.resize || name in pending.rebuild),
   );
   /** Returns the steps that bring a member back after its server was rebuilt. */
-  const comesBack = (name: string): Step<Act>[] => [
+  const rejoinSteps = (name: string): Step<RestartAction>[] => [
     { do: "start", on: [name] },
     { do: "join", on: [name] },
   ];
   const replicas = members.filter((name) => name !== head);
   const rounds = restartsOf(
-    replicas.filter((name) => old.includes(name)),
-    cluster,
-    comesBack,
+    replicas.filter((name) => outdated.includes(name)),
+    context,
+    rejoinSteps,
   );
-  if (!old.includes(head)) return rounds;
+  if (!outdated.includes(head)) return rounds;
 
   const views = new Map(counted);
   const leaving = gone.filter((name) => shardOf(name) === shardOf(head) && isIn(views.get(name)!));
-  const [heir] = ownsSlots ? byReadiness([...replicas, ...leaving], counted) : [];
-  const before = together("promote", heir ? [heir] : []);
-  const after = together("promote", heir && !replicas.includes(heir) ? [head] : []);
-  return [...rounds, ...restartsOf([head], cluster, comesBack).map((round) => [...before, ...round, ...after])];
+  const [candidate] = ownsSlots ? sortByReadiness([...replicas, ...leaving], counted) : [];
+  const before = together("promote", candidate ? [candidate] : []);
+  const after = together("promote", candidate && !replicas.includes(candidate) ? [head] : []);
+  return [...rounds, ...restartsOf([head], context, rejoinSteps).map((round) => [...before, ...round, ...after])];
 }
 
 /**
  * Sorts promotion candidates, best first. The primary waits for the candidate to catch up, so lag loses no writes. But
  * a disconnected replica would never catch up, and a replica with unsaved data would delay the promotion.
  */
-function byReadiness(names: string[], statuses: Statuses): string[] {
+function sortByReadiness(names: string[], statuses: Statuses): string[] {
   const views = new Map(statuses);
   const readinessOf = (name: string) => {
     const { linked, unsaved } = views.get(name) as Partial<RunningStatus>;

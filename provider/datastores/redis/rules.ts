@@ -1,8 +1,8 @@
 import { Refused } from "../../errors";
 import { isOlder, type MajorUpgrade } from "../../planning/versions";
-import { allAreSeen, firstRefusal, noVolumeIsForeign, othersServe, type Rule as RuleOf } from "../../member/rules";
+import { allAreSeen, firstRefusal, noVolumeIsForeign, othersServe, type Rule as BaseRule } from "../../member/rules";
 import { namesOf, namesWhere, sightsWhere } from "../../member/status";
-import type { Membership as SituationOf } from "../../member/membership";
+import type { Membership as BaseMembership } from "../../member/membership";
 import {
   describeMembers,
   isToTell,
@@ -17,23 +17,23 @@ import {
 } from "./status";
 import { count, joined, missing, written, type Move, type Slots } from "./slots/slots";
 
-interface Membership extends SituationOf<Status> {
+interface Membership extends BaseMembership<Status> {
   /** The members whose servers are about to be replaced. */
   replaced: string[];
 }
 
-type Rule = RuleOf<Membership>;
+type Rule = BaseRule<Membership>;
 
 /** Returns the first refusal that blocks planning, if any. The rules are in the order in which a user must fix them. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
     () => allAreSeen(membership, describeMembers),
     () => noVolumeIsForeign(membership.counted, describeMembers),
-    theyAreOneCluster,
-    noFailoverIsUnderWay,
-    nobodyUnknownServes,
+    membersFormOneCluster,
+    noFailoverIsInProgress,
+    noUnmanagedNodeIsRunning,
     everySlotHasItsData,
-    othersKeepTheirMajority,
+    failoverStaysPossible,
   ];
   return firstRefusal(rules, membership);
 }
@@ -42,7 +42,7 @@ export function checkSafety(membership: Membership): Refused | undefined {
  * Refuses if a slot owner is unknown to another clustered member, because there may be two separate clusters. CLUSTER
  * MEET would merge them and keep one owner per slot, which loses the other owner's keys.
  */
-const theyAreOneCluster: Rule = ({ counted }) => {
+const membersFormOneCluster: Rule = ({ counted }) => {
   const inCluster = runningMembers(counted).filter(([, view]) => isIn(view) || view.slots !== "");
   const isKnownToAll = (id: string) => inCluster.every(([, { knows }]) => knows.includes(id));
   const unknownOwners = namesWhere(inCluster, ({ id, slots }) => slots !== "" && !isKnownToAll(id));
@@ -58,7 +58,7 @@ const theyAreOneCluster: Rule = ({ counted }) => {
  * Refuses during a failover. The members must elect the new primary themselves, and the observed statuses are
  * inconsistent: some are from before the failover and some from after it.
  */
-const noFailoverIsUnderWay: Rule = ({ counted }) => {
+const noFailoverIsInProgress: Rule = ({ counted }) => {
   const candidates = midway(counted);
   if (candidates.length === 0) return undefined;
   return new Refused(
@@ -72,7 +72,7 @@ const noFailoverIsUnderWay: Rule = ({ counted }) => {
  * Refuses if the cluster contains a healthy node that is not a member, because it may belong to someone else. A failed
  * unmanaged node is allowed: it is a member's previous identity or a forgotten member, and `verify` removes it.
  */
-const nobodyUnknownServes: Rule = ({ counted, forgotten }) => {
+const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
   const known = new Set(counted.map(([, status]) => ("id" in status ? status.id : undefined)));
   const witnesses = runningMembers(counted).filter(([, { knows, failed }]) =>
     knows.some((id) => !known.has(id) && !failed.includes(id)),
@@ -84,7 +84,7 @@ const nobodyUnknownServes: Rule = ({ counted, forgotten }) => {
     describeMembers(witnesses),
     forgotten.length > 0
       ? `a forgotten member may still be running. Power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
-      : `if an interrupted run added members, restore that run's arguments and complete \`pulumi up\` before changing them. Otherwise find the node's ID with ${client(witness, "CLUSTER NODES")}, and make every member forget it within one minute, as in ${client(witness, "CLUSTER FORGET ID")}`,
+      : `if an interrupted run added members, restore that run's arguments and complete \`pulumi up\` before changing them. Otherwise find the node's ID with ${cliCommand(witness, "CLUSTER NODES")}, and make every member forget it within one minute, as in ${cliCommand(witness, "CLUSTER FORGET ID")}`,
   );
 };
 
@@ -100,7 +100,7 @@ const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
   return new Refused(
     "cannot reassign slots whose keys are missing",
     `no member serves slots ${written(unserved)}: ${describeMembers(counted)}`,
-    `bring back a member of their shard with its data${otherWays(counted, unserved)}. Then run \`pulumi refresh\` and \`pulumi up\``,
+    `bring back a member of their shard with its data${describeManualRecovery(counted, unserved)}. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
 
@@ -108,45 +108,45 @@ const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
  * Describes the commands with which a user can continue without a lost member, because no plan gives up keys. If a
  * replica survives, suggests promoting it rather than abandoning the keys.
  */
-function otherWays(statuses: Statuses, unserved: Slots): string {
+function describeManualRecovery(statuses: Statuses, unserved: Slots): string {
   const views = runningMembers(statuses);
   const orphans = views
     .filter(([, { of }]) => of !== undefined && !views.some(([, { id }]) => id === of))
     .sort(([, a], [, b]) => (b.offset ?? 0) - (a.offset ?? 0));
-  const heirs = namesOf(
+  const candidates = namesOf(
     orphans.filter(([, { of }], index) => orphans.findIndex(([, other]) => other.of === of) === index),
   );
-  if (heirs.length > 0) {
-    const commands = heirs.map((name) => client(name, "CLUSTER FAILOVER TAKEOVER")).join(", ");
-    return `. Or promote ${heirs.join(", ")} with the keys replicated so far: ${commands}`;
+  if (candidates.length > 0) {
+    const commands = candidates.map((name) => cliCommand(name, "CLUSTER FAILOVER TAKEOVER")).join(", ");
+    return `. Or promote ${candidates.join(", ")} with the keys replicated so far: ${commands}`;
   }
-  const taker = views.find(([, { slots }]) => slots !== "")?.[0];
-  if (taker === undefined) return "";
+  const target = views.find(([, { slots }]) => slots !== "")?.[0];
+  if (target === undefined) return "";
   const ranges = unserved.flat().join(" ");
   // BUMPEPOCH makes this member's claim to the slots the newest, so that the other members accept it.
   const commands = [`DELSLOTSRANGE ${ranges}`, `ADDSLOTSRANGE ${ranges}`, "BUMPEPOCH"]
-    .map((words) => client(taker, `CLUSTER ${words}`))
+    .map((command) => cliCommand(target, `CLUSTER ${command}`))
     .join(", ");
-  return `. Or give up the keys and assign the slots to ${taker}: ${commands}`;
+  return `. Or give up the keys and assign the slots to ${target}: ${commands}`;
 }
 
-const client = (member: string, words: string): string =>
-  `\`npx pulumi-openstack-datastores client ${member} ${words}\``;
+const cliCommand = (member: string, command: string): string =>
+  `\`npx pulumi-openstack-datastores client ${member} ${command}\``;
 
 /**
  * Refuses to replace a server while another member is unhealthy, or if its shard has no other member. A failover needs
  * a replica and the votes of a majority of the primaries that own slots.
  */
-const othersKeepTheirMajority: Rule = ({ counted, replaced }) => {
+const failoverStaysPossible: Rule = ({ counted, replaced }) => {
   if (replaced.length === 0) return undefined;
   const down = sightsWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
   if (down.length > 0) return othersServe(namesOf(down), describeMembers(down));
-  const hasOther = (name: string) =>
+  const hasShardPeer = (name: string) =>
     counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && isIn(status));
-  if (replaced.every(hasOther)) return undefined;
+  if (replaced.every(hasShardPeer)) return undefined;
   return new Refused(
     "cannot replace the server of a shard's only member",
-    describeMembers(sightsWhere(counted, (_, name) => replaced.includes(name) && !hasOther(name))),
+    describeMembers(sightsWhere(counted, (_, name) => replaced.includes(name) && !hasShardPeer(name))),
     "set `replicasPerShard` to give each shard a replica first",
   );
 };
@@ -158,37 +158,37 @@ const othersKeepTheirMajority: Rule = ({ counted, replaced }) => {
  */
 export function stillNeeded(replaced: string[], observed: Record<string, Status>): Refused | undefined {
   const statuses = Object.entries(observed);
-  const others = (name: string) =>
+  const peers = (name: string) =>
     sightsWhere(statuses, (status, other) => other !== name && shardOf(other) === shardOf(name) && status.is === "up");
   const [primary] = runningMembers(statuses)
     .filter(
       ([name, { role, slots }]) =>
-        replaced.includes(name) && role === "primary" && slots !== "" && others(name).length > 0,
+        replaced.includes(name) && role === "primary" && slots !== "" && peers(name).length > 0,
     )
     .map(([name]) => name);
-  if (primary === undefined) return notYetOnDisk(replaced, others);
+  if (primary === undefined) return refuseIfPeersAreUnsaved(replaced, peers);
   return new Refused(
     "cannot replace a primary's server before one of its replicas has taken over",
     describeMembers(statuses.filter(([name]) => shardOf(name) === shardOf(primary))),
-    handover(primary, others(primary)),
+    describeSwitchover(primary, peers(primary)),
   );
 }
 
 /** Describes how the user can make a replica take over from a primary. */
-function handover(primary: string, others: Statuses): string {
-  const linked = sightsWhere(others, (status) => status.is === "up" && status.linked);
-  const heirs = namesOf(sightsWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(" or ");
+function describeSwitchover(primary: string, peers: Statuses): string {
+  const linked = sightsWhere(peers, (status) => status.is === "up" && status.linked);
+  const candidates = namesOf(sightsWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(" or ");
   if (linked.length === 0)
-    return `no replica is in sync. Wait until ${namesOf(others).join(" or ")} has reconnected, then run \`pulumi refresh\``;
-  if (heirs === "")
+    return `no replica is in sync. Wait until ${namesOf(peers).join(" or ")} has reconnected, then run \`pulumi refresh\``;
+  if (candidates === "")
     return `no replica has all data on disk. Wait until ${namesOf(linked).join(" or ")} has saved its data, then run \`pulumi refresh\``;
-  return `remove \`replace\` and change \`restartTrigger\`, which promotes a replica in each shard, then replace ${primary}. If ${heirs} must be replaced too, do that first. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
+  return `remove \`replace\` and change \`restartTrigger\`, which promotes a replica in each shard, then replace ${primary}. If ${candidates} must be replaced too, do that first. If the primary's server is broken, run \`openstack server stop ${primary}\`, wait for the failover, and run \`pulumi refresh\``;
 }
 
 /** Refuses if another member of a replaced member's shard has data that are not on disk yet. */
-function notYetOnDisk(replaced: string[], others: (name: string) => Statuses): Refused | undefined {
+function refuseIfPeersAreUnsaved(replaced: string[], peers: (name: string) => Statuses): Refused | undefined {
   const unsaved = replaced.flatMap((name) =>
-    sightsWhere(others(name), (status) => status.is === "up" && status.unsaved === true),
+    sightsWhere(peers(name), (status) => status.is === "up" && status.unsaved === true),
   );
   if (unsaved.length === 0) return undefined;
   return new Refused(
@@ -210,18 +210,20 @@ export function tooMuch(
   const memories = new Map(runningMembers(statuses).map(([name, { memory }]) => [name, memory]));
   const bytesOf = ({ from, slots }: Move<string>) =>
     ((memories.get(from)?.keys ?? 0) * count(slots)) / count(owned.get(from) ?? slots);
-  const takers = [...new Set(planned.map(({ to }) => to))];
-  const full = takers.flatMap((taker) => {
-    const memory = memories.get(taker);
+  const targets = [...new Set(planned.map(({ to }) => to))];
+  const overLimit = targets.flatMap((target) => {
+    const memory = memories.get(target);
     if (!memory) return [];
-    const gets = planned.filter(({ to }) => to === taker).reduce((sum, move) => sum + bytesOf(move), 0);
-    const bytes = memory.used + gets;
-    return bytes > memory.most ? [`${taker} would need ${mib(bytes)}, and its limit is ${mib(memory.most)}`] : [];
+    const incomingBytes = planned.filter(({ to }) => to === target).reduce((sum, move) => sum + bytesOf(move), 0);
+    const bytes = memory.used + incomingBytes;
+    return bytes > memory.most
+      ? [`${target} would need ${formatMib(bytes)}, and its limit is ${formatMib(memory.most)}`]
+      : [];
   });
-  if (full.length === 0) return undefined;
+  if (overLimit.length === 0) return undefined;
   return new Refused(
     "cannot move keys to a member that lacks the memory for them",
-    full.join("; "),
+    overLimit.join("; "),
     "keep more shards. Or raise `maxMemory` first, in a separate `pulumi up`. Or create a new cluster with a larger flavor",
   );
 }
@@ -233,22 +235,24 @@ export function tooMuch(
 export function toOlder(
   planned: Move<string>[],
   statuses: Statuses,
-  hop: Record<string, MajorUpgrade>,
+  upgrades: Record<string, MajorUpgrade>,
 ): Refused | undefined {
-  const nextVersionOf = (name: string) => hop[name]?.to ?? versionOf(statuses, name);
+  const nextVersionOf = (name: string) => upgrades[name]?.to ?? versionOf(statuses, name);
   const unreadable = planned
-    .map(({ from, to }) => ({ from, to, giver: nextVersionOf(from), taker: nextVersionOf(to) }))
-    .filter(({ giver, taker }) => giver !== undefined && taker !== undefined && isOlder(taker, giver));
+    .map(({ from, to }) => ({ from, to, source: nextVersionOf(from), target: nextVersionOf(to) }))
+    .filter(({ source, target }) => source !== undefined && target !== undefined && isOlder(target, source));
   const [first] = unreadable;
   if (first === undefined) return undefined;
   return new Refused(
     "cannot move slots to a member with an older version, because it could not read their keys",
-    unreadable.map(({ from, to, giver, taker }) => `${from} has version ${giver} and ${to} has ${taker}`).join("; "),
-    `set \`version\` to ${JSON.stringify(first.giver)} and \`image\` to an image that provides it. The next \`pulumi up\` upgrades the other members and then moves the slots`,
+    unreadable
+      .map(({ from, to, source, target }) => `${from} has version ${source} and ${to} has ${target}`)
+      .join("; "),
+    `set \`version\` to ${JSON.stringify(first.source)} and \`image\` to an image that provides it. The next \`pulumi up\` upgrades the other members and then moves the slots`,
   );
 }
 
-const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
+const formatMib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** Returns the IDs of the nodes that the cluster still knows but that belong to no running member. */
 export const strangers = (statuses: Statuses): string[] => {

@@ -20,9 +20,9 @@ export function shardsOf(members: string[], statuses: Statuses): Shard[] {
     const [owner] = [...owned.keys()]
       .filter((name) => shardOf(name) === shard && slotsOf(name) > 0)
       .sort((a, b) => slotsOf(b) - slotsOf(a));
-    if (owner === undefined) return { members: staying, head: firstIn(staying, statuses) ?? staying[0]! };
+    if (owner === undefined) return { members: staying, head: existingPrimary(staying, statuses) ?? staying[0]! };
     if (staying.includes(owner)) return { members: staying, head: owner };
-    return { members: staying, head: heirOf(owner, staying, statuses) ?? staying[0]!, instead: owner };
+    return { members: staying, head: bestCandidate(owner, staying, statuses) ?? staying[0]!, instead: owner };
   });
 }
 
@@ -30,49 +30,49 @@ export function shardsOf(members: string[], statuses: Statuses): Shard[] {
 export const othersOfShard = (members: string[], name: string): string[] =>
   members.filter((other) => other !== name && shardOf(other) === shardOf(name));
 
-const viewsOf = (members: string[], statuses: Statuses): [name: string, view: RunningStatus][] =>
+const runningAmong = (members: string[], statuses: Statuses): [name: string, view: RunningStatus][] =>
   runningMembers(statuses).filter(([name]) => members.includes(name));
 
 /**
  * Returns the member that is already a primary in the cluster. In a shard without slots, that is the first one that
  * joined.
  */
-const firstIn = (members: string[], statuses: Statuses): string | undefined =>
-  viewsOf(members, statuses).find(([, view]) => view.role === "primary" && isIn(view))?.[0];
+const existingPrimary = (members: string[], statuses: Statuses): string | undefined =>
+  runningAmong(members, statuses).find(([, view]) => view.role === "primary" && isIn(view))?.[0];
 
 /**
  * Returns the best synced replica to promote. Prefers replicas whose data are on disk, then the highest replication
  * offset.
  */
-function heirOf(owner: string, members: string[], statuses: Statuses): string | undefined {
+function bestCandidate(owner: string, members: string[], statuses: Statuses): string | undefined {
   const id = runningMembers(statuses).find(([name]) => name === owner)?.[1].id;
-  const [heir] = viewsOf(members, statuses)
+  const [candidate] = runningAmong(members, statuses)
     .filter(([, { of, linked }]) => id !== undefined && of === id && linked)
     .sort(
       ([, a], [, b]) => Number(a.unsaved ?? false) - Number(b.unsaved ?? false) || (b.offset ?? 0) - (a.offset ?? 0),
     );
-  return heir?.[0];
+  return candidate?.[0];
 }
 
 /** Returns the slots of each primary after the given moves. */
 export function movedBy(owned: ReadonlyMap<string, Slots>, moves: Move<string>[]): Map<string, Slots> {
-  const then = new Map(owned);
+  const result = new Map(owned);
   for (const { from, to, slots } of moves) {
-    then.set(from, without(then.get(from) ?? [], slots));
-    then.set(to, joined(then.get(to) ?? [], slots));
+    result.set(from, without(result.get(from) ?? [], slots));
+    result.set(to, joined(result.get(to) ?? [], slots));
   }
-  return then;
+  return result;
 }
 
 /** Returns the slots of each primary after every leaving primary has been replaced by a member that stays. */
 export function takenOver(owned: ReadonlyMap<string, Slots>, shards: Shard[]): Map<string, Slots> {
-  const then = new Map(owned);
+  const result = new Map(owned);
   for (const { head, instead } of shards) {
     if (instead === undefined) continue;
-    then.set(head, then.get(instead)!);
-    then.delete(instead);
+    result.set(head, result.get(instead)!);
+    result.delete(instead);
   }
-  return then;
+  return result;
 }
 
 /**
@@ -106,6 +106,6 @@ function primaryOf(member: string | undefined, statuses: Statuses): string | und
 
 /** Returns whether the target of a move can read the source's keys. A server cannot read keys from a newer version. */
 export function canRead({ from, to }: Move<string>, statuses: Statuses): boolean {
-  const [giver, taker] = [versionOf(statuses, from), versionOf(statuses, to)];
-  return giver === undefined || taker === undefined || !isOlder(taker, giver);
+  const [sourceVersion, targetVersion] = [versionOf(statuses, from), versionOf(statuses, to)];
+  return sourceVersion === undefined || targetVersion === undefined || !isOlder(targetVersion, sourceVersion);
 }

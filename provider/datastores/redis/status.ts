@@ -3,15 +3,15 @@ import {
   summarizeMembers,
   namesOf,
   type UnknownStatus,
-  type Prepared as PreparedMember,
-  type Statuses as SightsOf,
+  type Prepared as BaseHostStatus,
+  type Statuses as StatusesOf,
 } from "../../member/status";
 import { read, type Slots } from "./slots/slots";
 
 /**
  * The status of a member's host. `configured` covers all of its files, except the line that defines the client user.
  */
-export interface Prepared extends PreparedMember {
+export interface Prepared extends BaseHostStatus {
   /**
    * Whether the client user is as desired, in the file and in the running server. Undefined if there is no file yet.
    */
@@ -72,7 +72,7 @@ export type Status =
   | ({ is: "up" } & View & Prepared);
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
-export type Statuses = SightsOf<Status>;
+export type Statuses = StatusesOf<Status>;
 
 /**
  * Returns a member's shard number. Members are named `CLUSTER-SHARD-NUMBER`, and keep their shard whatever their role.
@@ -125,20 +125,20 @@ export const ownedBy = (statuses: Statuses): Map<string, Slots> =>
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {
-  if (status.is === "up") return viewWords(status);
+  if (status.is === "up") return describeRunningMember(status);
   if (status.is !== "down") return describeUncertainState(status);
   const left = status.left ? ", removed from the cluster" : "";
   const held = status.held ? `, held stopped as ${status.held}` : "";
-  return `${dataWords(status)}${left}${held}`;
+  return `${describeStoppedMember(status)}${left}${held}`;
 }
 
-function dataWords({ estranged, data, hasHadData }: Extract<Status, { is: "down" }>): string {
+function describeStoppedMember({ estranged, data, hasHadData }: Extract<Status, { is: "down" }>): string {
   if (estranged) return "running with the CA of an earlier, aborted creation";
   if (data) return "down with data";
   return hasHadData ? "down without data (data lost)" : "down without data";
 }
 
-function viewWords({ role, slots, unsaved, ok, knows, failed }: View): string {
+function describeRunningMember({ role, slots, unsaved, ok, knows, failed }: View): string {
   const details = [
     `${knows.length} known ${knows.length === 1 ? "node" : "nodes"}`,
     failed.length > 0 && `${failed.length} failed`,

@@ -12,7 +12,7 @@ import { shardOf } from "../status";
 import { common, evenly, joined, missing, read } from "../slots/slots";
 
 /** The first member of a shard, which becomes its primary. */
-interface Head {
+interface InitialPrimary {
   name: string;
   guest: Guest;
 }
@@ -20,20 +20,20 @@ interface Head {
 /** Forms a cluster from the first member of each shard, and divides the slots among them. */
 export const bootstrap: ActionHandler = async (cluster) => {
   const members = names(cluster.spec);
-  const first = members.filter((name) => members.find((other) => shardOf(other) === shardOf(name)) === name);
-  const heads = await Promise.all(
-    first.map(async (name): Promise<Head> => ({ name, guest: await cluster.guest(name) })),
+  const firstMembers = members.filter((name) => members.find((other) => shardOf(other) === shardOf(name)) === name);
+  const primaries = await Promise.all(
+    firstMembers.map(async (name): Promise<InitialPrimary> => ({ name, guest: await cluster.guest(name) })),
   );
-  const views = await viewsOf(cluster, first);
-  await refuseKeys(cluster, heads, views);
-  await giveEpochs(cluster, heads, views);
-  await meet(cluster, heads);
-  await dealSlots(cluster, heads);
-  await waitForAgreement(cluster, first, heads[0]!.guest, "in");
+  const views = await viewsOf(cluster, firstMembers);
+  await refuseIfNotEmpty(cluster, primaries, views);
+  await assignEpochs(cluster, primaries, views);
+  await introducePrimaries(cluster, primaries);
+  await assignSlots(cluster, primaries);
+  await waitForAgreement(cluster, firstMembers, primaries[0]!.guest, "in");
 };
 
-async function refuseKeys({ authority }: Redis, heads: Head[], views: Views): Promise<void> {
-  for (const { name, guest } of heads) {
+async function refuseIfNotEmpty({ authority }: Redis, primaries: InitialPrimary[], views: Views): Promise<void> {
+  for (const { name, guest } of primaries) {
     // Throws if the member did not respond.
     answerOf(views, name);
     const [keys] = await ask(guest, authority, [["DBSIZE"]]);
@@ -47,8 +47,8 @@ async function refuseKeys({ authority }: Redis, heads: Head[], views: Views): Pr
 }
 
 /** Gives each primary its own config epoch before they meet, because epochs must be unique. */
-async function giveEpochs({ authority }: Redis, heads: Head[], views: Views): Promise<void> {
-  for (const [index, { name, guest }] of heads.entries()) {
+async function assignEpochs({ authority }: Redis, primaries: InitialPrimary[], views: Views): Promise<void> {
+  for (const [index, { name, guest }] of primaries.entries()) {
     const { nodes } = answerOf(views, name);
     if (nodes.length === 1 && selfOf(nodes).epoch === 0)
       await tell(guest, authority, [["CLUSTER", "SET-CONFIG-EPOCH", index + 1]]);
@@ -56,9 +56,9 @@ async function giveEpochs({ authority }: Redis, heads: Head[], views: Views): Pr
 }
 
 /** Sends `CLUSTER MEET` from the first primary to the others, and waits until they all know each other. */
-async function meet(cluster: Redis, heads: Head[]): Promise<void> {
-  const [{ guest }, ...others] = heads as [Head, ...Head[]];
-  const all = heads.map(({ name }) => name);
+async function introducePrimaries(cluster: Redis, primaries: InitialPrimary[]): Promise<void> {
+  const [{ guest }, ...others] = primaries as [InitialPrimary, ...InitialPrimary[]];
+  const all = primaries.map(({ name }) => name);
   await tell(
     guest,
     cluster.authority,
@@ -71,21 +71,21 @@ async function meet(cluster: Redis, heads: Head[]): Promise<void> {
       const known = views.get(name)?.nodes.filter(isKnown) ?? [];
       return ids.every((id) => known.some((node) => node.id === id));
     };
-    const strangers = all.filter((name) => !knowsAll(name));
-    return strangers.length === 0 || `some nodes are still unknown to ${strangers.join(", ")}`;
+    const waiting = all.filter((name) => !knowsAll(name));
+    return waiting.length === 0 || `some nodes are still unknown to ${waiting.join(", ")}`;
   });
 }
 
 /** Assigns each primary its share of the slots. Skips slots that an interrupted run has already assigned. */
-async function dealSlots(cluster: Redis, heads: Head[]): Promise<void> {
+async function assignSlots(cluster: Redis, primaries: InitialPrimary[]): Promise<void> {
   const views = await viewsOf(
     cluster,
-    heads.map(({ name }) => name),
+    primaries.map(({ name }) => name),
   );
-  const free = missing(joined(...[...views.values()].map(({ nodes }) => read(selfOf(nodes).slots))));
-  const shares = evenly(heads.length);
-  for (const [index, { guest }] of heads.entries()) {
-    const ends = common(shares[index]!, free).flat();
-    if (ends.length > 0) await tell(guest, cluster.authority, [["CLUSTER", "ADDSLOTSRANGE", ...ends]]);
+  const unassigned = missing(joined(...[...views.values()].map(({ nodes }) => read(selfOf(nodes).slots))));
+  const shares = evenly(primaries.length);
+  for (const [index, { guest }] of primaries.entries()) {
+    const rangeBounds = common(shares[index]!, unassigned).flat();
+    if (rangeBounds.length > 0) await tell(guest, cluster.authority, [["CLUSTER", "ADDSLOTSRANGE", ...rangeBounds]]);
   }
 }

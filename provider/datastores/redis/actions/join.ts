@@ -3,7 +3,7 @@ import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { mountPoint } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
-import type { Step as Planned } from "../../../planning/step";
+import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { waitForAgreement } from "../cluster/agreement";
 import { answerOf, viewsOf, type Views } from "../cluster/answering";
@@ -20,8 +20,8 @@ import { stopSafely } from "../failover/succession";
 /** Adds a member to the cluster, and makes it a replica of its shard's primary. */
 export const join: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  const views = await enter(cluster, member, guest);
-  const primary = primaryFor(member.name, views);
+  const views = await meetCluster(cluster, member, guest);
+  const primary = primaryToReplicate(member.name, views);
   const { nodes, info } = answerOf(views, member.name);
   const self = selfOf(nodes);
   if (!primary || self.slots !== "") return;
@@ -31,7 +31,7 @@ export const join: ActionHandler = async (cluster, member, step) => {
   if (keys !== 0 && primary.slots === "") return;
   const hasServed = isPrimary && Number(info.master_repl_offset ?? 0) > 0;
   if (keys !== 0 || hasServed) {
-    await startWithoutData(cluster, member, step);
+    await restartWithoutData(cluster, member, step);
     return join(cluster, member, step);
   }
   if (self.of !== primary.id) await tell(guest, cluster.authority, [["CLUSTER", "REPLICATE", primary.id]]);
@@ -39,9 +39,9 @@ export const join: ActionHandler = async (cluster, member, step) => {
 };
 
 /** Introduces a member and the cluster to each other. Returns the views of all clustered members once they agree. */
-async function enter(cluster: Redis, member: Member, guest: Guest): Promise<Views> {
+async function meetCluster(cluster: Redis, member: Member, guest: Guest): Promise<Views> {
   const views = await viewsOf(cluster, allMemberNames(cluster));
-  const own = answerOf(views, member.name);
+  const memberView = answerOf(views, member.name);
   const inCluster = [...views].filter(([name, { nodes }]) => name !== member.name && nodes.length > 1);
   if (inCluster.length === 0)
     throw new Refused(
@@ -51,11 +51,13 @@ async function enter(cluster: Redis, member: Member, guest: Guest): Promise<View
     );
   // Check both directions. A member that lost power just after CLUSTER MEET may have saved no nodes, and then ignores
   // the nodes that know it.
-  const strangers = inCluster.filter(([, other]) => !knows(other, own) || !knows(own, other)).map(([name]) => name);
+  const unacquainted = inCluster
+    .filter(([, other]) => !knows(other, memberView) || !knows(memberView, other))
+    .map(([name]) => name);
   // Gossip spreads a new node, so one MEET is enough. A member that has forgotten the node ignores gossip about it for
   // a minute, and needs its own MEET.
-  const isNew = strangers.length === inCluster.length;
-  for (const name of isNew ? strangers.slice(0, 1) : strangers)
+  const isNew = unacquainted.length === inCluster.length;
+  for (const name of isNew ? unacquainted.slice(0, 1) : unacquainted)
     await tell(await cluster.guest(name), cluster.authority, [
       ["CLUSTER", "MEET", addressOf(cluster, member.name), port],
     ]);
@@ -66,7 +68,7 @@ async function enter(cluster: Redis, member: Member, guest: Guest): Promise<View
 const knows = ({ nodes }: Said, { id }: Said): boolean => nodes.some((node) => node.id === id && isKnown(node));
 
 /** Returns the primary that a member should replicate: the one that owns its shard's slots, or will own them. */
-function primaryFor(name: string, views: Views): Node | undefined {
+function primaryToReplicate(name: string, views: Views): Node | undefined {
   const primaries = othersOfShard([...views.keys()], name)
     .map((other) => selfOf(views.get(other)!.nodes))
     .filter(({ of }) => of === undefined);
@@ -78,9 +80,9 @@ function primaryFor(name: string, views: Views): Node | undefined {
  * over. Redis does not let a primary with keys become a replica. If the server has dropped its keys, as 7.0 does, it
  * may become one, but it receives only the writes since the failover and lacks all other keys.
  */
-async function startWithoutData(cluster: Redis, member: Member, step: Planned<Action>): Promise<void> {
+async function restartWithoutData(cluster: Redis, member: Member, step: Step<Action>): Promise<void> {
   const guest = await cluster.guest(member.name);
-  await refuseWithoutRoom(guest);
+  await refuseIfNoSpaceForCopy(guest);
   guest.log(
     "another member has taken over this member's slots; moving its old data aside on the volume and starting a full sync",
   );
@@ -89,9 +91,9 @@ async function startWithoutData(cluster: Redis, member: Member, step: Planned<Ac
   await start(cluster, member, { do: "start", on: [member.name] });
 }
 
-async function refuseWithoutRoom(guest: Guest): Promise<void> {
-  const answer = await guest.probe(sh`du -sm ${dataPath} | cut -f 1; df -m --output=avail ${mountPoint} | tail -n 1`);
-  const [used = 0, free = 0] = answer.split("\n").map(Number);
+async function refuseIfNoSpaceForCopy(guest: Guest): Promise<void> {
+  const output = await guest.probe(sh`du -sm ${dataPath} | cut -f 1; df -m --output=avail ${mountPoint} | tail -n 1`);
+  const [used = 0, free = 0] = output.split("\n").map(Number);
   if (used > free)
     throw new Refused(
       "cannot resync a member whose volume has no space for both its old data and a new copy",

@@ -17,6 +17,6 @@ export const leave: ActionHandler = async (cluster, member, step) => {
       await guest.run(sh`systemctl disable --quiet ${vendorOf(cluster.spec.options).server}`);
     },
   });
-  const own = views.get(member.name);
-  if (own) await forget(cluster, views, own.id);
+  const memberView = views.get(member.name);
+  if (memberView) await forget(cluster, views, memberView.id);
 };

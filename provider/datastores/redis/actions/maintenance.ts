@@ -19,16 +19,16 @@ import { stopSafely } from "../failover/succession";
 export const restart: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   // An unresponsive server may respond intermittently. If it accepts the settings live, it needs no restart.
-  const answersAgain = step.argument === "silent" && (await viewOf(guest, cluster.authority)).said;
-  if (answersAgain && (await tookSettings(guest, configured(cluster, member, step)))) return;
+  const respondsAgain = step.argument === "silent" && (await viewOf(guest, cluster.authority)).said;
+  if (respondsAgain && (await tookSettings(guest, configured(cluster, member, step)))) return;
   // The repair of an unresponsive server must not depend on a package repository, so its upgrade waits for a later
   // restart.
-  const own = ownPackages(cluster.spec.options);
-  const upgrade = step.argument === "silent" ? undefined : await fetchUpgrade(cluster, member, own);
+  const packages = ownPackages(cluster.spec.options);
+  const upgrade = step.argument === "silent" ? undefined : await fetchUpgrade(cluster, member, packages);
   const before = await stopSafely({ cluster, guest, step }, "restart");
   const failure = await upgrade?.();
   if (step.do === "resize") await cluster.resize!(member);
-  await startAgain(cluster, await cluster.guest(member.name), before);
+  await startAndWaitForShard(cluster, await cluster.guest(member.name), before);
   if (failure) throw failure;
 };
 
@@ -36,7 +36,7 @@ export const restart: ActionHandler = async (cluster, member, step) => {
  * Starts a server after a brief stop, and waits until its shard's replicas are in sync again, because until then none
  * could take over. `before` holds the members' views from before the stop.
  */
-async function startAgain(cluster: Redis, guest: Guest, before: Views): Promise<void> {
+async function startAndWaitForShard(cluster: Redis, guest: Guest, before: Views): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
   // systemd reports the start only after the data are loaded. Do not block here, because the wait below tracks that
   // progress.
@@ -61,10 +61,10 @@ export const rebuild: ActionHandler = async (cluster, member, step) => {
   const { server } = vendorOf(cluster.spec.options);
   const { version } = cluster.spec.options;
   const installed = majorOf(await versionOn(guest, server));
-  const hops = installed !== undefined && version !== undefined && installed !== version;
-  if (hops) await guarded(cluster, guest);
+  const isMajorUpgrade = installed !== undefined && version !== undefined && installed !== version;
+  if (isMajorUpgrade) await guarded(cluster, guest);
   if (step.argument !== "idle") await stopSafely({ cluster, guest, step }, "restart");
   // Record on the volume which version last opened the data, before a different version can open them.
-  if (hops) await guest.run(signed);
+  if (isMajorUpgrade) await guest.run(signed);
   await cluster.rebuild!(member);
 };

@@ -9,7 +9,7 @@ import { sparePackages, spareUnit } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
 import { installVersion } from "../../../member/prepare";
 import type { ServerPackages } from "../../../member/upgrade";
-import type { Step as Planned } from "../../../planning/step";
+import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { tell, viewOf, type Command, type Redis, type Said } from "../cluster/client";
 import {
@@ -46,9 +46,9 @@ import type { Options } from "../options";
 import type { Action } from "../plan";
 
 /** A function that performs one step on one member. */
-export type ActionHandler = (cluster: Redis, member: Member, step: Planned<Action>) => Promise<void>;
+export type ActionHandler = (cluster: Redis, member: Member, step: Step<Action>) => Promise<void>;
 
-const sysctl = "/etc/sysctl.d/60-datastore-redis.conf";
+const sysctlFile = "/etc/sysctl.d/60-datastore-redis.conf";
 
 /** Returns the packages that are upgraded together with the server, and its unit. */
 export function ownPackages(options: Options): ServerPackages {
@@ -65,8 +65,8 @@ export const install: ActionHandler = async (cluster, member) => {
   await guest.run(sh`mkdir -p ${folder}`);
   // Redis forks to save its data, and needs extra memory only for the pages that change. Without overcommit the kernel
   // would require memory for a full copy. In a container the host's setting applies.
-  await guest.write(sysctl, "vm.overcommit_memory = 1\n");
-  await guest.run(sh`sysctl -q -p ${sysctl} || true`);
+  await guest.write(sysctlFile, "vm.overcommit_memory = 1\n");
+  await guest.run(sh`sysctl -q -p ${sysctlFile} || true`);
   await guarded(cluster, guest);
   await installVersion(cluster, member, {
     ...ownPackages(spec.options),
@@ -83,10 +83,10 @@ export const install: ActionHandler = async (cluster, member) => {
  */
 export async function guarded({ spec: { options } }: Redis, guest: Guest): Promise<void> {
   const { server, user } = vendorOf(options);
-  const first = `mkdir -p /run/datastores; head -n ${headerLines} ${optionsFile} >${runningFile}; ${writeStartFile(options)}`;
+  const preStartScript = `mkdir -p /run/datastores; head -n ${headerLines} ${optionsFile} >${runningFile}; ${writeStartFile(options)}`;
   // During the first AOF rewrite after a full sync, a server refuses to exit and forgets the request. SIGTERM is
   // therefore repeated until it exits (Redis: `server.c`, finishShutdown).
-  const ask = "while kill -TERM ${MAINPID} 2>/dev/null; do sleep 1; done";
+  const terminateLoop = "while kill -TERM ${MAINPID} 2>/dev/null; do sleep 1; done";
   await guest.run(sh`mkdir -p ${dirname(afterCrash)}`);
   await guest.write(afterCrash, afterCrashText(server, options.persistence), { mode: "0755" });
   await guardUnit(guest, `${server}.service`, {
@@ -94,14 +94,14 @@ export async function guarded({ spec: { options } }: Redis, guest: Guest): Promi
     user,
     configured: optionsFile,
     data: `${dataDirectory}/${dataFile(options)}`,
-    first: `/bin/sh -c "${first.replaceAll("$", "$$$$")}"`,
+    first: `/bin/sh -c "${preStartScript.replaceAll("$", "$$$$")}"`,
     service: [
       `ExecStartPre=-+${afterCrash}`,
       `ExecStopPost=-+${afterCrash} stopped`,
       "ExecStart=",
       `ExecStart=/usr/bin/${server} ${startFile} --supervised systemd --daemonize no`,
       // Kill a hung server here, so that systemd's own signal does not start a second timeout.
-      `ExecStop=+/bin/sh -c "timeout 890 /bin/sh -c '${ask}' || kill -KILL \${MAINPID}"`,
+      `ExecStop=+/bin/sh -c "timeout 890 /bin/sh -c '${terminateLoop}' || kill -KILL \${MAINPID}"`,
       `ReadWritePaths=-${dataPath}`,
       `User=${user}`,
     ],
@@ -118,7 +118,7 @@ export const configure: ActionHandler = async (cluster, member, step) => void (a
  * Performs the `configure` step. Returns whether a running server received the settings, which is false if it is down
  * or unresponsive.
  */
-export async function configured(cluster: Redis, member: Member, step: Planned<Action>): Promise<boolean> {
+export async function configured(cluster: Redis, member: Member, step: Step<Action>): Promise<boolean> {
   const { spec, passwords } = cluster;
   const guest = await cluster.guest(member.name);
   const { server, user } = vendorOf(spec.options);
@@ -137,23 +137,29 @@ export async function configured(cluster: Redis, member: Member, step: Planned<A
     },
   );
   const text = optionsText(spec, member, passwords, authority);
-  const lookAtStart = () => guest.probe(sh`systemctl show --value -p InvocationID ${server}`);
-  const start = await lookAtStart();
-  const said = await viewOnceRead(cluster, guest);
+  const readInvocationId = () => guest.probe(sh`systemctl show --value -p InvocationID ${server}`);
+  const invocationId = await readInvocationId();
+  const view = await viewOnceRead(cluster, guest);
   await judge(guest, server, user, text);
-  if (said) {
-    await tellOptions(cluster, guest, authority, said);
-    if (anew || !(await hasRead(guest, authority))) await showsNewCertificate(guest, member, authority);
+  if (view) {
+    await configureRunningServer(cluster, guest, authority, view);
+    if (anew || !(await isConfiguredForAuthorities(guest, authority)))
+      await waitForNewCertificate(guest, member, authority);
   }
   const wrote = await guest.write(optionsFile, text, { mode: "600", owner });
   // If the server restarted after it received the settings, it read the old file, and no observation would detect that.
-  if (said && wrote && (await lookAtStart()) !== start) return configured(cluster, member, step);
+  if (view && wrote && (await readInvocationId()) !== invocationId) return configured(cluster, member, step);
   await noteRead(guest, folder);
-  return said !== undefined;
+  return view !== undefined;
 }
 
 /** Applies the limits, users, certificates and live settings to a running server, and checks that it still responds. */
-async function tellOptions(cluster: Redis, guest: Guest, authority: Authority, { info }: Said): Promise<void> {
+async function configureRunningServer(
+  cluster: Redis,
+  guest: Guest,
+  authority: Authority,
+  { info }: Said,
+): Promise<void> {
   const { options } = cluster.spec;
   const warning = tooLittle(options, info.total_system_memory);
   if (warning !== undefined) guest.log(warning);
@@ -163,14 +169,14 @@ async function tellOptions(cluster: Redis, guest: Guest, authority: Authority, {
   await guest.write(runningFile, runningHeader(options, running));
   const { replica } = logins(authority)[0]!;
   const commands = [
-    ...limitsFor(info, options),
-    ...Object.entries(users(cluster.passwords, authority, options)).map(setUser),
+    ...limitCommands(info, options),
+    ...Object.entries(users(cluster.passwords, authority, options)).map(setUserCommand),
     ["CONFIG", "SET", "masteruser", replica.name, "masterauth", replica.password],
     ["CONFIG", "SET", ...Object.entries(certificateFiles).flat()],
   ];
-  await withUsers(guest, tellSettings(cluster, guest, commands));
-  const { said, why } = await viewOf(guest, cluster.authority);
-  if (!said)
+  await explainUnknownCommand(guest, tellSettings(cluster, guest, commands));
+  const { said: view, why } = await viewOf(guest, cluster.authority);
+  if (!view)
     throw new Error(
       `the server on ${guest.name} stopped responding after the new settings were applied: ${why}. Revert or fix them in \`configuration\`, then run \`pulumi up\``,
     );
@@ -184,13 +190,13 @@ const certificateFiles = {
 };
 
 /** Returns whether the server's configuration file was written for the currently trusted CAs. */
-async function hasRead(guest: Guest, authority: Authority): Promise<boolean> {
+async function isConfiguredForAuthorities(guest: Guest, authority: Authority): Promise<boolean> {
   const count = await guest.probe(sh`grep -c ${sha256(bundle(authority))} ${optionsFile} 2>/dev/null || true`);
   return count.trim() === "1";
 }
 
 /** Waits until a running server presents its new certificate on both ports. */
-const showsNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
+const waitForNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
   showsCertificate(
     guest,
     authority,
@@ -202,7 +208,7 @@ const showsNewCertificate = (guest: Guest, { address }: Member, authority: Autho
  * Returns the command that applies the memory-based limits to a running server. A starting server gets them from its
  * unit.
  */
-function limitsFor(info: Said["info"], options: Options): Command[] {
+function limitCommands(info: Said["info"], options: Options): Command[] {
   const limits = Object.entries(limitsOf(info.total_system_memory, options));
   return limits.length === 0 ? [] : [["CONFIG", "SET", ...limits.flat()]];
 }
@@ -211,7 +217,7 @@ function limitsFor(info: Said["info"], options: Options): Command[] {
  * Returns the command that replaces a user atomically. Connected clients stay connected, and removed passwords stop
  * working.
  */
-const setUser = ([name, rules]: [name: string, rules: string]): Command => [
+const setUserCommand = ([name, rules]: [name: string, rules: string]): Command => [
   "ACL",
   "SETUSER",
   name,
@@ -223,10 +229,14 @@ export const secure: ActionHandler = async (cluster, { name }) => {
   const { spec, authority, passwords } = cluster;
   const guest = await cluster.guest(name);
   const { server, user } = vendorOf(spec.options);
-  const runs = (await viewOnceRead(cluster, guest)) !== undefined;
+  const isRunning = (await viewOnceRead(cluster, guest)) !== undefined;
   const text = withClient(await guest.probe(sh`cat ${optionsFile}`), clientLine(passwords, spec.options));
   await judge(guest, server, user, text);
-  if (runs) await withUsers(guest, tell(guest, authority, [setUser(["default", clientOf(passwords, spec.options)])]));
+  if (isRunning)
+    await explainUnknownCommand(
+      guest,
+      tell(guest, authority, [setUserCommand(["default", clientOf(passwords, spec.options)])]),
+    );
   await guest.write(optionsFile, text, { mode: "600", owner: `${user}:${user}` });
 };
 
@@ -236,14 +246,15 @@ export const secure: ActionHandler = async (cluster, { name }) => {
  */
 export async function renewRights(cluster: Redis, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
-  const [, ...former] = clientLines(cluster.passwords, cluster.spec.options);
+  const [, ...legacyLines] = clientLines(cluster.passwords, cluster.spec.options);
   const text = await guest.probe(sh`cat ${optionsFile}`);
-  if (former.some((line) => text.includes(line))) await secure(cluster, member, { do: "secure", on: [member.name] });
+  if (legacyLines.some((line) => text.includes(line)))
+    await secure(cluster, member, { do: "secure", on: [member.name] });
 }
 
 /** Throws if the server's output says that `clientCommands` names an unknown command or category. */
-function refuseUnknownCommand(guest: Guest, answer: string): void {
-  const [, command] = /(?:ACL rule|SETUSER modifier) '[+-]([^']*)'.*Unknown command or category/.exec(answer) ?? [];
+function refuseUnknownCommand(guest: Guest, output: string): void {
+  const [, command] = /(?:ACL rule|SETUSER modifier) '[+-]([^']*)'.*Unknown command or category/.exec(output) ?? [];
   if (command !== undefined)
     throw new Error(
       `cannot set the client permissions, because the server on ${guest.name} has no command or category ${command}. Remove it from \`clientCommands\``,
@@ -254,8 +265,8 @@ function refuseUnknownCommand(guest: Guest, answer: string): void {
  * Awaits an update of a running server's users, and explains an unknown command. Redis 7.0 validates command names only
  * at this point.
  */
-const withUsers = (guest: Guest, telling: Promise<unknown>): Promise<unknown> =>
-  telling.catch((error: unknown) => {
+const explainUnknownCommand = (guest: Guest, update: Promise<unknown>): Promise<unknown> =>
+  update.catch((error: unknown) => {
     refuseUnknownCommand(guest, reason(error));
     throw error;
   });
@@ -267,22 +278,22 @@ const withUsers = (guest: Guest, telling: Promise<unknown>): Promise<unknown> =>
  */
 export async function judge(guest: Guest, server: string, user: string, text: string): Promise<void> {
   const program = `/usr/bin/${server}`;
-  const answer = await guest.probe(
+  const output = await guest.probe(
     sh`runuser -u ${user} -- timeout 10 ${program} - --port 0 --tls-port 0 --unixsocket '' --daemonize no --dir /tmp --cluster-enabled no 2>&1 || true`,
     text.replace(/^dir .*\n/m, ""),
   );
-  refuseUnknownCommand(guest, answer);
-  const wrong =
+  refuseUnknownCommand(guest, output);
+  const problem =
     /FATAL CONFIG FILE ERROR[^\n]*\n(?:Reading the configuration file, at line \d+\n)?([^]*)/
-      .exec(answer)?.[1]
+      .exec(output)?.[1]
       ?.trim()
       .split("\n")
       .slice(0, 2)
       .join(": ")
-      .replace(/#[0-9a-f]{64}/g, "#…") ?? unresolved(answer);
-  if (wrong !== undefined)
+      .replace(/#[0-9a-f]{64}/g, "#…") ?? describeUnresolvedSettings(output);
+  if (problem !== undefined)
     throw new Error(
-      `cannot apply this configuration, because the server on ${guest.name} would not start with it: ${wrong}. Fix it in \`configuration\``,
+      `cannot apply this configuration, because the server on ${guest.name} would not start with it: ${problem}. Fix it in \`configuration\``,
     );
 }
 
@@ -290,8 +301,8 @@ export async function judge(guest: Guest, server: string, user: string, text: st
  * Describes the unknown settings in the output of Redis 8, if any. It treats them as module settings, and exits when no
  * loaded module defines them.
  */
-function unresolved(answer: string): string | undefined {
-  const [, list = ""] = /Unresolved Configuration\(s\) Detected:\n([^]*)/.exec(answer) ?? [];
+function describeUnresolvedSettings(output: string): string | undefined {
+  const [, list = ""] = /Unresolved Configuration\(s\) Detected:\n([^]*)/.exec(output) ?? [];
   const settings = [...list.matchAll(/>>> '(.*)'$/gm)].map(([setting]) => setting);
   return settings.length === 0 ? undefined : `${settings.join(", ")}: no such setting`;
 }

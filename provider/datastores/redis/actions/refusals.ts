@@ -21,7 +21,7 @@ export interface Stop {
   step: Step<Action>;
 }
 
-const planAgain = "run `pulumi up` again to plan from the current state";
+const replanRemedy = "run `pulumi up` again to plan from the current state";
 
 /**
  * Refuses to restart a primary while another member of its shard could take over. The plan promotes that member first,
@@ -33,18 +33,18 @@ const planAgain = "run `pulumi up` again to plan from the current state";
  */
 export async function refuseIfPrimary({ cluster, guest, step }: Stop): Promise<Views> {
   const views = await viewsOf(cluster, allMemberNames(cluster));
-  const own = views.get(guest.name);
-  if (!own || selfOf(own.nodes).slots === "") return views;
-  const known = othersOfShard(names(cluster.spec), guest.name).filter((name) =>
-    own.nodes.some(({ address }) => address === addressOf(cluster, name)),
+  const memberView = views.get(guest.name);
+  if (!memberView || selfOf(memberView.nodes).slots === "") return views;
+  const knownPeers = othersOfShard(names(cluster.spec), guest.name).filter((name) =>
+    memberView.nodes.some(({ address }) => address === addressOf(cluster, name)),
   );
-  const followers = followersOf(own.id, views);
-  const [heir] = step.argument === "silent" ? followers : [...followers, ...known];
-  if (heir === undefined) return views;
+  const replicas = followersOf(memberView.id, views);
+  const [candidate] = step.argument === "silent" ? replicas : [...replicas, ...knownPeers];
+  if (candidate === undefined) return views;
   throw new Refused(
     "cannot restart a primary before another member of its shard has taken over",
-    `${guest.name} is the primary instead of ${heir}, because a failover happened after the plan was made`,
-    planAgain,
+    `${guest.name} is the primary instead of ${candidate}, because a failover happened after the plan was made`,
+    replanRemedy,
   );
 }
 
@@ -64,15 +64,15 @@ export async function refuseIfFollowed({ cluster, guest, step }: Stop): Promise<
   if (views.size > 0 && !held.includes(true))
     views = await waitForAgreement(cluster, names(cluster.spec), guest, "exactly");
   const stopping = [...views].filter(([name]) => step.on.includes(name));
-  const followers = stopping.flatMap(([name, { nodes }]) => {
+  const replicas = stopping.flatMap(([name, { nodes }]) => {
     const primary = stopping.find(([, { id }]) => id === selfOf(nodes).of);
     return primary ? [`${name} is now a replica of ${primary[0]}`] : [];
   });
-  if (followers.length === 0) return;
+  if (replicas.length === 0) return;
   throw new Refused(
     "cannot stop a primary while its replica is running",
-    `${followers.join(", ")}, because a failover happened after the plan was made`,
-    planAgain,
+    `${replicas.join(", ")}, because a failover happened after the plan was made`,
+    replanRemedy,
   );
 }
 
@@ -85,25 +85,25 @@ export async function refuseIfOwner({ cluster, guest }: Stop): Promise<Views> {
     cluster,
     allMemberNames(cluster).filter((name) => name !== guest.name),
   );
-  const { said: own } = await viewOf(guest, cluster.authority);
+  const { said: memberView } = await viewOf(guest, cluster.authority);
   for (const [name, { nodes }] of views) {
-    const slots = nodes.find(({ id }) => id === own?.id)?.slots ?? "";
+    const slots = nodes.find(({ id }) => id === memberView?.id)?.slots ?? "";
     if (slots !== "")
       throw new Refused(
         "cannot remove a member that owns slots",
         `${name} reports that ${guest.name} owns slots ${slots}`,
-        planAgain,
+        replanRemedy,
       );
   }
-  if (!own) return views;
-  const strays = await straysOf(guest, cluster.authority, selfOf(own.nodes));
+  if (!memberView) return views;
+  const strays = await straysOf(guest, cluster.authority, selfOf(memberView.nodes));
   if (strays.length > 0)
     throw new Refused(
       "cannot remove a member that has the only copy of some keys",
       `${guest.name} has keys in ${strays.length} slots that other members own`,
       "run `pulumi up` again, which moves these keys first",
     );
-  return views.set(guest.name, own);
+  return views.set(guest.name, memberView);
 }
 
 /**
@@ -115,31 +115,33 @@ export async function refuseIfOwner({ cluster, guest }: Stop): Promise<Views> {
  * primary unresponsive too. That is safe as long as its process runs, because it still has all data in memory.
  */
 export async function refuseIfHeir({ cluster, guest }: Stop): Promise<void> {
-  const { said } = await viewOf(guest, cluster.authority);
-  const primary = said ? primaryIn(cluster, said.nodes, selfOf(said.nodes)) : await primaryOfSilent(cluster, guest);
+  const { said: view } = await viewOf(guest, cluster.authority);
+  const primary = view
+    ? primaryNameOf(cluster, view.nodes, selfOf(view.nodes))
+    : await findPrimaryOfUnresponsive(cluster, guest);
   if (primary === undefined || (await viewsOf(cluster, [primary])).has(primary)) return;
-  const other = await cluster.guest(primary).catch(() => undefined);
-  if (other && (await isHeld(other).catch(() => false))) return;
-  if (other && !said && (await unitState(other, cluster).catch(() => "unknown")) === "active") return;
+  const primaryGuest = await cluster.guest(primary).catch(() => undefined);
+  if (primaryGuest && (await isHeld(primaryGuest).catch(() => false))) return;
+  if (primaryGuest && !view && (await unitState(primaryGuest, cluster).catch(() => "unknown")) === "active") return;
   throw new Refused(
     "cannot stop a replica while its primary is not responding",
     `${primary} does not respond, and ${guest.name} may have to take over from it`,
-    planAgain,
+    replanRemedy,
   );
 }
 
 /** Returns the name of a node's primary, if that primary owns slots. */
-const primaryIn = (cluster: Redis, nodes: Node[], { of }: Node): string | undefined =>
+const primaryNameOf = (cluster: Redis, nodes: Node[], { of }: Node): string | undefined =>
   memberAt(cluster, nodes.find(({ id, slots }) => id === of && slots !== "")?.address);
 
 /**
  * Returns the primary of a member that runs but does not respond, according to the first other member that knows it.
  */
-async function primaryOfSilent(cluster: Redis, guest: Guest): Promise<string | undefined> {
+async function findPrimaryOfUnresponsive(cluster: Redis, guest: Guest): Promise<string | undefined> {
   if (isDown(await unitState(guest, cluster))) return undefined;
   for (const { nodes } of (await viewsOf(cluster, allMemberNames(cluster))).values()) {
     const node = nodes.find(({ address }) => address === addressOf(cluster, guest.name));
-    if (node) return primaryIn(cluster, nodes, node);
+    if (node) return primaryNameOf(cluster, nodes, node);
   }
   return undefined;
 }

@@ -18,8 +18,8 @@ import type { ActionHandler } from "./prepare";
  */
 export const clean: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  const aside = `${dataPath}.emptied-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
-  await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${aside}
+  const backupPath = `${dataPath}.emptied-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
+  await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${backupPath}
 sync -f ${mountPoint}`);
   await mark(guest, cluster.spec.owner, member, { hasHadData: false, left: false });
 };
@@ -42,26 +42,26 @@ export const start: ActionHandler = async (cluster, member, step) => {
   if (left) await clean(cluster, member, { do: "clean", on: [member.name] });
   // The server may still run with the credentials of an aborted creation. It never had data, so it can restart without
   // safety checks.
-  const isStranger = !hasHadData && (await hasOtherUsers(cluster, guest));
-  await guest.run(startCommands(cluster, isStranger ? "restart" : "start"));
+  const hasStaleCredentials = !hasHadData && (await hasUnknownCredentials(cluster, guest));
+  await guest.run(startCommands(cluster, hasStaleCredentials ? "restart" : "start"));
   await waitForAnswer(cluster, guest, hasHadData ? idleSeconds : gateSeconds);
 };
 
 /** Returns whether the server runs with credentials that this run does not have. */
-const hasOtherUsers = async (cluster: Redis, guest: Guest): Promise<boolean> =>
+const hasUnknownCredentials = async (cluster: Redis, guest: Guest): Promise<boolean> =>
   isEstranged((await viewOf(guest, cluster.authority)).why);
 
 /** Returns shell commands that start a server now and at each boot, with synchronous writes for its `nodes.conf`. */
-function startCommands({ spec }: Redis, act: "start" | "restart"): string {
+function startCommands({ spec }: Redis, verb: "start" | "restart"): string {
   const { server, user } = vendorOf(spec.options);
-  const writtenThrough = dirname(`${dataPath}/${nodesFile}`);
+  const syncDirectory = dirname(`${dataPath}/${nodesFile}`);
   return [
     letStart,
     sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 700 ${dataPath}`,
-    sh`[ -d ${writtenThrough} ] || install -d -o ${user} -g ${user} -m 700 ${writtenThrough}`,
-    sh`xfs_io -c "chattr +s" ${writtenThrough}`,
+    sh`[ -d ${syncDirectory} ] || install -d -o ${user} -g ${user} -m 700 ${syncDirectory}`,
+    sh`xfs_io -c "chattr +s" ${syncDirectory}`,
     startedAtBoots(server),
     sh`systemctl reset-failed ${server} 2>/dev/null || true`,
-    sh`systemctl ${act} --no-block ${server}`,
+    sh`systemctl ${verb} --no-block ${server}`,
   ].join("\n");
 }

@@ -14,43 +14,43 @@ import { straysOf } from "../slots/strays";
  * Nothing is cleared while a member does not respond, because its node ID and the keys that it received are unknown.
  * The source would then report those keys as missing instead of redirecting clients to them.
  */
-export async function tidied(cluster: Redis, teller: Guest): Promise<void> {
+export async function tidied(cluster: Redis, logGuest: Guest): Promise<void> {
   await former(cluster);
   const members = names(cluster.spec);
   const views = await viewsOf(cluster, members);
-  const found = await Promise.all(
+  const straysByMember = await Promise.all(
     [...views].map(async ([name, { nodes }]) => straysOf(await cluster.guest(name), cluster.authority, selfOf(nodes))),
   );
-  const strays = found.flat();
+  const strays = straysByMember.flat();
   if (views.size === members.length) {
-    await endMoves(cluster, views, strays);
-    await forgetFailed(cluster, views);
+    await closeOpenSlots(cluster, views, strays);
+    await forgetFailedNodes(cluster, views);
   }
-  await waitForAgreement(cluster, members, teller, strays.length > 0 ? "in" : "exactly");
+  await waitForAgreement(cluster, members, logGuest, strays.length > 0 ? "in" : "exactly");
 }
 
 /** Marks the open slots as stable, except for `strays`, which have keys that were already moved. */
-async function endMoves(cluster: Redis, views: Views, strays: number[]): Promise<void> {
+async function closeOpenSlots(cluster: Redis, views: Views, strays: number[]): Promise<void> {
   for (const [name, { nodes }] of views) {
     const { open, of } = selfOf(nodes);
-    const done = open.filter(({ slot }) => !strays.includes(slot));
+    const closable = open.filter(({ slot }) => !strays.includes(slot));
     // A replica's open slots are only a copy of its primary's.
-    if (done.length > 0 && of === undefined)
+    if (closable.length > 0 && of === undefined)
       await tell(
         await cluster.guest(name),
         cluster.authority,
-        done.map(({ slot }): Command => ["CLUSTER", "SETSLOT", slot, "STABLE"]),
+        closable.map(({ slot }): Command => ["CLUSTER", "SETSLOT", slot, "STABLE"]),
       );
   }
 }
 
 /** Makes all members forget the failed nodes that own no slots and are not members. */
-async function forgetFailed(cluster: Redis, views: Views): Promise<void> {
+async function forgetFailedNodes(cluster: Redis, views: Views): Promise<void> {
   const ids = [...views.values()].map(({ id }) => id);
-  const gone = [...views.values()]
+  const failedNodes = [...views.values()]
     .flatMap(({ nodes }) => nodes)
     .filter((node) => !ids.includes(node.id) && hasFailed(node) && node.slots === "");
-  for (const id of new Set(gone.map((node) => node.id))) await forget(cluster, views, id);
+  for (const id of new Set(failedNodes.map((node) => node.id))) await forget(cluster, views, id);
 }
 
 /**
@@ -58,8 +58,12 @@ async function forgetFailed(cluster: Redis, views: Views): Promise<void> {
  * it back.
  */
 export async function forget(cluster: Redis, views: Views, id: string): Promise<void> {
-  const knowing = [...views].filter(([, { nodes }]) => nodes.some((node) => node.id === id && !isSelf(node)));
+  const membersThatKnowNode = [...views].filter(([, { nodes }]) =>
+    nodes.some((node) => node.id === id && !isSelf(node)),
+  );
   await Promise.all(
-    knowing.map(async ([name]) => tell(await cluster.guest(name), cluster.authority, [["CLUSTER", "FORGET", id]])),
+    membersThatKnowNode.map(async ([name]) =>
+      tell(await cluster.guest(name), cluster.authority, [["CLUSTER", "FORGET", id]]),
+    ),
   );
 }

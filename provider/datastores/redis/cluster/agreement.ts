@@ -19,41 +19,41 @@ type Presence = "in" | "exactly" | "any";
 export async function waitForAgreement(
   cluster: Redis,
   members: string[],
-  teller: Guest,
+  logGuest: Guest,
   presence: Presence = "any",
 ): Promise<Views> {
   const exactly = presence === "exactly";
   let views: Views = new Map();
   await eventually(
     `${exactly ? "the members" : members.join(", ")} to agree on the cluster state`,
-    { seconds: gateSeconds, steady: exactly ? 3 : 2, log: teller.log },
+    { seconds: gateSeconds, steady: exactly ? 3 : 2, log: logGuest.log },
     async () => {
       views = await viewsOf(cluster, members);
-      const apart = members.filter((name) => (views.get(name)?.nodes.length ?? 0) < 2);
-      if (presence !== "any" && apart.length > 0)
-        return `${apart.join(", ")} ${apart.length === 1 ? "is" : "are"} not in the cluster or not responding`;
-      return disagreementIn(views, exactly) ?? true;
+      const absent = members.filter((name) => (views.get(name)?.nodes.length ?? 0) < 2);
+      if (presence !== "any" && absent.length > 0)
+        return `${absent.join(", ")} ${absent.length === 1 ? "is" : "are"} not in the cluster or not responding`;
+      return describeDisagreement(views, exactly) ?? true;
     },
   );
   return views;
 }
 
 /** Returns the reason why the members do not agree yet, or undefined if they do. */
-function disagreementIn(views: Views, exactly: boolean): string | undefined {
+function describeDisagreement(views: Views, exactly: boolean): string | undefined {
   const inCluster = [...views].filter(([, { nodes }]) => nodes.length > 1);
   const ids = inCluster.map(([, { id }]) => id);
-  for (const [name, said] of inCluster) {
-    const unwell = unservedSlots(name, said, exactly) ?? unknownMembers(name, said, ids);
-    const why = unwell ?? (exactly ? leftovers(name, said, ids) : undefined);
+  for (const [name, view] of inCluster) {
+    const problem = describeSlotProblem(name, view, exactly) ?? describeUnknownMembers(name, view, ids);
+    const why = problem ?? (exactly ? describeLeftovers(name, view, ids) : undefined);
     if (why !== undefined) return why;
   }
   const open = joined(...inCluster.map(([, { nodes }]) => openSlots(nodes)));
-  const opinions = new Set(inCluster.map(([, { nodes }]) => signature(nodes, open)));
-  return opinions.size === 1 ? undefined : `the members have ${opinions.size} different views of slot ownership`;
+  const signatures = new Set(inCluster.map(([, { nodes }]) => signature(nodes, open)));
+  return signatures.size === 1 ? undefined : `the members have ${signatures.size} different views of slot ownership`;
 }
 
 /** Describes the problem that a member reports with the slots, if any. */
-function unservedSlots(name: string, { nodes, cluster }: Said, exactly: boolean): string | undefined {
+function describeSlotProblem(name: string, { nodes, cluster }: Said, exactly: boolean): string | undefined {
   const { open, of } = selfOf(nodes);
   if (cluster.cluster_state !== "ok") return `${name} reports cluster state ${cluster.cluster_state}`;
   if (!exactly) return undefined;
@@ -63,14 +63,14 @@ function unservedSlots(name: string, { nodes, cluster }: Said, exactly: boolean)
 }
 
 /** Describes how many of the other members this member does not know or considers failed, if any. */
-function unknownMembers(name: string, { nodes }: Said, ids: string[]): string | undefined {
+function describeUnknownMembers(name: string, { nodes }: Said, ids: string[]): string | undefined {
   const known = nodes.filter((node) => isKnown(node) && !hasFailed(node)).map(({ id }) => id);
   const unknown = ids.filter((id) => !known.includes(id));
   return unknown.length > 0 ? `${name} does not see ${unknown.length} of the other members as healthy` : undefined;
 }
 
 /** Describes a member's extra nodes or broken replication link, if any. */
-function leftovers(name: string, { nodes, info }: Said, ids: string[]): string | undefined {
+function describeLeftovers(name: string, { nodes, info }: Said, ids: string[]): string | undefined {
   if (nodes.length !== ids.length) return `${name} knows nodes that are not members (${nodes.length - ids.length})`;
   const isReplica = selfOf(nodes).of !== undefined;
   return isReplica && info.master_link_status !== "up" ? `${name} is not connected to its primary` : undefined;

@@ -19,19 +19,19 @@ export type Views = Map<string, Said>;
 
 /** Queries the servers of the given members in parallel. Members that do not respond are omitted. */
 export async function viewsOf(cluster: Redis, members: string[]): Promise<Views> {
-  const answers = await Promise.all(members.map(async (name) => [name, await saidBy(cluster, name)] as const));
-  return new Map(answers.flatMap(([name, said]) => (said ? [[name, said] as const] : [])));
+  const results = await Promise.all(members.map(async (name) => [name, await queryMember(cluster, name)] as const));
+  return new Map(results.flatMap(([name, view]) => (view ? [[name, view] as const] : [])));
 }
 
-async function saidBy(cluster: Redis, name: string): Promise<Said | undefined> {
+async function queryMember(cluster: Redis, name: string): Promise<Said | undefined> {
   const guest = await cluster.guest(name).catch(() => undefined);
   return guest && (await viewOf(guest, cluster.authority)).said;
 }
 
 /** Returns a member's view. Throws if the member did not respond. */
 export function answerOf(views: Views, name: string): Said {
-  const said = views.get(name);
-  if (said) return said;
+  const view = views.get(name);
+  if (view) return view;
   throw new Error(`the server on ${name} does not respond. Run \`pulumi up\` again to plan from the current state`);
 }
 
@@ -50,7 +50,7 @@ export interface Goal {
   /** The description of the wait in progress lines and in the timeout error. */
   words: string;
   /** Returns true if the member has reached the goal, or else the reason why it has not. */
-  check: (name: string, said: Said) => true | Promise<true | string>;
+  check: (name: string, view: Said) => true | Promise<true | string>;
 }
 
 /**
@@ -60,13 +60,13 @@ export interface Goal {
 export async function waitForAll(
   cluster: Redis,
   members: string[],
-  teller: Guest,
+  logGuest: Guest,
   { words, check }: Goal,
 ): Promise<void> {
-  let late: { name: string; saw: string }[] = [];
+  let lagging: { name: string; saw: string }[] = [];
   const progress = async () => {
     const measured = await Promise.all(
-      late.map(async ({ name }) =>
+      lagging.map(async ({ name }) =>
         Object.entries(await progressOf(cluster, name)()).map(
           ([unit, value]) => [`${unit} on ${name}`, value] as const,
         ),
@@ -74,11 +74,11 @@ export async function waitForAll(
     );
     return Object.fromEntries(measured.flat());
   };
-  await eventually(words, { seconds: idleSeconds, steady: 2, log: teller.log, progress }, async () => {
+  await eventually(words, { seconds: idleSeconds, steady: 2, log: logGuest.log, progress }, async () => {
     const views = [...(await viewsOf(cluster, members))];
-    const checked = await Promise.all(views.map(async ([name, said]) => ({ name, saw: await check(name, said) })));
-    late = checked.flatMap(({ name, saw }) => (saw === true ? [] : [{ name, saw }]));
-    return late.length === 0 || late.map(({ name, saw }) => `${name}: ${saw}`).join("; ");
+    const checked = await Promise.all(views.map(async ([name, view]) => ({ name, saw: await check(name, view) })));
+    lagging = checked.flatMap(({ name, saw }) => (saw === true ? [] : [{ name, saw }]));
+    return lagging.length === 0 || lagging.map(({ name, saw }) => `${name}: ${saw}`).join("; ");
   });
 }
 
@@ -96,19 +96,19 @@ export async function waitForAnswer(cluster: Redis, guest: Guest, seconds: numbe
  * undefined without waiting if the server is down or unresponsive.
  */
 export async function viewOnceRead(cluster: Redis, guest: Guest): Promise<Said | undefined> {
-  let view: Said | undefined;
+  let lastView: Said | undefined;
   await eventually(
     `the server on ${guest.name} to load its data`,
     { seconds: idleSeconds, log: guest.log, progress: progressOf(cluster, guest.name) },
     async () => {
-      const { said, why } = await viewOf(guest, cluster.authority);
-      view = said;
-      if (said) return true;
+      const { said: view, why } = await viewOf(guest, cluster.authority);
+      lastView = view;
+      if (view) return true;
       const isStarting = isLoading(why) || (await unitState(guest, cluster)) === "activating";
       return !isStarting || why;
     },
   );
-  return view;
+  return lastView;
 }
 
 /**
@@ -118,11 +118,11 @@ export async function viewOnceRead(cluster: Redis, guest: Guest): Promise<Said |
 export async function checkView(
   cluster: Redis,
   guest: Guest,
-  check: (said: Said) => true | string | Promise<true | string>,
+  check: (view: Said) => true | string | Promise<true | string>,
 ): Promise<true | string> {
   await throwIfStartFailed(cluster, guest);
-  const { said, why } = await viewOf(guest, cluster.authority);
-  return said ? check(said) : why;
+  const { said: view, why } = await viewOf(guest, cluster.authority);
+  return view ? check(view) : why;
 }
 
 async function throwIfStartFailed(cluster: Redis, guest: Guest): Promise<void> {
@@ -135,6 +135,6 @@ async function throwIfStartFailed(cluster: Redis, guest: Guest): Promise<void> {
   const log = await guest.probe(
     sh`journalctl -q -o cat -n 20 -u ${server} | grep -vE '^(Starting|Stopped|Started) ' | tail -n 5 || true`,
   );
-  const lastWords = log.trim().split("\n").join(" | ") || `result ${Result}`;
-  throw new Error(`the server failed to start on ${guest.name}: ${lastWords}`);
+  const lastLines = log.trim().split("\n").join(" | ") || `result ${Result}`;
+  throw new Error(`the server failed to start on ${guest.name}: ${lastLines}`);
 }

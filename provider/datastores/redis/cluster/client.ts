@@ -40,22 +40,22 @@ export const ask = async (guest: Guest, authority: Authority, commands: Command[
  * error if a command fails.
  */
 export async function tell(guest: Guest, authority: Authority, commands: Command[]): Promise<Answer[]> {
-  const answers = JSON.parse(
+  const replies = JSON.parse(
     await guest.run(
       sh`python3 -c ${programText()}`,
       JSON.stringify({ host: "127.0.0.1", logins: loginsOf(authority), commands }),
     ),
   ) as Answer[];
-  answers.forEach((answer, index) => {
-    if (isError(answer)) throw new Error(`${commands[index]!.slice(0, 2).join(" ")} on ${guest.name}: ${answer.error}`);
+  replies.forEach((reply, index) => {
+    if (isError(reply)) throw new Error(`${commands[index]!.slice(0, 2).join(" ")} on ${guest.name}: ${reply.error}`);
   });
-  return answers;
+  return replies;
 }
 
 /** Runs one command for the CLI, and formats the reply for the user. */
-export async function command({ authority }: Redis, guest: Guest, words: string[]): Promise<string> {
-  const [answer] = await tell(guest, authority, [words]);
-  return typeof answer === "string" ? answer.trimEnd() : JSON.stringify(answer, null, 2);
+export async function command({ authority }: Redis, guest: Guest, args: string[]): Promise<string> {
+  const [reply] = await tell(guest, authority, [args]);
+  return typeof reply === "string" ? reply.trimEnd() : JSON.stringify(reply, null, 2);
 }
 
 /**
@@ -67,8 +67,8 @@ export const isEstranged = (why: string): boolean => /WRONGPASS|CERTIFICATE_VERI
 /** Returns whether an error means that the server is still loading data, from its disk or from its primary. */
 export const isLoading = (why: string): boolean => why.startsWith("LOADING ");
 
-export const isError = (answer: Answer | undefined): answer is { error: string } =>
-  typeof answer === "object" && answer !== null && "error" in answer;
+export const isError = (reply: Answer | undefined): reply is { error: string } =>
+  typeof reply === "object" && reply !== null && "error" in reply;
 
 /** A server's parsed replies about itself and its cluster. */
 export interface Said {
@@ -80,7 +80,7 @@ export interface Said {
   passwords: string[];
 }
 
-const questions: Command[] = [
+const viewCommands: Command[] = [
   ["ACL", "GETUSER", "default"],
   ["CLUSTER", "MYID"],
   ["CLUSTER", "NODES"],
@@ -98,24 +98,30 @@ export async function viewOf(
   guest: Guest,
   authority: Authority,
 ): Promise<{ said?: Said; info?: Said["info"]; why: string }> {
-  let answers: Answer[];
+  let replies: Answer[];
   try {
-    answers = await ask(guest, authority, questions);
+    replies = await ask(guest, authority, viewCommands);
   } catch (error) {
     // The client's own error message is more useful than the failed command line.
     return { why: (error instanceof CommandFailed && error.stderr.trim().split("\n").at(-1)) || reason(error) };
   }
-  const failed = answers.find(isError);
-  const info = pairs(
-    answers
+  const failed = replies.find(isError);
+  const info = parseInfo(
+    replies
       .slice(4)
-      .filter((answer) => !isError(answer))
+      .filter((reply) => !isError(reply))
       .join("\n"),
   );
   if (failed) return { info, why: failed.error };
-  const [id = "", nodes = "", cluster = ""] = answers.slice(1).map(String);
+  const [id = "", nodes = "", cluster = ""] = replies.slice(1).map(String);
   return {
-    said: { id, nodes: nodesOf(nodes), cluster: pairs(cluster), info, passwords: passwordsIn(answers[0] as Answer[]) },
+    said: {
+      id,
+      nodes: nodesOf(nodes),
+      cluster: parseInfo(cluster),
+      info,
+      passwords: parsePasswordHashes(replies[0] as Answer[]),
+    },
     info,
     why: "",
   };
@@ -125,13 +131,13 @@ export async function viewOf(
  * Returns the password hashes from an `ACL GETUSER` reply, which alternates names and values. A user that is disabled
  * or needs no password has none.
  */
-function passwordsIn(user: Answer[]): string[] {
+function parsePasswordHashes(user: Answer[]): string[] {
   const valueOf = (name: string) => user[user.indexOf(name) + 1] as string[];
   return valueOf("flags").includes("on") ? valueOf("passwords") : [];
 }
 
 /** Parses lines such as `cluster_state:ok`. */
-const pairs = (text: string): Record<string, string | undefined> =>
+const parseInfo = (text: string): Record<string, string | undefined> =>
   assignments(text.replace(/\r/g, "").replace(/^([^:\n]+):/gm, "$1="));
 
 export const addressOf = ({ spec, leaving }: Redis, name: string): string =>

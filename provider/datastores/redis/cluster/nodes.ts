@@ -30,9 +30,11 @@ export const nodesOf = (text: string): Node[] =>
     .split("\n")
     .filter((line) => line.trim() !== "")
     .map((line) => {
-      const [id = "", at = "", flags = "", of = "-", , , epoch = "0", link = "", ...slots] = line.trim().split(" ");
+      const [id = "", endpoint = "", flags = "", of = "-", , , epoch = "0", link = "", ...slots] = line
+        .trim()
+        .split(" ");
       // The format is `address:port@bus,hostname`. An IPv6 address contains colons too.
-      const address = /^(.*):\d+@\d+/.exec(at)?.[1];
+      const address = /^(.*):\d+@\d+/.exec(endpoint)?.[1];
       return {
         id,
         ...(address ? { address } : {}),
@@ -74,9 +76,9 @@ export const toBeSucceeded = (nodes: Node[]): Node[] =>
  * is importing a slot ignores all claims to that slot, so after a failover of the source it knows no owner for it
  * (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
  */
-export const signature = (nodes: Node[], but: Slots = []): string =>
+export const signature = (nodes: Node[], excluded: Slots = []): string =>
   nodes
-    .map(({ id, slots }) => ({ id, slots: written(without(read(slots), but)) }))
+    .map(({ id, slots }) => ({ id, slots: written(without(read(slots), excluded)) }))
     .filter(({ slots }) => slots !== "")
     .map(({ id, slots }) => `${id}[${slots}]`)
     .sort()

@@ -8,7 +8,7 @@ import { selfOf, type Node } from "../cluster/nodes";
 /** Seconds to wait for a replica to learn which node is its primary. */
 const failoverSeconds = 30;
 /** The number of interrupted full syncs after which the wait for a replica fails. */
-const mostCuts = 3;
+const maxFailedSyncs = 3;
 
 /** Waits until a member is a replica of the node with ID `primary`. Does not wait for the data to sync. */
 export const waitUntilItFollows = (cluster: Redis, guest: Guest, primary: string): Promise<void> =>
@@ -28,14 +28,14 @@ export const waitUntilItFollows = (cluster: Redis, guest: Guest, primary: string
  */
 export async function waitUntilItHasAll(cluster: Redis, guest: Guest, primary: string): Promise<void> {
   await waitUntilItFollows(cluster, guest, primary);
-  const checkLink = watchLink(cluster, guest.name);
+  const checkSync = watchLink(cluster, guest.name);
   await eventually(
     `${guest.name} to sync with its primary`,
     { seconds: idleSeconds, steady: 2, log: guest.log, progress: progressOf(cluster, guest.name) },
     () =>
-      checkView(cluster, guest, (said) => {
-        const { of } = selfOf(said.nodes);
-        if (of === primary) return checkLink(said);
+      checkView(cluster, guest, (view) => {
+        const { of } = selfOf(view.nodes);
+        if (of === primary) return checkSync(view);
         throw new Error(
           `cannot finish syncing ${guest.name}, because a failover changed its primary (now ${of ?? "none"}). Run \`pulumi up\` again to plan from the current state`,
         );
@@ -47,11 +47,11 @@ export async function waitUntilItHasAll(cluster: Redis, guest: Guest, primary: s
  * Waits until the replicas of a restarted primary are in sync again. `id` is the primary's node ID. Replicas that now
  * have a different primary are skipped.
  */
-export async function waitForFollowers(cluster: Redis, guest: Guest, id: string, followers: string[]): Promise<void> {
-  const links = new Map(followers.map((name) => [name, watchLink(cluster, name)]));
-  await waitForAll(cluster, followers, guest, {
-    words: `${followers.join(", ")} to sync with ${guest.name} again`,
-    check: (name, said) => selfOf(said.nodes).of !== id || links.get(name)!(said),
+export async function waitForFollowers(cluster: Redis, guest: Guest, id: string, replicas: string[]): Promise<void> {
+  const syncChecks = new Map(replicas.map((name) => [name, watchLink(cluster, name)]));
+  await waitForAll(cluster, replicas, guest, {
+    words: `${replicas.join(", ")} to sync with ${guest.name} again`,
+    check: (name, view) => selfOf(view.nodes).of !== id || syncChecks.get(name)!(view),
   });
 }
 
@@ -60,36 +60,36 @@ export async function waitForFollowers(cluster: Redis, guest: Guest, id: string,
  * A replica that was disconnected while loading still shows its link as up for a moment. It therefore counts as synced
  * only when it reaches the offset that its primary had when the link came up.
  */
-export function watchLink(cluster: Redis, name: string): (said: Said) => Promise<true | string> {
-  const cutsIn = countCuts();
-  let wanted: number | undefined;
+export function watchLink(cluster: Redis, name: string): (view: Said) => Promise<true | string> {
+  const countFailedSyncs = countCuts();
+  let targetOffset: number | undefined;
   return async ({ info, nodes }) => {
-    throwIfCutOff(name, cutsIn(info));
-    const missing = linkOf(info);
-    if (missing !== undefined) {
-      wanted = undefined;
-      return missing;
+    throwIfSyncKeepsFailing(name, countFailedSyncs(info));
+    const syncProgress = linkOf(info);
+    if (syncProgress !== undefined) {
+      targetOffset = undefined;
+      return syncProgress;
     }
-    wanted ??= await sentByPrimary(cluster, nodes);
-    if (wanted === undefined) return "its primary does not respond";
-    const left = wanted - Number(info.slave_repl_offset ?? 0);
-    return left <= 0 || `it is ${left} bytes behind its primary`;
+    targetOffset ??= await queryPrimaryOffset(cluster, nodes);
+    if (targetOffset === undefined) return "its primary does not respond";
+    const bytesBehind = targetOffset - Number(info.slave_repl_offset ?? 0);
+    return bytesBehind <= 0 || `it is ${bytesBehind} bytes behind its primary`;
   };
 }
 
-function throwIfCutOff(name: string, cuts: number): void {
-  if (cuts < mostCuts) return;
+function throwIfSyncKeepsFailing(name: string, failedSyncs: number): void {
+  if (failedSyncs < maxFailedSyncs) return;
   throw new Error(
-    `cannot sync ${name}: its full sync restarted ${cuts} times, because client writes overflow its primary's replication buffer. ` +
+    `cannot sync ${name}: its full sync restarted ${failedSyncs} times, because client writes overflow its primary's replication buffer. ` +
       'Raise `client-output-buffer-limit` (for example to "replica 4gb 4gb 0") and `repl-backlog-size` in `configuration`, or reduce writes during the sync. Then run `pulumi up` again',
   );
 }
 
 /** Returns the replication offset of a replica's primary, or undefined if the primary does not respond. */
-async function sentByPrimary(cluster: Redis, nodes: Node[]): Promise<number | undefined> {
+async function queryPrimaryOffset(cluster: Redis, nodes: Node[]): Promise<number | undefined> {
   const { of } = selfOf(nodes);
   const primary = memberAt(cluster, nodes.find(({ id }) => id === of)?.address);
   if (primary === undefined) return undefined;
-  const { said } = await viewOf(await cluster.guest(primary), cluster.authority);
-  return said && Number(said.info.master_repl_offset ?? 0);
+  const { said: view } = await viewOf(await cluster.guest(primary), cluster.authority);
+  return view && Number(view.info.master_repl_offset ?? 0);
 }

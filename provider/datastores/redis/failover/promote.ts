@@ -16,30 +16,30 @@ import { takeOverSafely } from "./succession";
  */
 export const promote: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  const others = othersOfShard(allMemberNames(cluster), member.name);
-  const older = await olderThan(cluster, member.name, others);
+  const peers = othersOfShard(allMemberNames(cluster), member.name);
+  const older = await findOlderMembers(cluster, member.name, peers);
   await takeOverSafely(cluster, guest, async () => {
-    for (const name of older) if (await runs(cluster, name)) await forbidTakeover(cluster, name);
+    for (const name of older) if (await isRunning(cluster, name)) await disableFailover(cluster, name);
   });
   const { id } = answerOf(await viewsOf(cluster, [member.name]), member.name);
-  for (const name of others) {
-    if (!(await runs(cluster, name))) continue;
+  for (const name of peers) {
+    if (!(await isRunning(cluster, name))) continue;
     const wait = older.includes(name) ? waitUntilItFollows : waitUntilItHasAll;
     await wait(cluster, await cluster.guest(name), id);
   }
 };
 
-const runs = async (cluster: Redis, name: string): Promise<boolean> =>
+const isRunning = async (cluster: Redis, name: string): Promise<boolean> =>
   !isDown(await unitState(await cluster.guest(name), cluster));
 
 /** Returns the members in `others` whose installed major version is older than that of `member`. */
-async function olderThan(cluster: Redis, member: string, others: string[]): Promise<string[]> {
+async function findOlderMembers(cluster: Redis, member: string, peers: string[]): Promise<string[]> {
   const { server } = vendorOf(cluster.spec.options);
-  const versionOf = async (name: string) => majorOf(await versionOn(await cluster.guest(name), server));
-  const own = await versionOf(member);
-  const versions = await Promise.all(others.map(versionOf));
-  if (own === undefined) return [];
-  return others.filter((_, index) => versions[index] !== undefined && isOlder(versions[index], own));
+  const installedVersionOf = async (name: string) => majorOf(await versionOn(await cluster.guest(name), server));
+  const memberVersion = await installedVersionOf(member);
+  const versions = await Promise.all(peers.map(installedVersionOf));
+  if (memberVersion === undefined) return [];
+  return peers.filter((_, index) => versions[index] !== undefined && isOlder(versions[index], memberVersion));
 }
 
 /**
@@ -47,6 +47,6 @@ async function olderThan(cluster: Redis, member: string, others: string[]): Prom
  * whose full sync it cannot read. Call this only once the newer replica is ready: if the primary failed before that, an
  * older replica might have the only copy of the data.
  */
-async function forbidTakeover(cluster: Redis, name: string): Promise<void> {
+async function disableFailover(cluster: Redis, name: string): Promise<void> {
   await tell(await cluster.guest(name), cluster.authority, [["CONFIG", "SET", "cluster-replica-no-failover", "yes"]]);
 }

@@ -17,7 +17,7 @@ import { makeSnapshot, saveAll, waitForDisks, watchDisk } from "../persistence/s
 import { shardOf } from "../status";
 
 /** The maximum number of `CLUSTER FAILOVER` attempts. */
-const mostTries = 5;
+const maxFailoverAttempts = 5;
 
 /**
  * The reason why a member stops.
@@ -27,10 +27,10 @@ const mostTries = 5;
  * - `leave`: it is removed permanently.
  * - `copy`: it comes back empty and receives a full sync.
  */
-type Reason = "restart" | "hold" | "leave" | "copy";
+type StopReason = "restart" | "hold" | "leave" | "copy";
 
 /** The preconditions for stopping a member. Every stop reason defines all of them. */
-interface Conditions {
+interface StopConditions {
   /** Runs once for all members that stop in parallel, before any of them is changed. */
   together: (stop: Stop) => Promise<void>;
   /** Waits until the data that the member holds in memory are on disk, on this member or on others. */
@@ -41,14 +41,14 @@ interface Conditions {
   unsaved: "keep running" | "stop anyway";
 }
 
-const nothing = async (): Promise<void> => undefined;
-const nobodyAsked = async (): Promise<Views> => new Map();
+const noop = async (): Promise<void> => undefined;
+const noViews = async (): Promise<Views> => new Map();
 
-const conditions: Record<Reason, Conditions> = {
-  restart: { together: nothing, save: saveShard, refuseIfNeeded: refuseIfPrimary, unsaved: "keep running" },
+const conditions: Record<StopReason, StopConditions> = {
+  restart: { together: noop, save: waitForShardToSave, refuseIfNeeded: refuseIfPrimary, unsaved: "keep running" },
   // Clients need no member of a cluster that is stopping. The group check ensures that replicas stop before their
   // primary.
-  hold: { together: refuseIfFollowed, save: saveShard, refuseIfNeeded: nobodyAsked, unsaved: "keep running" },
+  hold: { together: refuseIfFollowed, save: waitForShardToSave, refuseIfNeeded: noViews, unsaved: "keep running" },
   // The member's slots have moved to other shards, so the members that stay have its data. Other leaving members own no
   // slots either. A move started by an earlier run could still send it keys, so that move must end first.
   leave: {
@@ -58,7 +58,7 @@ const conditions: Record<Reason, Conditions> = {
     unsaved: "stop anyway",
   },
   // Another member has taken over its slots. Its own data are moved aside on its volume.
-  copy: { together: nothing, save: nothing, refuseIfNeeded: nobodyAsked, unsaved: "stop anyway" },
+  copy: { together: noop, save: noop, refuseIfNeeded: noViews, unsaved: "stop anyway" },
 };
 
 /**
@@ -82,8 +82,8 @@ const conditions: Record<Reason, Conditions> = {
  */
 export async function stopSafely(
   stop: Stop,
-  reason: Reason,
-  { prepare = nothing, mark = nothing }: { prepare?: () => Promise<void>; mark?: () => Promise<void> } = {},
+  reason: StopReason,
+  { prepare = noop, mark = noop }: { prepare?: () => Promise<void>; mark?: () => Promise<void> } = {},
 ): Promise<Views> {
   const { together, save, refuseIfNeeded, unsaved } = conditions[reason];
   await once(stop.step, "check stop preconditions", () => together(stop));
@@ -102,7 +102,7 @@ export async function stopSafely(
  * must, because one of them serves alone in the meantime and could crash. With `snapshots` there is no wait, because
  * the server writes a snapshot as it stops.
  */
-async function saveShard({ cluster, guest }: Stop): Promise<void> {
+async function waitForShardToSave({ cluster, guest }: Stop): Promise<void> {
   if (cluster.spec.options.persistence === "snapshots") return;
   const members = allMemberNames(cluster).filter((name) => shardOf(name) === shardOf(guest.name));
   await waitForDisks(cluster, members, guest);
@@ -113,16 +113,16 @@ async function saveShard({ cluster, guest }: Stop): Promise<void> {
  * running; stopped by systemd alone, it would report nothing and be killed. With `snapshots` the command includes SAVE,
  * because a server without a `save` setting writes no snapshot by default.
  */
-async function shutDown({ cluster, guest }: Stop, unsaved: Conditions["unsaved"]): Promise<void> {
+async function shutDown({ cluster, guest }: Stop, unsaved: StopConditions["unsaved"]): Promise<void> {
   const { authority, spec } = cluster;
   const { server } = vendorOf(spec.options);
-  const how = [spec.options.persistence === "snapshots" ? "SAVE" : "", unsaved === "stop anyway" ? "FORCE" : ""];
+  const modifiers = [spec.options.persistence === "snapshots" ? "SAVE" : "", unsaved === "stop anyway" ? "FORCE" : ""];
   if ((await viewOf(guest, authority)).said)
-    await tell(guest, authority, [["SHUTDOWN", ...how.filter(Boolean)]]).catch((error) => {
-      const why = error instanceof CommandFailed ? error.stderr : "";
+    await tell(guest, authority, [["SHUTDOWN", ...modifiers.filter(Boolean)]]).catch((error) => {
+      const output = error instanceof CommandFailed ? error.stderr : "";
       // A server does not respond during a long save. It confirms the shutdown by closing the connection.
-      if (why.includes("timed out")) return waitUntilSaved(cluster, guest, server);
-      if (!why.includes("ended the connection")) throw error;
+      if (output.includes("timed out")) return waitUntilSaved(cluster, guest, server);
+      if (!output.includes("ended the connection")) throw error;
     });
   await guest.run(sh`systemctl stop ${server}`);
 }
@@ -134,8 +134,8 @@ const waitUntilSaved = ({ authority }: Redis, guest: Guest, server: string): Pro
     { seconds: idleSeconds, log: guest.log, progress: () => traffic(guest) },
     async () => {
       if ((await guest.probe(sh`systemctl is-active ${server} || true`)).trim() !== "active") return true;
-      const { said, why } = await viewOf(guest, authority);
-      if (said)
+      const { said: view, why } = await viewOf(guest, authority);
+      if (view)
         throw new Error(
           `cannot stop ${guest.name}, because it failed to save its data. Check \`sudo journalctl -u ${server}\` on that member. If its disk is full, raise \`volume.size\`. Then run \`pulumi up\` again`,
         );
@@ -151,32 +151,32 @@ const waitUntilSaved = ({ authority }: Redis, guest: Guest, server: string): Pro
  * replica may have done another full sync in between. `prepare` is called once the replica is ready.
  */
 export async function takeOverSafely(cluster: Redis, guest: Guest, prepare: () => Promise<void>): Promise<void> {
-  await waitUntilReady(cluster, guest);
+  await waitUntilPromotable(cluster, guest);
   await prepare();
   await failOver(cluster, guest);
   if (cluster.spec.options.persistence !== "snapshots") await waitForDisks(cluster, [guest.name], guest);
 }
 
 /** Waits until a replica is ready for promotion, whichever node its primary is. */
-async function waitUntilReady(cluster: Redis, guest: Guest): Promise<void> {
-  const checkLink = watchLink(cluster, guest.name);
-  const waitForLink = (what: string, checkDisk: (said: Said) => true | Promise<true | string>) =>
+async function waitUntilPromotable(cluster: Redis, guest: Guest): Promise<void> {
+  const checkSync = watchLink(cluster, guest.name);
+  const waitForSync = (descriptionSuffix: string, checkDisk: (view: Said) => true | Promise<true | string>) =>
     eventually(
-      `${guest.name} to sync with its primary${what}`,
+      `${guest.name} to sync with its primary${descriptionSuffix}`,
       { seconds: idleSeconds, steady: 2, log: guest.log, progress: progressOf(cluster, guest.name) },
       () =>
-        checkView(cluster, guest, async (said) => {
-          const isPrimary = selfOf(said.nodes).of === undefined;
-          const link = isPrimary || (await checkLink(said));
-          return link === true ? checkDisk(said) : link;
+        checkView(cluster, guest, async (view) => {
+          const isPrimary = selfOf(view.nodes).of === undefined;
+          const link = isPrimary || (await checkSync(view));
+          return link === true ? checkDisk(view) : link;
         }),
     );
   if (cluster.spec.options.persistence === "snapshots") {
     // Sync first. After a crash, a snapshot taken before the sync finished would be the only data left.
-    await waitForLink("", () => true);
+    await waitForSync("", () => true);
     await makeSnapshot(cluster, guest);
   }
-  await waitForLink(" and save the data to disk", watchDisk(cluster, guest.name));
+  await waitForSync(" and save the data to disk", watchDisk(cluster, guest.name));
 }
 
 /**
@@ -184,10 +184,10 @@ async function waitUntilReady(cluster: Redis, guest: Guest): Promise<void> {
  * retried.
  */
 async function failOver(cluster: Redis, guest: Guest): Promise<void> {
-  for (let tries = 1; !(await isPrimary(cluster, guest)); tries++) {
-    if (tries > mostTries)
+  for (let attempt = 1; !(await isPrimary(cluster, guest)); attempt++) {
+    if (attempt > maxFailoverAttempts)
       throw new Error(
-        `cannot promote ${guest.name}: ${mostTries} failover attempts timed out. Check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\` on that member`,
+        `cannot promote ${guest.name}: ${maxFailoverAttempts} failover attempts timed out. Check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\` on that member`,
       );
     await tell(guest, cluster.authority, [["CLUSTER", "FAILOVER"]]);
     await eventually(`${guest.name} to become the primary`, { seconds: 10, every: 100 }, async () =>
@@ -199,8 +199,8 @@ async function failOver(cluster: Redis, guest: Guest): Promise<void> {
 }
 
 async function isPrimary({ authority }: Redis, guest: Guest): Promise<boolean> {
-  const { said } = await viewOf(guest, authority);
-  if (!said) return false;
-  const { of, slots } = selfOf(said.nodes);
+  const { said: view } = await viewOf(guest, authority);
+  if (!view) return false;
+  const { of, slots } = selfOf(view.nodes);
   return of === undefined && slots !== "";
 }

@@ -9,7 +9,7 @@ import type { Options } from "../options";
 export const afterCrash = "/usr/local/lib/datastores/after-crash";
 
 /** The marker file that exists from each start until a clean shutdown. Finding it at a start indicates a crash. */
-const mark = `${dataPath}/serves`;
+const runningMarker = `${dataPath}/serves`;
 
 /** Returns a shell command that prints the end of a unit's journal, oldest line first. */
 export const lastWords = (unit: string): string => `timeout 10 journalctl -q -o cat -n 100000 -u ${unit}`;
@@ -20,7 +20,7 @@ export const lastWords = (unit: string): string => `timeout 10 journalctl -q -o 
  * since received all of its writes. With snapshots it counts until the next snapshot, and the program prints "all" if
  * the log mentions no replica. A server start disconnects all replicas.
  */
-const ahead = (persistence: Options["persistence"]): string => `
+const replicasAheadProgram = (persistence: Options["persistence"]): string => `
 function saved(each) { for (each in has) if (!follows[each]) delete has[each] }
 function after(word, at) { for (at = 1; at < NF; at++) if ($at == word) return $(at + 1) }
 /Synchronization with replica .* succeeded/ { each = after("replica"); known = has[each] = follows[each] = 1 }
@@ -39,7 +39,7 @@ END { for (each in has) print each${persistence === "snapshots" ? '; if (!known)
  * does not reply while it flushes its old data. An unreachable replica counts as loaded, because the network may not be
  * up yet at boot.
  */
-const haveRead = (unit: string): string => `word() { sed -n "s/^$1 //p" ${optionsFile}; }
+const loadedReplicasFunction = (unit: string): string => `word() { sed -n "s/^$1 //p" ${optionsFile}; }
 have_read() {
   while read -r each; do
     answer=$(printf 'AUTH %s %s\\nPING\\n' "$(word masteruser)" "$(word masterauth)" | timeout 5 ${unit.replace("server", "cli")} --tls --cacert ${folder}/ca.pem -h "\${each%:*}" -p "\${each##*:}" 2>&1)
@@ -62,16 +62,16 @@ have_read() {
  * over by itself. The script moves such data aside, and the server stays down as if its volume had been emptied.
  */
 export function afterCrashText(unit: string, persistence: Options["persistence"]): string {
-  const asksReplicas = persistence === "every-second";
+  const queriesReplicas = persistence === "every-second";
   return `#!/bin/sh
-mark=${mark}
+mark=${runningMarker}
 nodes=${dataPath}/${nodesFile}
 if [ "$1" = stopped ]; then
   # One that is stopped while it waits has not run.
   [ "$SERVICE_RESULT $EXIT_CODE" != "success exited" ] || rm -f $mark
   exit 0
 fi
-${asksReplicas ? haveRead(unit) : ""}id=$(sed -n 's/^\\([0-9a-f]*\\) .*myself,master[^ ]* .*/\\1/p' $nodes 2>/dev/null)
+${queriesReplicas ? loadedReplicasFunction(unit) : ""}id=$(sed -n 's/^\\([0-9a-f]*\\) .*myself,master[^ ]* .*/\\1/p' $nodes 2>/dev/null)
 if [ -e $mark ] && [ -n "$id" ]; then
   if [ -n "$(${firstRewrite(dataPath)})" ]; then
     aside=${dataPath}.outdated-$(date +%Y%m%d%H%M%S)
@@ -79,7 +79,7 @@ if [ -e $mark ] && [ -n "$id" ]; then
     mv -T ${dataPath} $aside && sync -f $aside
     exit 0
   fi
-${persistence === "always" ? "" : waitsForTakeover(unit, persistence)}fi
+${persistence === "always" ? "" : waitForFailoverScript(unit, persistence)}fi
 # What is left of a first rewrite that was cut says nothing of the next crash.
 rm -f ${dataPath}/appendonlydir/temp-*.incr
 [ ! -d ${dataPath} ] || { touch $mark; sync $mark; }
@@ -87,11 +87,11 @@ rm -f ${dataPath}/appendonlydir/temp-*.incr
 }
 
 /** Returns the script lines that sleep for twice `cluster-node-timeout` if a replica has newer data. */
-function waitsForTakeover(unit: string, persistence: Options["persistence"]): string {
-  const readers = persistence === "every-second" ? " | have_read" : "";
+function waitForFailoverScript(unit: string, persistence: Options["persistence"]): string {
+  const loadedFilter = persistence === "every-second" ? " | have_read" : "";
   return `  # Half of what it said would tell of a replica that it has lost since.
   said=$(${lastWords(unit)}) || said=
-  if grep -q "slave $id " $nodes && [ -n "$(printf '%s\\n' "$said" | awk '${ahead(persistence)}'${readers})" ]; then
+  if grep -q "slave $id " $nodes && [ -n "$(printf '%s\\n' "$said" | awk '${replicasAheadProgram(persistence)}'${loadedFilter})" ]; then
     timeout=$(sed -n 's/^cluster-node-timeout "\\([0-9]*\\)".*/\\1/p' ${optionsFile} | tail -n 1)
     seconds=$((\${timeout:-15000} / 500))
     echo "it ended without a word as the primary: it starts in $seconds s, once a replica has had the time to take over"

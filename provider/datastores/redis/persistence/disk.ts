@@ -58,17 +58,17 @@ export function linkOf(info: Info): string | undefined {
  * replica's offset is that of its last sync, so each failed sync shows as a higher offset.
  */
 export function countCuts(): (info: Info) => number {
-  let cuts = 0;
-  let furthest: number | undefined;
+  let failedSyncs = 0;
+  let highestOffset: number | undefined;
   let received = 0;
   return (info) => {
-    if (info.master_link_status === "up") return cuts;
+    if (info.master_link_status === "up") return failedSyncs;
     const offset = Number(info.slave_repl_offset ?? 0);
-    const now = Number(info.master_sync_read_bytes ?? received);
-    const hasRead = furthest !== undefined && offset > Math.max(furthest, 1);
-    if (hasRead || now < received) cuts += 1;
-    furthest = Math.max(furthest ?? 0, offset);
-    received = hasRead ? 0 : now;
-    return cuts;
+    const receivedNow = Number(info.master_sync_read_bytes ?? received);
+    const hasLoadedSync = highestOffset !== undefined && offset > Math.max(highestOffset, 1);
+    if (hasLoadedSync || receivedNow < received) failedSyncs += 1;
+    highestOffset = Math.max(highestOffset ?? 0, offset);
+    received = hasLoadedSync ? 0 : receivedNow;
+    return failedSyncs;
   };
 }

@@ -8,24 +8,24 @@ import { unsaved } from "./disk";
 import { rewritesFirst } from "../observe";
 
 /** The number of failed AOF rewrites after which a wait for the disk fails. */
-const mostFailures = 3;
+const maxWriteFailures = 3;
 
 /**
  * Waits until the given members have all their data on disk. With `snapshots`, each takes a snapshot now. Members that
  * do not respond are skipped.
  */
-export async function saveAll(cluster: Redis, members: string[], teller: Guest): Promise<void> {
-  if (cluster.spec.options.persistence !== "snapshots") return waitForDisks(cluster, members, teller);
+export async function saveAll(cluster: Redis, members: string[], logGuest: Guest): Promise<void> {
+  if (cluster.spec.options.persistence !== "snapshots") return waitForDisks(cluster, members, logGuest);
   const running = [...(await viewsOf(cluster, members)).keys()];
   await Promise.all(running.map(async (name) => makeSnapshot(cluster, await cluster.guest(name))));
 }
 
 /** Waits until the given members report that all their data are on disk. */
-export async function waitForDisks(cluster: Redis, members: string[], teller: Guest): Promise<void> {
-  const disks = new Map(members.map((name) => [name, watchDisk(cluster, name)]));
-  await waitForAll(cluster, members, teller, {
+export async function waitForDisks(cluster: Redis, members: string[], logGuest: Guest): Promise<void> {
+  const diskChecks = new Map(members.map((name) => [name, watchDisk(cluster, name)]));
+  await waitForAll(cluster, members, logGuest, {
     words: `${members.join(", ")} to save all data to disk`,
-    check: (name, said) => disks.get(name)!(said),
+    check: (name, view) => diskChecks.get(name)!(view),
   });
 }
 
@@ -33,15 +33,15 @@ export async function waitForDisks(cluster: Redis, members: string[], teller: Gu
  * Returns a check that reports why a server's data are not all on disk yet. The check throws after repeated write
  * failures.
  */
-export function watchDisk(cluster: Redis, name: string): (said: Said) => Promise<true | string> {
-  let before: number | undefined;
+export function watchDisk(cluster: Redis, name: string): (view: Said) => Promise<true | string> {
+  let initialCount: number | undefined;
   return async ({ info }) => {
     const why = unsaved(info, cluster.spec.options.persistence, await rewritesFirst(await cluster.guest(name), info));
     const failures = Number(info.aof_rewrites_consecutive_failures ?? 0);
-    before ??= failures;
-    if (why !== undefined && failures - before >= mostFailures)
+    initialCount ??= failures;
+    if (why !== undefined && failures - initialCount >= maxWriteFailures)
       throw new Error(
-        `${name} failed ${failures - before} times to write its data to disk. If \`df -h\` on that member shows a full disk, raise \`volume.size\`. Otherwise check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\`. Then run \`pulumi up\` again`,
+        `${name} failed ${failures - initialCount} times to write its data to disk. If \`df -h\` on that member shows a full disk, raise \`volume.size\`. Otherwise check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\`. Then run \`pulumi up\` again`,
       );
     return why ?? true;
   };
@@ -51,22 +51,22 @@ export function watchDisk(cluster: Redis, name: string): (said: Said) => Promise
 export async function makeSnapshot(cluster: Redis, guest: Guest): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
   /** The server's snapshot count when this snapshot started. */
-  let before: number | undefined;
+  let initialCount: number | undefined;
   const check = async (): Promise<true | string> => {
-    const { said, why } = await viewOf(guest, cluster.authority);
-    if (!said) return why;
-    const { rdb_bgsave_in_progress: running, rdb_last_bgsave_status: last, rdb_saves: saves = "0" } = said.info;
+    const { said: view, why } = await viewOf(guest, cluster.authority);
+    if (!view) return why;
+    const { rdb_bgsave_in_progress: running, rdb_last_bgsave_status: lastStatus, rdb_saves: saves = "0" } = view.info;
     if (running === "1") return "a snapshot is being written";
-    if (before === undefined) {
-      if (!(await beginsSnapshot(cluster, guest))) return "a snapshot is being written";
-      before = Number(saves);
+    if (initialCount === undefined) {
+      if (!(await tryStartSnapshot(cluster, guest))) return "a snapshot is being written";
+      initialCount = Number(saves);
       return "the snapshot has started";
     }
-    if (last === "err")
+    if (lastStatus === "err")
       throw new Error(
         `${guest.name} failed to write a snapshot. Check \`sudo journalctl -u ${server}\` on that member`,
       );
-    return Number(saves) > before || "the snapshot has started";
+    return Number(saves) > initialCount || "the snapshot has started";
   };
   await eventually(
     `${guest.name} to write a snapshot`,
@@ -79,7 +79,7 @@ export async function makeSnapshot(cluster: Redis, guest: Guest): Promise<void> 
  * Starts a snapshot. Returns false if the server is already writing one, because of its `save` setting or for a
  * replica.
  */
-const beginsSnapshot = (cluster: Redis, guest: Guest): Promise<boolean> =>
+const tryStartSnapshot = (cluster: Redis, guest: Guest): Promise<boolean> =>
   tell(guest, cluster.authority, [["BGSAVE", "SCHEDULE"]]).then(
     () => true,
     (error: unknown) => {

@@ -11,7 +11,7 @@ import { valueOf, type Options } from "../options";
 import { rightsAsWanted, rightsOf } from "./rights";
 
 type Passwords = RunContext<unknown>["passwords"];
-type Asked = Pick<Options, "clientCommands">;
+type ClientOptions = Pick<Options, "clientCommands">;
 
 /** The Debian packages and the system user of each vendor. */
 const vendors = {
@@ -91,7 +91,7 @@ export const logins = (authority: Authority) =>
  * The settings that cannot change while the server runs (Redis 7.0 and Valkey 8.1: `config.c`, IMMUTABLE_CONFIG).
  * `applyLiveSettings` detects any others from the server's reply.
  */
-const immutable = [
+const immutableSettings = [
   "always-show-logo",
   "aof_rewrite_cpulist",
   "aof-rewrite-cpulist",
@@ -113,7 +113,7 @@ const immutable = [
   "tcp-backlog",
 ];
 
-export const needsRestart = (key: string): boolean => immutable.includes(key.toLowerCase());
+export const needsRestart = (key: string): boolean => immutableSettings.includes(key.toLowerCase());
 
 /**
  * Returns the settings that override the server's defaults. `live` settings apply at once, and `fixed` settings need a
@@ -123,20 +123,20 @@ export function settings({ configuration, persistence, maxMemory }: Options): {
   live: Record<string, string>;
   fixed: Record<string, string>;
 } {
-  const kept: Record<string, string> =
+  const persistenceSettings: Record<string, string> =
     persistence === "snapshots"
       ? { appendonly: "no" }
       : { appendonly: "yes", appendfsync: persistence === "always" ? "always" : "everysec", save: "" };
-  const given = Object.entries(configuration)
+  const userSettings = Object.entries(configuration)
     .map(([key, value]): [string, string] => [key.toLowerCase(), valueOf(value)])
-    .filter(([key]) => !(key in kept));
+    .filter(([key]) => !(key in persistenceSettings));
   return {
     live: {
-      ...Object.fromEntries(given.filter(([key]) => !needsRestart(key))),
-      ...kept,
+      ...Object.fromEntries(userSettings.filter(([key]) => !needsRestart(key))),
+      ...persistenceSettings,
       ...(maxMemory === undefined ? {} : { maxmemory: String(maxMemory) }),
     },
-    fixed: Object.fromEntries(given.filter(([key]) => needsRestart(key))),
+    fixed: Object.fromEntries(userSettings.filter(([key]) => needsRestart(key))),
   };
 }
 
@@ -159,9 +159,9 @@ const triggers = ["restartTrigger", "upgradeTrigger"] as const;
 
 /** Lists the changed settings for a step's note, and says whether each applies live or at a restart. */
 export function changes(was: Options, wanted: Options): string {
-  const [before, then] = [settings(was), settings(wanted)];
-  const live = differing(before.live, then.live).map((key) => `${key} ${key in then.live ? "live" : "at a restart"}`);
-  const fixed = differing(before.fixed, then.fixed).map((key) => `${key} at a restart`);
+  const [before, after] = [settings(was), settings(wanted)];
+  const live = differing(before.live, after.live).map((key) => `${key} ${key in after.live ? "live" : "at a restart"}`);
+  const fixed = differing(before.fixed, after.fixed).map((key) => `${key} at a restart`);
   return [...live, ...fixed]
     .sort()
     .concat(triggers.filter((key) => was[key] !== wanted[key]).map((key) => `${key} at a restart`))
@@ -193,39 +193,50 @@ export function isCurrent(options: Options, started: string): boolean {
 }
 
 /** Formats passwords as ACL hashes, so that client and administrator passwords are never stored in plain text. */
-const hashes = (passwords: string[]): string => passwords.map((password) => `#${sha256(password)}`).join(" ");
+const passwordHashes = (passwords: string[]): string => passwords.map((password) => `#${sha256(password)}`).join(" ");
 
 /**
  * Returns the ACL rules of each user, in the format of `ACL SETUSER` and the configuration file. The internal accounts
  * accept one password per trusted CA.
  */
-export const users = (passwords: Passwords, authority: Authority, options: Asked = {}): Record<string, string> => {
+export const users = (
+  passwords: Passwords,
+  authority: Authority,
+  options: ClientOptions = {},
+): Record<string, string> => {
   const all = logins(authority);
-  const ours = (who: keyof ReturnType<typeof accounts>) => hashes(all.map((those) => those[who].password));
+  const hashesFor = (account: keyof ReturnType<typeof accounts>) =>
+    passwordHashes(all.map((accountSet) => accountSet[account].password));
   return {
     default: clientOf(passwords, options),
-    [all[0]!.administrator.name]: `reset on ${ours("administrator")} ~* &* +@all`,
-    [all[0]!.replica.name]: `reset on ${ours("replica")} +psync +replconf +ping`,
+    [all[0]!.administrator.name]: `reset on ${hashesFor("administrator")} ~* &* +@all`,
+    [all[0]!.replica.name]: `reset on ${hashesFor("replica")} +psync +replconf +ping`,
   };
 };
 
 /** Returns the ACL rules of the `default` user, which clients log in as. */
-export const clientOf = (passwords: Passwords, options: Asked = {}): string => clientWith(passwords, rightsOf(options));
+export const clientOf = (passwords: Passwords, options: ClientOptions = {}): string =>
+  userRules(passwords, rightsOf(options));
 
-const clientWith = (passwords: Passwords, rights: string): string => `reset on ${hashes(passwords)} ${rights}`;
-const lineOf = (client: string): string => `user default ${client}\n`;
+const userRules = (passwords: Passwords, permissions: string): string =>
+  `reset on ${passwordHashes(passwords)} ${permissions}`;
+const defaultUserLine = (client: string): string => `user default ${client}\n`;
 
 /**
  * Returns the configuration line that defines the client user. It is observed and updated separately from the rest of
  * the file.
  */
-export const clientLine = (passwords: Passwords, options: Asked = {}): string => lineOf(clientOf(passwords, options));
+export const clientLine = (passwords: Passwords, options: ClientOptions = {}): string =>
+  defaultUserLine(clientOf(passwords, options));
 /** Returns every client user line that counts as up to date, starting with the one that this version writes. */
-export const clientLines = (passwords: Passwords, options: Asked = {}): string[] =>
-  rightsAsWanted(options).map((rights) => lineOf(clientWith(passwords, rights)));
+export const clientLines = (passwords: Passwords, options: ClientOptions = {}): string[] =>
+  rightsAsWanted(options).map((permissions) => defaultUserLine(userRules(passwords, permissions)));
 /** Returns whether a checksum belongs to a client user line that counts as up to date. */
-export const isClientLine = (sum: string | undefined, passwords: Passwords, options: Asked = {}): boolean =>
-  clientLines(passwords, options).some((line) => sha256(line) === sum);
+export const isClientLine = (
+  checksum: string | undefined,
+  passwords: Passwords,
+  options: ClientOptions = {},
+): boolean => clientLines(passwords, options).some((line) => sha256(line) === checksum);
 export const withoutClient = (text: string): string => text.replace(/^user default .*\n/m, "");
 export const withClient = (text: string, line: string): string => text.replace(/^user default .*\n/m, () => line);
 

@@ -16,7 +16,7 @@ export const startFile = "/run/datastores/server.conf";
  * backlog for short disconnections. The replication timeout grows with the memory, as the pauses in a full sync do.
  * Lazy flushing keeps FLUSHALL from blocking other clients.
  */
-const limits = (share: (part: number, least: number) => string): Record<string, string> => ({
+const limitSettings = (share: (divisor: number, minimum: number) => string): Record<string, string> => ({
   "client-output-buffer-limit": `replica ${share(8, 256 * 1024)}kb 0 0`,
   "repl-backlog-size": `${share(256, 10 * 1024)}kb`,
   // Two seconds per GiB.
@@ -33,11 +33,14 @@ export function limitsOf(
   { configuration }: Pick<Options, "configuration">,
 ): Record<string, string> {
   if (memory === undefined) return {};
-  const given = new Map(Object.entries(configuration).map(([name, value]) => [settingOf(name), valueOf(value)]));
-  const isFree = (name: string) =>
-    !given.has(name) || (name === "client-output-buffer-limit" && !/replica|slave/i.test(given.get(name)!));
-  const all = limits((part, least) => String(Math.max(least, Math.floor(Number(memory) / 1024 / part))));
-  return Object.fromEntries(Object.entries(all).filter(([name]) => isFree(name)));
+  const userSettings = new Map(Object.entries(configuration).map(([name, value]) => [settingOf(name), valueOf(value)]));
+  const isUnset = (name: string) =>
+    !userSettings.has(name) ||
+    (name === "client-output-buffer-limit" && !/replica|slave/i.test(userSettings.get(name)!));
+  const all = limitSettings((divisor, minimum) =>
+    String(Math.max(minimum, Math.floor(Number(memory) / 1024 / divisor))),
+  );
+  return Object.fromEntries(Object.entries(all).filter(([name]) => isUnset(name)));
 }
 
 /**
@@ -46,7 +49,7 @@ export function limitsOf(
  */
 export function writeStartFile({ persistence }: Pick<Options, "persistence">): string {
   const settings = {
-    ...limits((part, least) => `$((kib / ${part} > ${least} ? kib / ${part} : ${least}))`),
+    ...limitSettings((divisor, minimum) => `$((kib / ${divisor} > ${minimum} ? kib / ${divisor} : ${minimum}))`),
     // Without a `save` setting, the server would otherwise exit without writing a snapshot.
     ...(persistence === "snapshots" && { "shutdown-on-sigterm": "save" }),
   };

@@ -8,13 +8,18 @@ import { afterRestart, optionsFile, runningFile, settingLine, settings } from ".
  * The settings whose values are lists. A file may separate their items with several spaces, but `CONFIG SET` allows
  * only one.
  */
-const lists = ["save", "client-output-buffer-limit", "oom-score-adj-values", "latency-tracking-info-percentiles"];
+const listSettings = [
+  "save",
+  "client-output-buffer-limit",
+  "oom-score-adj-values",
+  "latency-tracking-info-percentiles",
+];
 
 /**
  * The `CONFIG SET` errors for a setting that is valid only in the file, and for an immutable setting (Redis 7.0 and
  * 8.0, Valkey 8.1).
  */
-const refusals = [
+const rejectionPatterns = [
   /Unknown option or number of arguments for CONFIG SET - '([^']+)'/,
   /argument '([^']+)'\) - can't set immutable config/,
 ];
@@ -30,18 +35,18 @@ export async function tellSettings(
   commands: Command[],
 ): Promise<void> {
   const { live } = settings(options);
-  const left = new Map(
-    Object.entries(live).map(([key, value]) => [key, lists.includes(key) ? value.replace(/\s+/g, " ") : value]),
+  const remaining = new Map(
+    Object.entries(live).map(([key, value]) => [key, listSettings.includes(key) ? value.replace(/\s+/g, " ") : value]),
   );
-  const tellAll = () =>
-    tell(guest, authority, [...commands, ["CONFIG", "SET", ...[...left].flat()]]).then(
+  const tryApply = () =>
+    tell(guest, authority, [...commands, ["CONFIG", "SET", ...[...remaining].flat()]]).then(
       () => undefined,
       (error: unknown) => error,
     );
-  for (let failure = await tellAll(); failure !== undefined; failure = await tellAll()) {
-    const [unknown, immutable] = refusals.map((pattern) => pattern.exec(reason(failure))?.[1]);
+  for (let failure = await tryApply(); failure !== undefined; failure = await tryApply()) {
+    const [unknown, immutable] = rejectionPatterns.map((pattern) => pattern.exec(reason(failure))?.[1]);
     const key = unknown ?? immutable;
-    if (key === undefined || !left.delete(key)) throw failure;
+    if (key === undefined || !remaining.delete(key)) throw failure;
     if (immutable !== undefined && !(await guest.probe(sh`cat ${optionsFile}`)).includes(settingLine(key, live[key]!)))
       await guest.write(runningFile, afterRestart(await guest.probe(sh`cat ${runningFile} 2>/dev/null || true`)));
   }

@@ -9,9 +9,9 @@ import { doubtsAbout, knownIn, type Doubt } from "../../../member/known";
 export const unknownSettings = (settings: string[], wanted: Software): Doubt[] =>
   doubtsAbout(
     settings,
-    { plain, isMeantBy: (setting) => (name) => name === plain(setting) },
+    { plain: normalize, isMeantBy: (setting) => (name) => name === normalize(setting) },
     knownIn(dirname(__dirname)),
     wanted,
   );
 
-const plain = (setting: string): string => setting.toLowerCase();
+const normalize = (setting: string): string => setting.toLowerCase();

@@ -37,13 +37,13 @@ export function asked(
   // its shard's primary.
   const members = allMemberNames(cluster).filter((name) => views.get(name)?.nodes.length !== 1);
   const addressesOf = (names: string[]) => names.map((name) => addressOf(cluster, name));
-  const giving = [from, ...othersOfShard(members, from)];
-  const taking = [to, ...othersOfShard(members, to)];
-  const others = members.filter((name) => views.has(name) && ![...giving, ...taking].includes(name));
+  const sourceShard = [from, ...othersOfShard(members, from)];
+  const targetShard = [to, ...othersOfShard(members, to)];
+  const others = members.filter((name) => views.has(name) && ![...sourceShard, ...targetShard].includes(name));
   return JSON.stringify({
     logins: loginsOf(cluster.authority),
-    giving: addressesOf(giving),
-    taking: addressesOf(taking),
+    giving: addressesOf(sourceShard),
+    taking: addressesOf(targetShard),
     others: addressesOf(others),
     slots,
   });
@@ -54,21 +54,21 @@ export function asked(
  * and the next run can find it. It runs on a member of a third shard if there is one. It then survives a failure of the
  * source or the target, and can reunite keys that are split between them.
  */
-export const move: ActionHandler = async (cluster, member, { to = "", argument: what = "" }) => {
-  const slots = read(what);
+export const move: ActionHandler = async (cluster, member, { to = "", argument = "" }) => {
+  const slots = read(argument);
   await former(cluster);
   const views = await viewsOf(cluster, allMemberNames(cluster));
   const shards = [member.name, to].map(shardOf);
   const guest = await cluster.guest([...views.keys()].find((name) => !shards.includes(shardOf(name))) ?? to);
-  await begin(guest, asked(cluster, views, { from: member.name, to, slots }));
-  await ended(guest, `${count(slots)} slots to move from ${member.name} to ${to}`);
+  await startMoveUnit(guest, asked(cluster, views, { from: member.name, to, slots }));
+  await waitForMoveUnit(guest, `${count(slots)} slots to move from ${member.name} to ${to}`);
   const { Result } = assignments(await guest.probe(sh`systemctl show -p Result ${unit}`));
   const journal = await guest.probe(sh`journalctl -q -o cat -n 5 -u ${unit} | grep -v '^${unit}' || true`);
   if (Result !== "success") throw failure(journal, `the move from ${member.name} to ${to}`);
-  const kept = /\d+ keys were there twice.*/.exec(journal)?.[0];
-  if (kept !== undefined)
+  const duplicatesNotice = /\d+ keys were there twice.*/.exec(journal)?.[0];
+  if (duplicatesNotice !== undefined)
     guest.log(
-      `${kept} on ${to}. A failover interrupted their move, so clients did not find the older values. Restore any missing data from these copies, then delete them`,
+      `${duplicatesNotice} on ${to}. A failover interrupted their move, so clients did not find the older values. Restore any missing data from these copies, then delete them`,
     );
   await waitForAgreement(cluster, allMemberNames(cluster), guest);
 };
@@ -77,7 +77,7 @@ export const move: ActionHandler = async (cluster, member, { to = "", argument: 
  * Starts the move program in its own systemd unit. `input` contains passwords, so its file is deleted when the unit
  * ends.
  */
-async function begin(guest: Guest, input: string): Promise<void> {
+async function startMoveUnit(guest: Guest, input: string): Promise<void> {
   const file = `/run/${unit}.json`;
   await guest.write(file, input, { mode: "600" });
   for (const [name, text] of Object.entries(moveProgram())) await guest.write(`${folder}/${name}`, text);
@@ -88,10 +88,10 @@ async function begin(guest: Guest, input: string): Promise<void> {
 systemd-run --quiet --no-block --unit=${unit} --description="Move of slots" --service-type=oneshot -p ${standardInput} -p ${cleanup} python3 -B ${program}`);
 }
 
-const isRunning = async (guest: Guest): Promise<boolean> =>
+const isMoveRunning = async (guest: Guest): Promise<boolean> =>
   ["active", "activating"].includes((await guest.probe(sh`systemctl is-active ${unit} || true`)).trim());
 
-const lastLine = async (guest: Guest): Promise<string> =>
+const lastJournalLine = async (guest: Guest): Promise<string> =>
   (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${unit}`)).trim();
 
 /**
@@ -103,11 +103,11 @@ export function progressIn(line: string): Progress {
   return slots === undefined ? {} : { slots: Number(slots), keys: Number(keys) };
 }
 
-const ended = (guest: Guest, what: string): Promise<void> =>
+const waitForMoveUnit = (guest: Guest, description: string): Promise<void> =>
   eventually(
-    what,
-    { seconds: idleSeconds, log: guest.log, progress: async () => progressIn(await lastLine(guest)) },
-    async () => !(await isRunning(guest)) || (await lastLine(guest)) || "the move has started",
+    description,
+    { seconds: idleSeconds, log: guest.log, progress: async () => progressIn(await lastJournalLine(guest)) },
+    async () => !(await isMoveRunning(guest)) || (await lastJournalLine(guest)) || "the move has started",
   );
 
 /**
@@ -117,7 +117,7 @@ const ended = (guest: Guest, what: string): Promise<void> =>
 export async function former(cluster: Redis): Promise<void> {
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name).catch(() => undefined);
-    if (guest && (await isRunning(guest))) await ended(guest, "an earlier run's slot move to finish");
+    if (guest && (await isMoveRunning(guest))) await waitForMoveUnit(guest, "an earlier run's slot move to finish");
   }
 }
 
@@ -125,11 +125,11 @@ export async function former(cluster: Redis): Promise<void> {
  * Returns the error for a failed move, given the end of its journal. A refusal from the program includes its own
  * remedy.
  */
-export function failure(journal: string, what: string): Error {
+export function failure(journal: string, description: string): Error {
   const lines = journal.trim().split("\n");
   const refused = lines.find((line) => line.startsWith('{"refused"'));
   if (refused === undefined)
-    return new Error(`${what} failed: ${lines.join(" | ")}. Run \`pulumi up\` again to resume the move`);
+    return new Error(`${description} failed: ${lines.join(" | ")}. Run \`pulumi up\` again to resume the move`);
   const [rule = "", observed = "", wayForward = ""] = (JSON.parse(refused) as { refused: string[] }).refused;
   return new Refused(rule, observed, wayForward);
 }

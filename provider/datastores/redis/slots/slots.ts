@@ -33,11 +33,11 @@ export function joined(...all: Slots[]): Slots {
 }
 
 /** Splits a slot set into its first `size` slots and the rest. */
-export function parted(slots: Slots, many: number): [some: Slots, rest: Slots] {
+export function parted(slots: Slots, size: number): [some: Slots, rest: Slots] {
   const some: (readonly [number, number])[] = [];
   const rest: (readonly [number, number])[] = [];
   for (const [first, last] of slots) {
-    const taken = Math.min(Math.max(many - count(some), 0), last - first + 1);
+    const taken = Math.min(Math.max(size - count(some), 0), last - first + 1);
     if (taken > 0) some.push([first, first + taken - 1]);
     if (first + taken <= last) rest.push([first + taken, last]);
   }
@@ -69,14 +69,14 @@ export const hasSlot = (slots: Slots, slot: number): boolean =>
  * remainder.
  */
 export function evenly(shards: number): Slots[] {
-  const dealt: Slots[] = [];
+  const shares: Slots[] = [];
   let rest: Slots = [[0, slotCount - 1]];
   for (let left = shards; left > 0; left--) {
     const [some, others] = parted(rest, Math.ceil(count(rest) / left));
-    dealt.push(some);
+    shares.push(some);
     rest = others;
   }
-  return dealt;
+  return shares;
 }
 
 export interface Move<Shard> {
@@ -94,35 +94,35 @@ const tolerance = 0.02;
  * target needs few moves.
  */
 export function moves<Shard>(owned: ReadonlyMap<Shard, Slots>, wanted: readonly Shard[]): Move<Shard>[] {
-  const own = (shard: Shard) => owned.get(shard) ?? [];
-  const leave = [...owned.keys()].filter((shard) => !wanted.includes(shard) && count(own(shard)) > 0);
+  const slotsOf = (shard: Shard) => owned.get(shard) ?? [];
+  const leaving = [...owned.keys()].filter((shard) => !wanted.includes(shard) && count(slotsOf(shard)) > 0);
   const share = slotCount / wanted.length;
   if (
-    leave.length === 0 &&
-    wanted.every((shard) => Math.abs(count(own(shard)) - share) <= Math.max(1, share * tolerance))
+    leaving.length === 0 &&
+    wanted.every((shard) => Math.abs(count(slotsOf(shard)) - share) <= Math.max(1, share * tolerance))
   )
     return [];
   // The shards that own the most slots keep the remainder.
-  const byOwned = [...wanted].sort((a, b) => count(own(b)) - count(own(a)));
+  const largestFirst = [...wanted].sort((a, b) => count(slotsOf(b)) - count(slotsOf(a)));
   const target = new Map(
-    byOwned.map((shard, index) => [shard, Math.floor(share) + (index < slotCount % wanted.length ? 1 : 0)]),
+    largestFirst.map((shard, index) => [shard, Math.floor(share) + (index < slotCount % wanted.length ? 1 : 0)]),
   );
-  const gives = [...leave, ...byOwned]
+  const surpluses = [...leaving, ...largestFirst]
     .map((shard) => ({
       shard,
-      slots: parted(own(shard), Math.max(0, count(own(shard)) - (target.get(shard) ?? 0)))[0],
+      slots: parted(slotsOf(shard), Math.max(0, count(slotsOf(shard)) - (target.get(shard) ?? 0)))[0],
     }))
     .sort((a, b) => count(b.slots) - count(a.slots));
   const planned: Move<Shard>[] = [];
   for (const to of wanted) {
-    let lacks = target.get(to)! - count(own(to));
-    for (const giver of gives) {
-      if (lacks <= 0) break;
-      const [slots, rest] = parted(giver.slots, lacks);
+    let deficit = target.get(to)! - count(slotsOf(to));
+    for (const source of surpluses) {
+      if (deficit <= 0) break;
+      const [slots, rest] = parted(source.slots, deficit);
       if (count(slots) === 0) continue;
-      planned.push({ from: giver.shard, to, slots });
-      giver.slots = rest;
-      lacks -= count(slots);
+      planned.push({ from: source.shard, to, slots });
+      source.slots = rest;
+      deficit -= count(slots);
     }
   }
   return planned;

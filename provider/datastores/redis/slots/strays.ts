@@ -8,7 +8,7 @@ import { missing, read } from "./slots";
  * A Lua script that returns the slots in which the server has keys. Its arguments are the first and last slot of each
  * range.
  */
-const held = `local held = {}
+const slotsWithKeysScript = `local held = {}
 for at = 1, #ARGV, 2 do
   for slot = tonumber(ARGV[at]), tonumber(ARGV[at + 1]) do
     if redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) > 0 then held[#held + 1] = slot end
@@ -23,7 +23,7 @@ return held`;
  */
 export async function straysOf(guest: Guest, authority: Authority, { of, slots }: Node): Promise<number[]> {
   if (of !== undefined) return [];
-  const [answer] = await ask(guest, authority, [["EVAL", held, 0, ...missing(read(slots)).flat()]]);
-  if (isError(answer)) throw new Error(`cannot list the slots in which ${guest.name} has keys: ${answer.error}`);
-  return answer as number[];
+  const [reply] = await ask(guest, authority, [["EVAL", slotsWithKeysScript, 0, ...missing(read(slots)).flat()]]);
+  if (isError(reply)) throw new Error(`cannot list the slots in which ${guest.name} has keys: ${reply.error}`);
+  return reply as number[];
 }
