@@ -3,7 +3,9 @@ import { credentials } from "./credentials";
 import { cloudOf, type Cloud } from "./nova";
 import { OpenStack } from "./openstack";
 
-/** The cloud that the servers are in, where there is access to it: looked for when it is first asked. */
+/**
+ * Returns a function that creates the Nova client on first use. The client is undefined if there are no credentials.
+ */
 export function cloudWhenAsked({
   cloud: name,
   login,

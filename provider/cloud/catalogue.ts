@@ -4,12 +4,12 @@ interface Version {
   links: { rel: string; href: string }[];
 }
 
-/** What Keystone says of its versions. */
+/** Keystone's version discovery response. */
 export interface Versions {
   versions?: { values?: Version[] };
 }
 
-/** What a token's catalogue says of a cloud's services. */
+/** The service catalogue that Keystone returns with a token. */
 export type Catalogue = {
   type: string;
   endpoints: { interface: string; region?: string; region_id?: string; url: string }[];
@@ -18,8 +18,8 @@ export type Catalogue = {
 const ended = (url: string): string => (url.endsWith("/") ? url : `${url}/`);
 
 /**
- * The address of Keystone's third version, where this one names a version; else undefined, and Keystone has to be asked
- * for it.
+ * Returns `authUrl` with a trailing slash if it points to Keystone v3, or undefined if the version must be discovered.
+ * Throws if it points to v2.0.
  */
 export function versioned(authUrl: string): string | undefined {
   const url = ended(authUrl);
@@ -27,13 +27,13 @@ export function versioned(authUrl: string): string | undefined {
   return url.endsWith("/v3/") ? url : undefined;
 }
 
-/** Where Keystone tells its versions. */
+/** Returns the URL at which Keystone lists its API versions. */
 export function unversioned(authUrl: string): string {
   const url = new URL(authUrl);
   return ended(`${url.origin}${url.pathname.replace(/v[0-9.]+.*$/, "")}`);
 }
 
-/** The address of the third version, by what Keystone tells. */
+/** Returns the URL of the v3 API from Keystone's version discovery response. */
 export function thirdOf({ versions }: Versions, authUrl: string): string {
   const usable = (versions?.values ?? []).flatMap(({ id, status, links }) => {
     const href = links.find(({ rel }) => rel === "self")?.href;
@@ -46,9 +46,9 @@ export function thirdOf({ versions }: Versions, authUrl: string): string {
 }
 
 const onlyThird = (authUrl: string): Error =>
-  new Error(`Keystone's API has to be of version 3, and at ${authUrl} it is not: give an auth_url that ends with /v3`);
+  new Error(`cannot find the Keystone v3 API at ${authUrl}: set an auth_url that ends with /v3`);
 
-/** The first endpoint of a service on this side; where no region is asked for, of any. */
+/** Returns a service's first endpoint with the given interface. If no region is given, any region matches. */
 export const endpointOf = (catalogue: Catalogue, service: string, side: string, region?: string): string | undefined =>
   catalogue
     .filter(({ type }) => type === service)

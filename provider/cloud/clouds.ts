@@ -3,7 +3,7 @@ import { homedir, userInfo } from "node:os";
 import { join } from "node:path";
 import type { Document, Node, Pair, Scalar, YAMLMap } from "yaml";
 
-/** One cloud, by the keys of clouds.yaml. All values are text, as they are written, but `verify`. */
+/** One cloud's entry in clouds.yaml. Every scalar except `verify` is a string, exactly as written. */
 export interface Entry {
   profile?: string;
   cloud?: string;
@@ -22,7 +22,7 @@ type Yaml = typeof import("yaml");
 type Value = string | boolean | undefined | Value[] | { [key: string]: Value };
 type Fields = Record<string, Value>;
 
-/** The entry with this name in clouds.yaml, with what its profile, secure.yaml and its region add. */
+/** Loads a cloud's entry from clouds.yaml, merged with its profile, secure.yaml and its region's values. */
 export function entryOf(
   name: string,
   region: string | undefined,
@@ -37,34 +37,36 @@ export function entryOf(
   return over(regions.find((each) => each.name === region)?.values, entry) as Entry;
 }
 
-/** What clouds.yaml itself has under a cloud's name. */
+/** Returns a cloud's entry from clouds.yaml alone, before merging. */
 function ownEntryOf(name: string, configured: string | undefined, yaml: Yaml): Entry {
   const file = configured && existsSync(configured) ? configured : placeOf("clouds");
   if (file === undefined)
     throw new Error(
-      `there is no clouds.yaml for the cloud ${JSON.stringify(name)}: it is looked for at OS_CLIENT_CONFIG_FILE, here, in ~/.config/openstack and in /etc/openstack`,
+      `cannot find a clouds.yaml for the cloud ${JSON.stringify(name)}: searched OS_CLIENT_CONFIG_FILE, the current directory, ~/.config/openstack and /etc/openstack`,
     );
   const entry = read(file, "clouds", yaml)[name];
   if (entry === undefined)
-    throw new Error(`there is no cloud ${JSON.stringify(name)} in ${file}: name one that is there, or add it`);
+    throw new Error(
+      `cannot find the cloud ${JSON.stringify(name)} in ${file}: use a cloud from that file, or add this one`,
+    );
   return entry;
 }
 
-/** What clouds-public.yaml has under the profile that an entry names; empty where it names none. */
+/** Returns the clouds-public.yaml profile that an entry refers to, or an empty entry if it refers to none. */
 function profileOf(name: string, own: Entry, yaml: Yaml): Entry {
   const profile = own.profile || own.cloud;
   if (!profile) return {};
   const entry = read(placeOf("clouds-public"), "public-clouds", yaml)[profile];
   if (entry === undefined)
     throw new Error(
-      `the cloud ${name} has the profile ${JSON.stringify(profile)}, which is not in clouds-public.yaml: add it there, or take it out and give auth_url`,
+      `cannot find the profile ${JSON.stringify(profile)} of the cloud ${name} in clouds-public.yaml: add the profile there, or remove it from the cloud's entry and set auth_url`,
     );
   return entry;
 }
 
 /**
- * Where a file of OpenStack's clients lies: the first place that has it. The plugin takes the home folder that the
- * system knows, not HOME.
+ * Returns the first match for an OpenStack client configuration file in the search path. Like the OpenStack plugin, it
+ * takes the home directory from the user database, not from HOME.
  */
 function placeOf(file: string): string | undefined {
   const folders = [process.cwd(), join(home(), ".config/openstack"), "/etc/openstack"];
@@ -81,7 +83,7 @@ function home(): string {
   }
 }
 
-/** Lays one value over another: the upper one counts where both are there. An empty text or `false` counts as none. */
+/** Deep-merges two values, preferring `override`. An empty string or `false` counts as unset. */
 function over(upper: unknown, lower: unknown): unknown {
   if (upper === undefined || upper === "" || upper === false) return lower ?? upper;
   if (Array.isArray(upper) && Array.isArray(lower)) return [...(upper as unknown[]), ...(lower as unknown[])];
@@ -100,9 +102,9 @@ function read(file: string | undefined, key: string, yaml: Yaml): Record<string,
     schema: "failsafe",
     uniqueKeys: false,
   }) as Document[];
-  // The parser's own message would quote the line, which may hold a password.
+  // Omit the parser's message, because it quotes the line, which may contain a password.
   const [wrong] = document?.errors ?? [];
-  if (wrong) throw new Error(`${file} is not YAML: see its line ${wrong.linePos?.[0].line ?? 1}`);
+  if (wrong) throw new Error(`cannot parse ${file}: invalid YAML at line ${wrong.linePos?.[0].line ?? 1}`);
   try {
     return (
       ((document?.contents ? (valueOf(document.contents, { document, yaml }) as Fields)[key] : undefined) as
@@ -113,21 +115,21 @@ function read(file: string | undefined, key: string, yaml: Yaml): Record<string,
   }
 }
 
-/** A document, and the parser that tells its kinds of nodes apart. */
+/** A YAML document, and the `yaml` module, which provides the node type checks. */
 interface Source {
   document: Document;
   yaml: Yaml;
 }
 
 /**
- * The value of a YAML node as the plugin reads it: a scalar is its text, and a map is added to `before`, the value that
- * its key has already. `path` are the nodes around this one.
+ * Converts a YAML node as the OpenStack plugin does: a scalar becomes a string, and a map is merged into `existing`,
+ * the value that its key already has. `path` lists the node's ancestors.
  */
 function valueOf(node: unknown, source: Source, before?: Value, path: Node[] = []): Value {
   const { document, yaml } = source;
   const real = yaml.isAlias(node) ? node.resolve(document) : (node as Node | null);
   if (!real) return undefined;
-  if (path.includes(real)) throw new Error("an anchor contains itself: take its alias out");
+  if (path.includes(real)) throw new Error("a YAML anchor must not contain an alias to itself: remove the alias");
   const within = [...path, real];
   if (yaml.isSeq(real)) return real.items.map((item) => valueOf(item, source, undefined, within));
   if (yaml.isScalar(real)) return isNone(real) ? undefined : String(real.value);
@@ -139,8 +141,8 @@ function valueOf(node: unknown, source: Source, before?: Value, path: Node[] = [
 const isNone = ({ type, value }: Scalar): boolean => type === "PLAIN" && /^(~|null|Null|NULL)?$/.test(String(value));
 
 /**
- * Adds an entry of a map to the fields that were read before. What `<<` names counts as written in its place, so that a
- * map that follows is added to and does not replace.
+ * Adds a map entry to the fields read so far. A merge key (`<<`) is expanded in place, so a later map with the same key
+ * extends the merged one instead of replacing it.
  */
 function addField(fields: Fields, { key, value }: Pair, source: Source, path: Node[]): void {
   const name = String(key);
@@ -149,13 +151,13 @@ function addField(fields: Fields, { key, value }: Pair, source: Source, path: No
     for (const map of merged) valueOf(map, source, fields, path);
     return;
   }
-  // Clouds themselves, two levels down, replace each other.
+  // Duplicate cloud entries, which are two levels down, replace each other instead of being merged.
   const before = path.length === 2 ? undefined : fields[name];
   const now = valueOf(value, source, before, path);
   fields[name] = name === "verify" && typeof now === "string" ? flag(now, "verify") : now;
 }
 
-/** Words for yes and no of YAML. */
+/** Parses a YAML 1.1 boolean. */
 function flag(text: string, name: string): boolean {
   if (/^(y|yes|true|on)$/i.test(text)) return true;
   if (/^(n|no|false|off)$/i.test(text)) return false;

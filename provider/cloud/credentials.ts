@@ -4,28 +4,28 @@ import { proxyOf } from "./proxy";
 import { flagOf, identitySettings, textOf, type Environment, type Settings } from "./settings";
 import { tlsOf, type Tls } from "./tls";
 
-/** How OpenStack lets us in, and where. */
+/** The credentials and connection settings for an OpenStack cloud. */
 export interface Credentials extends Login {
-  /** Of Keystone, with or without its version. */
+  /** Keystone's URL, with or without an API version. */
   authUrl: string;
-  /** A token that is used as it is. */
+  /** An existing token, which is used without logging in again. */
   token?: string;
   region?: string;
-  /** Which of its endpoints a service is asked at. */
+  /** The endpoint interface to use: public, internal or admin. */
   interface: string;
-  /** Endpoints that count before the catalogue's, by service. */
+  /** Endpoints that override the service catalogue, by service. */
   endpoints?: Record<string, string>;
   tls?: Tls;
-  /** The proxy that an address is asked through. */
+  /** Returns the proxy to use for a URL, if any. */
   proxy?: (address: string) => string | undefined;
-  /** What may stand in no message. */
+  /** Strings that must be redacted from every message. */
   secrets: string[];
 }
 
 /**
- * The same login as that of the OpenStack plugin: by the entry of clouds.yaml with this name, else the one that the
- * settings or OS_CLOUD name, else by OS_AUTH_URL and its like. Undefined where nothing is given. Throws where what is
- * given is not enough.
+ * Resolves credentials as the OpenStack plugin does. It uses the clouds.yaml entry called `name`, or else the entry
+ * selected by the settings or OS_CLOUD, or else OS_AUTH_URL and the related variables. Returns undefined if none of
+ * these is set, and throws if the credentials are incomplete.
  */
 export async function credentials(
   name?: string,
@@ -36,7 +36,7 @@ export async function credentials(
   refuseWithheld(settings, name, cloud, environment);
   if (!cloud && !textOf(settings.authUrl, environment, "OS_AUTH_URL")) return undefined;
   const region = textOf(settings.region, environment, "OS_REGION_NAME");
-  // Loaded when a cloud is looked for: a preview with nothing to do would wait for it in vain.
+  // The YAML parser is imported lazily, so that a preview without changes does not pay for loading it.
   const entry = cloud ? entryOf(cloud, region, environment, await import("yaml")) : {};
   try {
     const auth = cloud ? ofCloud(entry.auth ?? {}, environment) : ofSettings(settings, environment);
@@ -46,19 +46,19 @@ export async function credentials(
   }
 }
 
-/** Where a login comes from, for people. */
+/** Describes the source of the credentials, for error messages. */
 const sourceOf = (cloud: string | undefined): string =>
-  cloud ? `the cloud ${cloud} in clouds.yaml` : "the login by OS_AUTH_URL and its like";
+  cloud ? `the cloud ${cloud} in clouds.yaml` : "the credentials from OS_AUTH_URL and related settings";
 
 /**
- * The credentials that follow from who logs in, `auth`. `entry` is that of clouds.yaml, and empty where there is none.
+ * Builds the credentials from the authentication options. `entry` is the clouds.yaml entry, or empty if there is none.
  */
 function accessBy(auth: Auth, entry: Entry, settings: Settings, environment: Environment): Credentials {
-  const authUrl = auth.auth_url ?? fail("auth_url is missing: give it in clouds.yaml or as OS_AUTH_URL");
+  const authUrl = auth.auth_url ?? fail("auth_url is missing: set it in clouds.yaml or as OS_AUTH_URL");
   refuseSecond(entry.identity_api_version, environment);
   const login = loginOf({ ...auth, system_scope: auth.system_scope ?? environment.OS_SYSTEM_SCOPE }, entry.auth_type);
   if (!login.identity && flagOf(settings.allowReauth, environment, "OS_ALLOW_REAUTH") !== false)
-    fail("a token is given, and nothing that it is to be for: give project_name or project_id");
+    fail("a token must have a scope: set project_name or project_id");
   return {
     authUrl,
     ...login,
@@ -80,8 +80,8 @@ function accessBy(auth: Auth, entry: Entry, settings: Settings, environment: Env
 }
 
 /**
- * The environment adds what an entry leaves out. Of two variables the last one counts here, and the first one where
- * there is no entry.
+ * Returns a clouds.yaml entry's authentication options, with missing ones taken from the environment. If two variables
+ * set the same option, the last one wins here, whereas the first one wins without an entry.
  */
 const ofCloud = (auth: Auth, environment: Environment): Auth =>
   Object.fromEntries(
@@ -109,7 +109,8 @@ function ofSettings(settings: Settings, environment: Environment): Auth {
 }
 
 /**
- * Secrets of a login, which the environment may give in place of a setting: they change neither who logs in nor where.
+ * Secret settings that an environment variable may supply instead, because they affect neither the user nor the cloud
+ * that is chosen.
  */
 const replaceable: Record<string, string> = {
   password: "OS_PASSWORD",
@@ -119,8 +120,8 @@ const replaceable: Record<string, string> = {
 };
 
 /**
- * To go on without a setting could be to ask another cloud. With an entry of clouds.yaml the plugin does not heed who
- * logs in by the settings.
+ * Throws if a needed provider setting was withheld, because continuing without it could contact the wrong cloud. With a
+ * clouds.yaml entry, the plugin ignores the identity settings, so those are not needed.
  */
 function refuseWithheld(
   { withheld = [] }: Settings,
@@ -137,10 +138,12 @@ function refuseWithheld(
     )
       continue;
     if (each === "provider")
-      fail("the settings of the explicit OpenStack provider cannot be read: name its cloud with the argument `cloud`");
-    const way = replaceable[each] ? `set ${replaceable[each]} where \`pulumi\` runs` : "give it as plain text";
+      fail(
+        "cannot read the settings of the explicit OpenStack provider: name its clouds.yaml entry in the `cloud` argument",
+      );
+    const way = replaceable[each] ? `set ${replaceable[each]} where \`pulumi\` runs` : "set it as plain text";
     fail(
-      `${each} of the OpenStack provider is a secret, which is not handed over: ${way}, or name an entry of clouds.yaml with the argument \`cloud\``,
+      `cannot use the OpenStack provider's ${each}, because it is a secret: ${way}, or name a clouds.yaml entry in the \`cloud\` argument`,
     );
   }
 }
@@ -149,16 +152,16 @@ function refuseSecond(given: string | undefined, environment: Environment): void
   const version = environment.OS_IDENTITY_API_VERSION || given;
   if (version && version !== "3")
     fail(
-      `identity_api_version is ${JSON.stringify(version)}, and has to be 3: set it so, or take it and OS_IDENTITY_API_VERSION out`,
+      `identity_api_version must be 3, not ${JSON.stringify(version)}: set it to 3, or unset both it and OS_IDENTITY_API_VERSION`,
     );
 }
 
-/** The words that the plugin knows; what clouds.yaml says of an interface it does not heed. */
+/** Parses an endpoint type as the OpenStack plugin does. The plugin ignores `interface` in clouds.yaml. */
 function sideOf(word = "public"): string {
   const [, side] = /^(public|internal|admin)(URL)?$/.exec(word) ?? [];
   return (
     side ??
-    fail(`OS_ENDPOINT_TYPE is ${JSON.stringify(word)}, and has to be public, internal or admin: set it so, or unset it`)
+    fail(`OS_ENDPOINT_TYPE must be public, internal or admin, not ${JSON.stringify(word)}: correct it, or unset it`)
   );
 }
 
@@ -166,9 +169,7 @@ function endpointsOf({ endpointOverrides: given }: Settings): Record<string, str
   try {
     return typeof given === "string" ? (JSON.parse(given || "{}") as Record<string, string>) : given;
   } catch {
-    return fail(
-      "endpointOverrides of the OpenStack provider is not JSON: give addresses by the names of their services",
-    );
+    return fail("the OpenStack provider's endpointOverrides must be a JSON object that maps service names to URLs");
   }
 }
 

@@ -5,9 +5,8 @@ import { CloudFailed } from "./openstack";
 import type { Member } from "../planning/spec";
 
 /**
- * Refuses to go on where all servers and volumes of a cluster are new ones, and a former server may still run: a
- * second, empty cluster would be made beside the one that has the data. That is so after a rename that was cut, for
- * instance.
+ * Throws if all of a cluster's servers and volumes are new while a previous server may still exist. Continuing would
+ * create a second, empty cluster next to the one that has the data. This can happen after an interrupted rename.
  */
 export async function refuseSecondCluster(
   { members, known = [] }: { members: Member[]; known?: Member[] },
@@ -23,24 +22,24 @@ export async function refuseSecondCluster(
   const there = found.filter((each) => each !== undefined);
   if (there.length === 0) return;
   throw new Refused(
-    "a cluster is begun on new servers only once its former ones are gone",
+    "cannot bootstrap a cluster on new servers while its previous servers may still exist",
     there.join("; "),
-    "name the resource as it was, so that Pulumi keeps its servers; or, if their data may go, delete these servers yourself (`openstack server delete`)",
+    "restore the resource's previous name, so that Pulumi keeps its servers. If their data is not needed, delete these servers with `openstack server delete`",
   );
 }
 
-/** What keeps a former server from counting as gone; undefined once Nova knows it no more. */
+/** Returns the reason why a previous server may still exist, or undefined if Nova confirms that it is gone. */
 async function stillThere(
   { name, server }: Member,
   cloud: () => Promise<Cloud | undefined>,
 ): Promise<string | undefined> {
   const nova = await cloud().catch(() => undefined);
-  if (!nova) return `Nova cannot be asked for the server of ${name}, ${server}: ${noCloud}`;
+  if (!nova) return `cannot look up the server ${server} of ${name}: ${noCloud}`;
   return nova.server(server).then(
-    ({ status }) => `the server of ${name}, ${server}, is there, and ${status}`,
+    ({ status }) => `the server ${server} of ${name} still exists (${status})`,
     (error) =>
       error instanceof CloudFailed && error.code === 404
         ? undefined
-        : `of the server of ${name}, ${server}, Nova says: ${reason(error)}`,
+        : `cannot look up the server ${server} of ${name}: ${reason(error)}`,
   );
 }

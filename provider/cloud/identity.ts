@@ -1,18 +1,18 @@
-/** What is told of who logs in and for what, by the keys under `auth` in clouds.yaml. */
+/** The identity and scope of a login, with the same keys as the `auth` section of clouds.yaml. */
 export type Auth = Record<string, string | undefined>;
 
-/** The body of a request for a token; without an identity the token itself is used as it is. */
+/** The body of a Keystone token request. If it has no identity, the existing token is used directly. */
 export interface Login {
   identity?: object;
   scope?: object;
 }
 
-/** What the OpenStack plugin asks of Keystone. Throws where that is not enough, or says two things. */
+/** Builds the token request that the OpenStack plugin would send. Throws if the options are incomplete or conflict. */
 export function loginOf(given: Auth, type = ""): Login {
   const auth = withDomains(given);
   const scope = scopeOf(auth);
   if (!auth.token && !type.includes("token")) return { identity: identityOf(auth), scope };
-  if (!auth.token) throw new Error("auth_type names a token, and there is none: give token");
+  if (!auth.token) throw new Error("token must be set, because auth_type selects token authentication");
   return { identity: scope && { methods: ["token"], token: { id: auth.token } }, scope };
 }
 
@@ -20,7 +20,9 @@ const byApplication = (auth: Auth): boolean =>
   Boolean(auth.application_credential_id || auth.application_credential_name || auth.application_credential_secret);
 const ofProject = (auth: Auth): boolean => Boolean(auth.project_id || auth.project_name);
 
-/** A domain is that of the user and of the project, unless it is itself what the login is for. */
+/**
+ * Applies the generic domain as the default for the user's and the project's domain, unless the login is domain-scoped.
+ */
 function withDomains(auth: Auth): Auth {
   if (!byApplication(auth) && !ofProject(auth)) return auth;
   const whole = { ...auth };
@@ -34,7 +36,7 @@ function withDomains(auth: Auth): Auth {
 }
 
 function scopeOf(auth: Auth): object | undefined {
-  // An application credential is of one project.
+  // An application credential is already scoped to one project.
   if (byApplication(auth)) return undefined;
   if (auth.project_id) return { project: { id: auth.project_id } };
   if (auth.project_name)
@@ -51,7 +53,7 @@ function scopeOf(auth: Auth): object | undefined {
   return whole && { domain: whole };
 }
 
-/** How Keystone is told a domain: by its id if that is given, else by its name. */
+/** Returns a Keystone domain reference: by ID if there is one, or else by name. */
 function domain(id?: string, name?: string): object | undefined {
   if (id) return { id };
   return name ? { name } : undefined;
@@ -59,7 +61,7 @@ function domain(id?: string, name?: string): object | undefined {
 
 function identityOf(auth: Auth): object {
   if (auth.password) {
-    if (auth.username && auth.user_id) throw new Error("username and user_id are both given: take one out");
+    if (auth.username && auth.user_id) throw new Error("cannot use both username and user_id: remove one of them");
     return { methods: ["password"], password: { user: { ...user(auth), password: auth.password } } };
   }
   if (!auth.application_credential_id && !auth.application_credential_name)
@@ -78,17 +80,16 @@ function user(auth: Auth): object {
   if (auth.user_id) {
     if (id || name)
       throw new Error(
-        "user_id is given, and a domain of the user too, such as default_domain: a user's id needs none; give username, or take the domain out",
+        "cannot combine user_id with a user domain, such as default_domain: use username instead, or remove the domain",
       );
     return { id: auth.user_id };
   }
   const username = auth.username || missing("the user", "username");
-  if (id && name)
-    throw new Error("the user's domain has an id and a name: take user_domain_id or user_domain_name out");
+  if (id && name) throw new Error("cannot use both user_domain_id and user_domain_name: remove one of them");
   return { name: username, domain: domain(id, name) ?? missing("the user's domain", "user_domain_name") };
 }
 
-/** Whose application credential has this name. */
+/** Returns the user who owns an application credential that is given by name. */
 function applicant(auth: Auth): object {
   if (auth.user_id) return { id: auth.user_id };
   return {
@@ -98,5 +99,5 @@ function applicant(auth: Auth): object {
 }
 
 const missing = (what: string, key: string): never => {
-  throw new Error(`${what} is missing: give ${key}, in clouds.yaml or as OS_${key.toUpperCase()}`);
+  throw new Error(`${what} is missing: set ${key} in clouds.yaml, or set OS_${key.toUpperCase()}`);
 };

@@ -5,15 +5,15 @@ import { flavorOf, imageOf, unsettled } from "../document/servers";
 import type { PendingServerChanges, Member } from "../planning/spec";
 
 /**
- * By member name: the flavor and the image that its server was last given, where that is known; `unsettled` where Nova
- * did not say how it ended.
+ * The flavor and the image last applied to each member's server, if known, by member name. The value is `unsettled` if
+ * the outcome of the last change is unknown.
  */
 export interface Given {
   flavors: Record<string, string>;
   images: Record<string, string>;
 }
 
-/** Seconds for a server to boot as far as to tell its host keys. */
+/** Timeout for a rebuilt server to print its host keys on the console. */
 const keysSeconds = 120;
 
 interface Before {
@@ -24,8 +24,8 @@ interface Before {
 }
 
 /**
- * What servers were given so far: as remembered, else what all were asked to have. A server that is another than then
- * is as it was made.
+ * Returns each server's flavor and image as recorded in the previous state, or else as requested in that state. New and
+ * replaced servers are omitted, because they were created with the requested values.
  */
 export function givenBefore(members: Member[], olds?: Before): Given {
   const same = members.filter(({ name, server }) =>
@@ -45,8 +45,8 @@ export function givenBefore(members: Member[], olds?: Before): Given {
 }
 
 /**
- * What members' servers were given otherwise than they are asked to have, and what that is. Of one of which nothing is
- * known nothing is said.
+ * Returns the resizes and rebuilds that are needed because a recorded flavor or image differs from the requested one.
+ * Members without a record are skipped.
  */
 export function dueOf(names: string[], given: Given, servers: Record<string, unknown>): PendingServerChanges {
   const pending = (given: Record<string, string>, wantedOf: (name: string) => string | undefined) =>
@@ -62,33 +62,36 @@ export function dueOf(names: string[], given: Given, servers: Record<string, unk
   };
 }
 
+/** The remedy to suggest when an operation needs Nova and no credentials are set. */
 export const noCloud =
-  "give access to Nova from where `pulumi` runs: OS_CLOUD and a clouds.yaml, or OS_AUTH_URL and its like, or the argument `cloud`";
+  "provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument";
 
-/** Whether a server has the flavor or the image that is wanted. */
+/** Checks whether a server has the desired flavor or image. */
 type Comparison = (nova: Cloud, server: string, wanted: string) => Promise<boolean>;
 
-/** Throws where the wanted flavor has a smaller disk: Nova would refuse the resize. */
+/**
+ * Checks whether a server has the desired flavor. Throws if that flavor has a smaller disk, which Nova would reject.
+ */
 const hasFlavor: Comparison = async (nova, server, wanted) => {
   const { flavor, disk, status } = await nova.server(server);
   if (flavor === wanted) return status !== "VERIFY_RESIZE";
   const room = await nova.diskOf(wanted);
   if (room < disk)
     throw new Refused(
-      "the disk of a server never becomes smaller",
-      `with ${flavor} a server has ${disk} GiB, and with ${wanted} it would have ${room} GiB`,
-      `take a flavor with ${disk} GiB or more`,
+      "cannot resize a server to a flavor with a smaller disk",
+      `the current flavor ${flavor} has ${disk} GiB, and ${wanted} has ${room} GiB`,
+      `choose a flavor with a disk of at least ${disk} GiB`,
     );
   return false;
 };
 
-/** True also of a server that boots from a volume: it has no image. */
+/** Checks whether a server has the desired image. A server that boots from a volume has no image, and always passes. */
 const hasImage: Comparison = async (nova, server, wanted) => {
   const { image, status } = await nova.server(server);
   return image === undefined || (image === (await nova.imageId(wanted)) && status !== "REBUILD");
 };
 
-/** The flavors and images of a cluster's servers: what is asked for, and what each was given. */
+/** Resizes and rebuilds a cluster's servers, and tracks the flavor and image that were applied to each. */
 export class Machines {
   constructor(
     private readonly members: Member[],
@@ -98,9 +101,9 @@ export class Machines {
   ) {}
 
   /**
-   * Members whose servers have another flavor or image than is asked for, as Nova tells. A server that was given what
-   * is asked for is not looked at: if somebody gave it another, that stays. Where Nova does not tell, new servers are
-   * taken to be as they were asked for.
+   * Returns the members whose servers, according to Nova, differ from the desired flavor or image. A server whose
+   * record already matches is not checked, so a manual change to it is left alone. If Nova is unavailable, new servers
+   * are assumed to match.
    *
    * `unreached` members keep their recorded image. It is the evidence by which a later run accepts their new host keys.
    */
@@ -112,7 +115,7 @@ export class Machines {
     return { resize, rebuild };
   }
 
-  /** By member: the flavor or image that is wanted of its server, where `has` says that it has another. */
+  /** Returns the desired flavor or image of each member whose server fails the comparison. */
   private async differences(
     what: keyof Given,
     wantedOf: (name: string) => string | undefined,
@@ -135,15 +138,13 @@ export class Machines {
     return Object.fromEntries((await Promise.all(this.members.map(differenceOf))).flat());
   }
 
-  /** Gives a server the flavor that is asked for. */
+  /** Resizes a server to the desired flavor. */
   async resize(member: Member, log: (line: string) => void): Promise<void> {
     const flavor = flavorOf(this.servers, member.name)!;
     await this.give("flavors", member, flavor, (nova) => nova.resize(member.server, flavor, log));
   }
 
-  /**
-   * Gives a server the image that is asked for, on a new disk; answers the host keys that its console tells of that.
-   */
+  /** Rebuilds a server with the desired image. Returns the new host keys that its console shows. */
   async rebuild(member: Member, log: (line: string) => void): Promise<string[]> {
     const image = imageOf(this.servers)!;
     const { name, server } = member;
@@ -153,25 +154,25 @@ export class Machines {
     await this.give("images", member, image, () => nova.rebuild(server, image, log));
     if (before === undefined) {
       log(
-        "the cloud shows no console that would tell the host keys of the new disk: the first that is shown is trusted",
+        "cannot read the new host keys, because the cloud provides no console log; trusting the first key that the server presents",
       );
       return [];
     }
     let keys: string[] = [];
     await eventually(
-      "the console to tell the host keys of the new disk",
+      "the console log to show the new host keys",
       { seconds: keysSeconds, every: 1000, log },
       async () => {
         keys = (await nova.hostKeys(server))?.filter((key) => !before.includes(key)) ?? [];
-        return keys.length > 0 || "it tells none yet";
+        return keys.length > 0 || "no new keys yet";
       },
-    ).catch((error) => log(`${reason(error)}: the first that is shown is trusted`));
+    ).catch((error) => log(`${reason(error)}; trusting the first key that the server presents`));
     return keys;
   }
 
   /**
-   * An act of Nova that fails may go on by itself: only of a server that is seen to be as before it is remembered that
-   * it is.
+   * Runs a resize or rebuild and records the result. Nova may continue an action after it has failed here, so the old
+   * value is restored only if the server is confirmed to be idle and unchanged.
    */
   private async give(
     what: keyof Given,
@@ -193,8 +194,8 @@ export class Machines {
   }
 
   /**
-   * Has servers that are made or rebuilt from now on let in the public key that is asked for. Members have one key pair
-   * in common, which is given it once.
+   * Updates the Nova key pair to the desired public key, for servers that are created or rebuilt from now on. Members
+   * share a key pair, which is updated only once.
    */
   async giveKeys(members: Pick<Member, "name" | "server">[] = this.members): Promise<void> {
     const { publicKey } = this.servers;
@@ -210,8 +211,8 @@ export class Machines {
     const cloud = await this.cloud();
     if (!cloud)
       throw new Refused(
-        "a server gets another flavor, image or key through Nova",
-        `there is no access to it, and ${name} would get one`,
+        "cannot change a server's flavor, image or key without access to Nova",
+        `no OpenStack credentials were found, and such a change is pending for ${name}`,
         noCloud,
       );
     return cloud;

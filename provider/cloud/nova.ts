@@ -4,64 +4,62 @@ import { CloudFailed, isOutage, type OpenStack } from "./openstack";
 import { isSameKey } from "../security/keys";
 import type { Place } from "./placement";
 
-/** What Nova tells of a server. */
+/** A server's details, as reported by Nova. */
 export interface Server extends Place {
-  /** Nova's own word: ACTIVE, SHUTOFF, VERIFY_RESIZE, ERROR and so on. */
+  /** Nova's status: ACTIVE, SHUTOFF, VERIFY_RESIZE, ERROR and so on. */
   status: string;
-  /** What Nova is about to do with it. */
+  /** Nova's task state, if an operation is in progress. */
   task?: string;
-  /** The flavor's name, and the GiB of disk that it gives. */
+  /** The flavor's name, and its disk size in GiB. */
   flavor: string;
   disk: number;
-  /** The image's id; undefined of a server that boots from a volume. */
+  /** The image's ID, or undefined if the server boots from a volume. */
   image?: string;
-  /** The name of the key pair that it was made with. */
+  /** The name of the key pair that the server was created with. */
   keyPair?: string;
   fault?: string;
 }
 
-/**
- * Whether Nova does nothing with a server, and it is neither in an error nor in the middle of a resize or a rebuild.
- */
+/** Checks whether a server is ACTIVE or SHUTOFF, with no operation in progress. */
 export const isSettled = ({ status, task }: Server): boolean =>
   task === undefined && ["ACTIVE", "SHUTOFF"].includes(status);
 
 /**
- * The few acts on servers that Pulumi's resources would do on all of them at once. Each goes on from wherever an
- * earlier run was cut.
+ * The server operations that the provider performs itself, because Pulumi's resources would apply them to all servers
+ * at once. Each operation resumes where an interrupted run left off.
  */
 export interface Cloud {
   server(id: string): Promise<Server>;
-  /** Gives a server another flavor, for which Nova stops it and starts it again. */
+  /** Resizes a server to another flavor. Nova stops and restarts the server to do so. */
   resize(id: string, flavor: string, log: (line: string) => void): Promise<void>;
-  /** GiB of disk that a flavor gives. */
+  /** Returns a flavor's disk size in GiB. */
   diskOf(flavor: string): Promise<number>;
-  /** Of an image's name. */
+  /** Returns the ID of the image with this name. */
   imageId(name: string): Promise<string>;
   /**
-   * Gives a server a new disk, made of an image, and starts it: it lets in what its key pair is called now, not when it
-   * was made. Its volumes, ports and address stay.
+   * Rebuilds a server's root disk from an image, and starts the server. It then accepts the key pair's current key, not
+   * the one that it was created with. Its volumes, ports and address are kept.
    */
   rebuild(id: string, image: string, log: (line: string) => void): Promise<void>;
-  /** Has a key pair of this name hold this public key: for servers that are made or rebuilt from now on. */
+  /** Sets a key pair's public key. This affects only servers that are created or rebuilt from now on. */
   giveKey(keyPair: string, publicKey: string): Promise<void>;
   /**
-   * The public host keys that a server's console told last, as cloud-init prints them; none where it tells none,
-   * undefined where the cloud shows no console.
+   * Returns the public host keys that cloud-init last printed on a server's console. The list is empty if it printed
+   * none. Returns undefined if the cloud provides no console log.
    */
   hostKeys(id: string): Promise<string[] | undefined>;
 }
 
 /**
- * What Nova answers where it shows no console: not to this user, none that is there, not now, or not with this
+ * The HTTP status codes with which Nova declines a console log: forbidden, not found, not ready, or unsupported by the
  * hypervisor (Nova: os-getConsoleOutput).
  */
 const noConsole = [403, 404, 409, 501];
 
-/** Seconds for Nova to stop a server, carry its disk to another host, or make it another, and start it. */
+/** Timeout for a whole resize or rebuild: stopping the server, migrating or recreating its disk, and starting it. */
 const actSeconds = 3600;
 
-/** Nova's answer about a server. */
+/** Nova's response to `GET /servers/ID`. */
 interface ServerAnswer {
   server: {
     status: string;
@@ -75,20 +73,20 @@ interface ServerAnswer {
   };
 }
 
-/** A name does not identify exactly one image. */
+/** Thrown when a name does not identify exactly one image. */
 export class UnknownImage extends Error {}
 
 type Say = (line: string) => void;
 
-/** Another flavor or image for a server, as Nova is asked for it. */
+/** A resize or rebuild to request from Nova. */
 interface Change {
-  /** What is waited for, in words. */
+  /** The description of the wait, for progress lines and timeouts. */
   waitsFor: string;
-  /** The id of the flavor or the image. */
+  /** Returns the ID of the target flavor or image. */
   idOf: () => Promise<string>;
   isDone: (now: Server, id: string) => boolean;
   actionOf: (now: Server, id: string) => object;
-  /** What is said when Nova took the request, and left the server as it was. */
+  /** The error message for when Nova accepts the request but leaves the server unchanged. */
   gaveUp: string;
 }
 
@@ -118,7 +116,7 @@ class Nova implements Cloud {
       idOf: async () => (await this.flavorNamed(flavor)).id,
       isDone: (now) => now.flavor === flavor,
       actionOf: (_, flavorRef) => ({ resize: { flavorRef } }),
-      gaveUp: `Nova gave up to resize the server to ${flavor}: mostly there is no host with room for it. See \`openstack server event list ${id}\``,
+      gaveUp: `Nova failed to resize the server to ${flavor}, probably because no host has enough capacity. See \`openstack server event list ${id}\``,
     };
     await this.change(id, change, log);
   }
@@ -131,7 +129,7 @@ class Nova implements Cloud {
       actionOf: ({ keyPair }, imageRef) => ({
         rebuild: { imageRef, ...(keyPair !== undefined && { key_name: keyPair }) },
       }),
-      gaveUp: `Nova gave up to rebuild the server with ${image}. See \`openstack server event list ${id}\``,
+      gaveUp: `Nova failed to rebuild the server with ${image}. See \`openstack server event list ${id}\``,
     };
     await this.change(id, change, log);
   }
@@ -145,7 +143,7 @@ class Nova implements Cloud {
     const { images } = (await this.openstack.ask("image", path)) as { images: { id: string }[] };
     if (images.length !== 1)
       throw new UnknownImage(
-        `the cloud has ${images.length === 0 ? "no image" : "several images with the name"} ${JSON.stringify(name)}; \`openstack image list\` shows what it has`,
+        `the cloud has ${images.length === 0 ? "no image" : "several images"} named ${JSON.stringify(name)}; list the available images with \`openstack image list\``,
       );
     return images[0]!.id;
   }
@@ -157,7 +155,7 @@ class Nova implements Cloud {
       throw error;
     })) as { keypair: { public_key: string } } | undefined;
     if (present && isSameKey(present.keypair.public_key, publicKey)) return;
-    // Nova changes no key pair, so it is made again. Servers that are there keep the key that they were given.
+    // Nova cannot update a key pair, so it is recreated. Existing servers keep the key that they already have.
     if (present) await this.openstack.drop("compute", path);
     await this.openstack.tell("compute", "/os-keypairs", { keypair: { name: keyPair, public_key: publicKey } });
   }
@@ -179,12 +177,12 @@ class Nova implements Cloud {
     const found = flavors.find((flavor) => flavor.name === name);
     if (!found)
       throw new Error(
-        `the cloud has no flavor ${JSON.stringify(name)} that this project may use; \`openstack flavor list\` shows what it has`,
+        `the cloud has no flavor ${JSON.stringify(name)} that this project may use; list the available flavors with \`openstack flavor list\``,
       );
     return found;
   }
 
-  /** Changes a server, and waits until it runs again. Goes on from wherever an earlier run was cut. */
+  /** Applies a change to a server and waits until it runs again. Resumes where an interrupted run left off. */
   private async change(id: string, { waitsFor, idOf, isDone, actionOf, gaveUp }: Change, log: Say): Promise<void> {
     let isAskedFor = false;
     let wanted: string | undefined;
@@ -197,36 +195,36 @@ class Nova implements Cloud {
       if (isDone(now, wanted)) return this.start(now, id);
       if (isAskedFor) throw new Error(gaveUp);
       isAskedFor = await this.act(id, actionOf(now, wanted));
-      return "it is asked for";
+      return "the change was requested";
     });
   }
 
   /**
-   * Makes a function that says what Nova is still doing with a server, and nothing once that is settled. A resize that
-   * waits for it is confirmed: the server was shut down in order, what it holds is on its volume, and to go back is
-   * another resize.
+   * Returns a function that describes Nova's pending work on a server, or returns undefined once there is none. It
+   * confirms a resize that awaits confirmation. That is safe: the server was shut down cleanly, its data is on its
+   * volume, and another resize can undo the change.
    */
   private settler(id: string): (now: Server) => Promise<string | undefined> {
     let isConfirmed = false;
     return async (now) => {
       if (now.status === "ERROR")
         throw new Error(
-          `Nova says that the server is in ERROR: ${now.fault ?? "and nothing of why"}. See \`openstack server show ${id}\` and \`openstack server event list ${id}\``,
+          `Nova reports that the server is in ERROR: ${now.fault ?? "no reason given"}. See \`openstack server show ${id}\` and \`openstack server event list ${id}\``,
         );
-      if (now.task !== undefined) return `it is ${now.status}, ${now.task}`;
+      if (now.task !== undefined) return `the server is ${now.status}, ${now.task}`;
       if (now.status === "VERIFY_RESIZE") {
-        // Until the resize is confirmed Nova answers 400 to a second request, and still calls the server so.
+        // While a confirmation is in progress, Nova still reports VERIFY_RESIZE and rejects a second one with 400.
         isConfirmed ||= await this.act(id, { confirmResize: null }, [400, 409]);
-        return "it is being confirmed";
+        return "the resize is being confirmed";
       }
       isConfirmed = false;
-      return isSettled(now) ? undefined : `it is ${now.status}`;
+      return isSettled(now) ? undefined : `the server is ${now.status}`;
     };
   }
 
   /**
-   * Asks Nova for an act on a server. False where it answers with one of the codes in `busy`: it is about to do
-   * something else with the server.
+   * Requests a server action. Returns false if Nova responds with one of `busyCodes`, which means that another
+   * operation is in progress.
    */
   private async act(id: string, action: object, busy = [409]): Promise<boolean> {
     try {
@@ -238,14 +236,14 @@ class Nova implements Cloud {
     }
   }
 
-  /** Starts a server that does not run. True once it runs, else what is waited for. */
+  /** Starts a server unless it is running. Returns true once it is running, or else a progress message. */
   private async start(now: Server, id: string): Promise<true | string> {
     if (now.status === "ACTIVE") return true;
-    return (await this.act(id, { "os-start": null })) ? "it is being started" : "it cannot be started yet";
+    return (await this.act(id, { "os-start": null })) ? "the server is starting" : "the server cannot be started yet";
   }
 }
 
-/** Waits for what Nova does, also while it answers nobody: it may go on meanwhile. */
+/** Polls a Nova operation, and keeps polling through API outages, because the operation may continue meanwhile. */
 const outlastOutages = (what: string, log: Say, check: () => Promise<true | string>): Promise<void> =>
   eventually(what, { seconds: actSeconds, every: 500, log }, () =>
     check().catch((error) => {
@@ -254,9 +252,9 @@ const outlastOutages = (what: string, log: Say, check: () => Promise<true | stri
     }),
   );
 
-/** The public host keys that cloud-init has printed on a console. */
+/** Extracts the public host keys that cloud-init printed in a console log. */
 function hostKeysIn(output: string): string[] {
-  // Each boot prints them: the last ones count.
+  // Every boot prints the keys, so use the last block.
   const [, keys = ""] =
     /^[^]*-----BEGIN SSH HOST KEY KEYS-----([^]*?)-----END SSH HOST KEY KEYS-----/.exec(output) ?? [];
   return keys

@@ -3,15 +3,15 @@ import { endpointOf, thirdOf, unversioned, versioned, type Catalogue, type Versi
 import type { Credentials } from "./credentials";
 import { reason } from "../errors";
 
-/** Seconds that one request may take. */
+/** Timeout of one request. */
 const requestSeconds = 60;
-/** A token that ends sooner than this is not used any more. */
+/** A token is renewed when it expires within this many milliseconds. */
 const renewBefore = 60_000;
 
 export type Service = "compute" | "image";
 type Method = "GET" | "POST" | "DELETE";
 
-/** OpenStack said no: to what, and why in its own words. */
+/** An error response from OpenStack. The message names the request and quotes the cloud's explanation. */
 export class CloudFailed extends Error {
   override name = "CloudFailed";
   constructor(
@@ -19,16 +19,16 @@ export class CloudFailed extends Error {
     readonly code: number,
     why: string,
   ) {
-    super(`the cloud answers ${code} to ${what}: ${why}`);
+    super(`the cloud returned HTTP ${code} for ${what}: ${why}`);
   }
 }
 
-/** OpenStack did not answer. */
+/** Thrown when a request to OpenStack gets no response. */
 export class CloudSilent extends Error {
   override name = "CloudSilent";
 }
 
-/** Whether it may answer again by itself. */
+/** Checks whether an error is probably temporary: no response, a server error, or rate limiting. */
 export const isOutage = (error: unknown): boolean =>
   error instanceof CloudSilent || (error instanceof CloudFailed && (error.code >= 500 || error.code === 429));
 
@@ -38,30 +38,30 @@ interface Token {
   endpoints: Record<string, string | undefined>;
 }
 
-/** OpenStack's API, by its own paths. What only looks is asked again when it fails for a moment. */
+/** A minimal client for OpenStack's REST API. GET requests are retried after temporary failures. */
 export class OpenStack {
   private token?: Promise<Token>;
-  /** By the proxy that they ask through. */
+  /** HTTP agents, by the proxy that they use. */
   private readonly agents = new Map<string | undefined, Promise<Dispatcher>>();
 
   constructor(private readonly credentials: Credentials) {}
 
-  /** Asks a service; what it answers, undefined where that is nothing. */
+  /** Sends a GET request. Returns the parsed response, or undefined if its body is empty. */
   async ask(service: Service, path: string): Promise<unknown> {
     return this.call(service, "GET", path);
   }
 
-  /** Has a service do something. */
+  /** Sends a POST request. Returns the parsed response, or undefined if its body is empty. */
   async tell(service: Service, path: string, body: object): Promise<unknown> {
     return this.call(service, "POST", path, { body });
   }
 
-  /** Has a service delete something. */
+  /** Sends a DELETE request. */
   async drop(service: Service, path: string): Promise<void> {
     await this.call(service, "DELETE", path);
   }
 
-  /** Asks a service. A token that it refuses is made anew once; `isSecond` says that this was done. */
+  /** Sends an authenticated request. If the token is rejected, logs in again and retries once. */
   private async call(
     service: Service,
     method: Method,
@@ -73,7 +73,7 @@ export class OpenStack {
     if (endpoint === undefined) {
       const { region } = this.credentials;
       const where = region === undefined ? "" : ` in the region ${region}`;
-      throw new Error(`the cloud's catalogue has no ${service} service${where}`);
+      throw new Error(`the cloud's service catalogue has no ${service} endpoint${where}`);
     }
     const { statusCode, answer } = await this.send(
       `${endpoint}${path}`,
@@ -116,23 +116,23 @@ export class OpenStack {
     return { id: String(headers["x-subject-token"]), ends: Date.parse(token.expires_at), endpoints };
   }
 
-  /** Where tokens are given: Keystone is asked for it where its address names no version. */
+  /** Returns the URL of Keystone's v3 API. Uses version discovery if the configured URL has no version. */
   private async keystone(): Promise<string> {
     const { authUrl } = this.credentials;
     const known = versioned(authUrl);
     if (known !== undefined) return known;
     const { statusCode, answer } = await this.send(unversioned(authUrl), "GET", {});
     if (statusCode >= 400)
-      throw new CloudFailed(`a look for Keystone's versions at ${unversioned(authUrl)}`, statusCode, this.why(answer));
+      throw new CloudFailed(`Keystone version discovery at ${unversioned(authUrl)}`, statusCode, this.why(answer));
     return thirdOf(JSON.parse(answer) as Versions, authUrl);
   }
 
-  /** The cloud's own words. It, or what is in between, may quote what it was sent. */
+  /** Returns the error message in a response, with secrets redacted: the cloud or a proxy may echo the request. */
   private why(answer: string, ...tokens: string[]): string {
     const withoutSecrets = (text: string) => [...this.credentials.secrets, ...tokens].reduce(without, text);
     const message = messageIn(answer);
     return message === undefined
-      ? withoutSecrets(answer.trim()).slice(0, 300) || "it says nothing"
+      ? withoutSecrets(answer.trim()).slice(0, 300) || "empty response"
       : withoutSecrets(message);
   }
 
@@ -156,16 +156,16 @@ export class OpenStack {
       });
       return { statusCode, headers: answered, answer: await answer.text() };
     } catch (error) {
-      // Only the proxy's host is named: its address may hold a password.
+      // Name only the proxy's host, because its URL may contain a password.
       const way = proxy ? ` through the proxy ${new URL(proxy).host}` : "";
-      throw new CloudSilent(`the cloud cannot be asked at ${new URL(url).origin}${way}: ${reason(error)}`, {
+      throw new CloudSilent(`cannot reach the cloud at ${new URL(url).origin}${way}: ${reason(error)}`, {
         cause: error,
       });
     }
   }
 }
 
-/** Loaded when a cloud is asked: a preview with nothing to do would wait for it in vain. */
+/** Creates an HTTP agent. undici is imported lazily, so that a preview without changes does not pay for loading it. */
 async function agentFor({ tls }: Credentials, proxy?: string): Promise<Dispatcher> {
   const { Agent, ProxyAgent, interceptors } = await import("undici");
   const times = { bodyTimeout: requestSeconds * 1000, headersTimeout: requestSeconds * 1000 };
@@ -176,12 +176,15 @@ async function agentFor({ tls }: Credentials, proxy?: string): Promise<Dispatche
 }
 
 /**
- * Of Nova: it tells of a server what its flavor is called, and a rebuild may give it another key (Nova: REST API
- * version history, 2.47 and 2.54).
+ * The Nova API microversion. 2.47 adds the flavor's name to server details, and 2.54 lets a rebuild change the key pair
+ * (Nova: REST API version history).
  */
 const microversion = "2.54";
 
-/** `{"badRequest": {"code": 400, "message": "…"}}`; undefined where something in between answers otherwise. */
+/**
+ * Returns the message from an error body such as `{"badRequest": {"code": 400, "message": "…"}}`, or undefined for any
+ * other body, such as a proxy's.
+ */
 function messageIn(answer: string): string | undefined {
   try {
     const [{ message }] = Object.values(JSON.parse(answer) as Record<string, { message?: unknown }>) as [
@@ -193,10 +196,10 @@ function messageIn(answer: string): string | undefined {
   }
 }
 
-/** A secret that is shorter than this stands in other words too: of those nothing is taken. */
+/** Secrets shorter than this are redacted only as whole words, because they may occur inside unrelated words. */
 const telling = 8;
 
-/** A text without a secret, as that was written or as it stands in JSON. */
+/** Redacts a secret from a string, in both its literal and its JSON-escaped form. */
 function without(text: string, secret: string): string {
   const written = [secret, JSON.stringify(secret).slice(1, -1)]
     .map((each) => each.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))

@@ -1,20 +1,20 @@
 import type { Member } from "../planning/spec";
 
 /**
- * Where Nova has a server: on which host, in a word that is the same for all servers of a project there, and in which
- * availability zone.
+ * A server's hypervisor host and availability zone. `host` is Nova's opaque host ID, which is the same for all of a
+ * project's servers on that host.
  */
 export interface Place {
   host: string;
   zone?: string;
 }
 
-/** The server group of a member, as components name it: the member's name without its number. */
+/** Returns a member's server group as the components name it: the member's name without its number. */
 const serverGroupOf = (member: string): string => member.replace(/-\d+$/, "");
 
 /**
- * Pure: what the cloud has not kept of what was asked for, in each server group by itself. A soft policy may be broken by
- * Nova itself, a hard one by who moves a server by hand; of a host or zone that is not known nothing is said.
+ * Returns a warning for each server group whose placement violates the requested locality or zones. Nova itself may
+ * violate a soft policy, and a manual migration may violate a hard one. Unknown hosts and zones are ignored.
  */
 export function broken(
   members: string[],
@@ -46,10 +46,10 @@ export function broken(
   ];
 }
 
-/** The way forward, where there is room elsewhere by now. */
+/** The remedy appended to each warning. It helps only if another host has capacity by now. */
 const mended = ". To have one moved, name it in `replace` and run `pulumi up`: Nova chooses anew where its server is";
 
-/** Those of one key together; those without one apart from all. */
+/** Groups members by key, and omits those without one. */
 function grouped(members: string[], key: (member: string) => string | undefined): string[][] {
   const found = new Map<string, string[]>();
   for (const member of members) {
@@ -59,7 +59,7 @@ function grouped(members: string[], key: (member: string) => string | undefined)
   return [...found.values()];
 }
 
-/** Where each member's server is; undefined where that cannot be told. */
+/** Returns the placement of each member's server, or undefined for a server whose lookup fails. */
 export const placesOf = async (
   members: Member[],
   placeOf: (server: string) => Promise<Place | undefined>,

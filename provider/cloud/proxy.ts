@@ -2,8 +2,8 @@ import { BlockList, isIP } from "node:net";
 import type { Environment } from "./settings";
 
 /**
- * The proxy that the OpenStack plugin asks an address through: by HTTPS_PROXY or HTTP_PROXY, and NO_PROXY, in capitals
- * or not. This machine itself is asked directly.
+ * Returns the proxy that the OpenStack plugin would use for a URL, according to HTTPS_PROXY, HTTP_PROXY and NO_PROXY in
+ * upper or lower case. Loopback addresses are never proxied.
  */
 export function proxyOf(address: string, environment: Environment): string | undefined {
   const { protocol, hostname, port } = new URL(address);
@@ -24,8 +24,8 @@ const valueOf = (name: string, environment: Environment): string =>
   environment[name] || environment[name.toLowerCase()] || "";
 
 /**
- * Whether a rule of NO_PROXY names a host. A rule is `*`, a network, or an address or a domain, the last two with or
- * without a port.
+ * Checks whether a NO_PROXY rule matches a host. A rule is `*`, a CIDR network, an address or a domain. The last two
+ * may have a port.
  */
 function exempts(rule: string, host: string, port: string): boolean {
   if (rule === "*" || within([rule], host)) return true;
@@ -36,11 +36,11 @@ function exempts(rule: string, host: string, port: string): boolean {
   return isOfDomain(host, name.replace(/^\*(?=\.)/, ""));
 }
 
-/** A domain has itself and all names below it; with a dot before it, only those below. */
+/** Checks whether a host is a domain or one of its subdomains. A domain with a leading dot matches only subdomains. */
 const isOfDomain = (host: string, domain: string): boolean =>
   domain.startsWith(".") ? host.endsWith(domain) : host === domain || host.endsWith(`.${domain}`);
 
-/** Whether a host is an address in one of these networks. What is no network, or no address, never is. */
+/** Checks whether a host is an IP address in one of these networks. Host names and invalid networks never match. */
 function within(networks: string[], host: string): boolean {
   const list = new BlockList();
   for (const network of networks) {

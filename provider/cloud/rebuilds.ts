@@ -4,23 +4,24 @@ import type { Member } from "../planning/spec";
 import { givenBefore, noCloud } from "./machines";
 import { UnknownImage, type Cloud } from "./nova";
 
-/** The stored state's record of the images of a cluster's servers. */
+/** The part of the stored state that records the images of a cluster's servers. */
 export type Recorded = Pick<Outputs, "known" | "servers" | "images">;
 
 /** Information that is available only during `pulumi up`. */
 export interface Change {
   /** The state as Pulumi stored it, before the journal marked any image as unsettled. */
   stored: Recorded;
-  /** The image that the program asks for. */
+  /** The image that the program requests. */
   wanted?: string;
 }
 
 /**
- * Returns the host keys to accept from a server that no longer shows its pinned key, or undefined if there is no evidence
- * that it was rebuilt. An interrupted run cannot store the key of a disk that it has created.
+ * Returns the host keys to accept from a server that no longer presents its pinned key, or undefined if there is no
+ * evidence that it was rebuilt. This is needed because an interrupted run cannot store the key of a server that it
+ * rebuilt.
  *
- * With `change`, the result can be empty: the console shows no keys, and the first key is to be trusted, as after a
- * rebuild that was not interrupted.
+ * If `change` is given, the result can be empty. That means that the console shows no keys and the first key is to be
+ * trusted, as after an uninterrupted rebuild.
  */
 export async function keysAfterRebuild(
   member: Member,
@@ -42,7 +43,7 @@ export async function keysAfterRebuild(
   return (await isRebuilt(member, recorded, change, has)) ? [] : undefined;
 }
 
-/** Whether the image alone shows that a run has rebuilt the server. `has` compares it with the image of a name. */
+/** Checks whether the server's image alone proves that a run rebuilt it. `hasImage` tests that image against a name. */
 async function isRebuilt(
   member: Member,
   recorded: string,
@@ -50,13 +51,13 @@ async function isRebuilt(
   has: (name: string | undefined) => Promise<boolean>,
 ): Promise<boolean> {
   const before = givenBefore([member], stored).images[member.name];
-  // A run that failed during a rebuild has stored the image that it asked for.
+  // A run that failed during a rebuild has stored the image that it requested.
   if (before === unsettled) return (await has(imageOf(stored.servers))) || has(wanted);
-  // A killed run has stored nothing, so any other image than before is its work.
+  // A killed run has stored nothing, so any change of image is attributed to it.
   return recorded === unsettled ? !(await has(before)) : has(wanted);
 }
 
-/** Whether the image with this name has this ID. The image that a server had before may have been deleted since. */
+/** Checks whether the image with this name has this ID. A server's previous image may have been deleted since. */
 async function isImage(nova: Cloud, id: string, name: string | undefined): Promise<boolean> {
   try {
     return name !== undefined && (await nova.imageId(name)) === id;

@@ -1,4 +1,4 @@
-/** What the OpenStack plugin is told of a login, by its names in Pulumi's configuration. */
+/** The OpenStack provider's login settings, with the names that they have in Pulumi's configuration. */
 export interface Settings {
   cloud?: string;
   authUrl?: string;
@@ -7,24 +7,25 @@ export interface Settings {
   cacertFile?: string;
   cert?: string;
   key?: string;
-  /** These are as Pulumi has them: as themselves, or as JSON. */
+  /** Pulumi passes this setting and the next three either as plain values or as JSON strings. */
   insecure?: boolean | string;
   systemScope?: boolean | string;
   allowReauth?: boolean | string;
   endpointOverrides?: Record<string, string> | string;
   /**
-   * Names of those that are given and may not be handed over, for they are secrets; `provider` where none can be read.
+   * The names of settings that are set, but are not passed on because they are secrets. Contains `provider` if none of
+   * the provider's settings can be read.
    */
   withheld?: string[];
-  /** Those of `identitySettings`. */
+  /** The settings listed in `identitySettings`. */
   [name: string]: unknown;
 }
 
 export type Environment = Record<string, string | undefined>;
 
 /**
- * By its key under `auth` in clouds.yaml, what Keystone is told: the setting's name, and the variables that tell it
- * else.
+ * Maps each key of the `auth` section of clouds.yaml to its provider setting, followed by its fallback environment
+ * variables.
  */
 export const identitySettings: Record<string, [string, ...string[]]> = {
   auth_url: ["authUrl", "OS_AUTH_URL"],
@@ -46,11 +47,14 @@ export const identitySettings: Record<string, [string, ...string[]]> = {
   application_credential_secret: ["applicationCredentialSecret", "OS_APPLICATION_CREDENTIAL_SECRET"],
 };
 
-/** A variable that is empty counts as not set; a setting that is empty is one, and stands before the variable. */
+/**
+ * Returns a setting, or else its environment variable. An empty value gives undefined, but an empty setting still
+ * overrides the variable.
+ */
 export const textOf = (setting: string | undefined, environment: Environment, variable: string): string | undefined =>
   (setting ?? environment[variable]) || undefined;
 
-/** The plugin knows these words and no others. */
+/** Parses a boolean setting, or else its environment variable. Accepts the same spellings as the OpenStack plugin. */
 export function flagOf(
   setting: boolean | string | undefined,
   environment: Environment,
@@ -61,6 +65,6 @@ export function flagOf(
   if (/^(1|t|T|true|TRUE|True)$/.test(word)) return true;
   if (/^(0|f|F|false|FALSE|False)$/.test(word)) return false;
   throw new Error(
-    `${variable} must be true or false${setting === undefined ? "" : ", as must the setting of the OpenStack provider that stands for it"}: set it so, or unset it`,
+    `${variable} must be true or false${setting === undefined ? "" : ", and so must the corresponding OpenStack provider setting"}: correct it, or unset it`,
   );
 }

@@ -3,20 +3,20 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import type { Environment } from "./settings";
 
-/** How the cloud proves who it is, and how we do. The names are those of Node's own options. */
+/** TLS options for verifying the cloud and for client certificates. The names match Node's TLS options. */
 export interface Tls {
-  /** Authorities that its certificates are of, in PEM. Default: Node's own. */
+  /** The trusted CA certificates, in PEM. Defaults to Node's built-in list. */
   ca?: string;
   cert?: string;
   key?: string;
   rejectUnauthorized: boolean;
-  /** Whether what `ca` has is trusted as it is, be it signed by others. */
+  /** Whether an intermediate certificate in `ca` is trusted without its root. */
   allowPartialTrustChain: boolean;
 }
 
 /**
- * Reads what a login says of TLS. Each value is the path of a file, or the text that would stand in it. A certificate
- * without its key is ignored, and so is a key without its certificate.
+ * Loads the TLS options of a login. Each value is either a file path or PEM content. A client certificate and its key
+ * are ignored unless both are given.
  */
 export function tlsOf(
   { ca, cert, key, insecure }: { ca?: string; cert?: string; key?: string; insecure: boolean },
@@ -32,20 +32,20 @@ export function tlsOf(
   };
 }
 
-/** Reads a PEM text, or the file that has it. The error does not quote what was given: it may be a key. */
+/** Returns PEM content, given directly or as a file path. The error does not quote the value, which may be a key. */
 function pemOf(given: string, what: string, name: string, { HOME }: Environment): string {
   const path = given.replace(/^~(?=\/|$)/, HOME || homedir());
   const text = existsSync(path) ? readFileSync(path, "utf8") : given;
   if (!text.includes(`${what}-----`))
     throw new Error(
-      `${name} is no file that is there, and no ${what} in PEM: give the path of one, as seen from where \`pulumi\` runs`,
+      `${name} must be a PEM ${what}, or the path of a file that contains one on the machine where \`pulumi\` runs`,
     );
   return text;
 }
 
 /**
- * Where Linux distributions keep the authorities that a system trusts. The first of the files that is there counts, and
- * all of the folders do.
+ * The locations of the system CA certificates on Linux distributions. The first existing file is used, together with
+ * all of the directories.
  */
 const files = [
   "/etc/ssl/certs/ca-certificates.crt",
@@ -58,8 +58,8 @@ const files = [
 const folders = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
 /**
- * The authorities that this machine trusts. Node has a list of its own, but a company's own authority is not on it.
- * Other systems than Linux keep theirs in no file: there Node's list counts.
+ * Returns the CA certificates that this machine trusts, because Node's built-in list lacks corporate CAs. Returns
+ * undefined on systems other than Linux, which do not keep them in files; Node's list applies there.
  */
 function systemAuthorities({ SSL_CERT_FILE, SSL_CERT_DIR }: Environment): string | undefined {
   if (process.platform !== "linux") return undefined;

@@ -5,7 +5,7 @@ import { sh } from "./shell";
 
 const unit = "datastores-install";
 
-/** The words that all calls of apt-get begin with. */
+/** The apt-get command, with the options that every call uses. */
 export const apt = [
   "apt-get",
   "-q",
@@ -22,18 +22,18 @@ export const apt = [
 ];
 
 /**
- * What a script may use that fetches packages. A mirror that hangs is asked again, for indexes sooner than for packages;
- * apt has already tried again whatever it gives up itself. Only fetching has a time limit: dpkg, once begun, runs to its
- * end.
+ * Preamble of every package script. It waits for cloud-init, and defines `fetch SECONDS COMMAND`, which tries a
+ * download up to three times if the mirror hangs. Other failures are not retried, because apt has already retried them.
+ * Only downloads have a timeout: dpkg must never be interrupted.
  */
 const fetching = `
 ! command -v cloud-init >/dev/null || cloud-init status --wait >/dev/null || true
 fetch() { for try in 1 2 3; do timeout "$@"; ended=$?; [ $ended = 124 ] || return $ended; done; return 1; }`;
 
 /**
- * Runs a script that installs packages, to its end. It runs in a transient unit, so that a lost connection or a killed
- * run does not interrupt dpkg; the next run finds the unit and waits for it. No variable of the script stands in braces,
- * for systemd would take it for one of its own.
+ * Runs a package installation script and waits for it to finish. The script runs in a transient systemd unit, so that a
+ * lost connection or a killed run does not interrupt dpkg; the next run finds the unit and waits for it. The script
+ * must not write variables in braces, because systemd would expand them itself.
  */
 export async function runApt(guest: Guest, script: string, seconds: number): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${unit} 2>/dev/null || true
@@ -41,27 +41,27 @@ systemd-run --quiet --no-block --unit=${unit} --description="Installation of pac
   await ended(guest, seconds);
 }
 
-/** Waits until no script installs packages. */
+/** Waits until no package installation script is running. */
 export const ended = (guest: Guest, seconds: number): Promise<void> =>
   eventually("packages to be installed", { seconds, log: guest.log }, async () => {
     if (!(await isAtWork(guest))) return true;
     return (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${unit}`)).trim() || "started";
   });
 
-/** Whether a script installs packages at this moment. */
+/** Checks whether a package installation script is running. */
 export async function isAtWork(guest: Guest): Promise<boolean> {
   const state = await guest.probe(sh`systemctl show -P ActiveState ${unit}`);
   return ["active", "activating", "deactivating"].includes(state.trim());
 }
 
-/** The error for what the last script did not do with packages: what apt and dpkg said, and what a person can do. */
+/** Returns the error for a failed installation or upgrade. It quotes apt and dpkg, and suggests a remedy. */
 export async function failure(guest: Guest, what: "install" | "upgrade", packages: string[]): Promise<Error> {
   const log = (await guest.probe(sh`journalctl -q -o cat -n 15 -u ${unit}`).catch(reason)).trim();
   const complaints = log.split("\n").filter((line) => /^(E:|W:|dpkg)/.test(line));
   const hasNoSource = /Unable to locate|Failed to fetch|no installation candidate|Could not resolve/.test(log);
   const wayForward = hasNoSource
-    ? `let ${guest.name} reach a package source that has them, as \`sudo apt-get update && apt-cache policy ${packages.join(" ")}\` there shows`
-    : `see on ${guest.name} why, with \`sudo journalctl -u ${unit}\` and \`df -h\`, and mend it`;
+    ? `make sure that ${guest.name} can reach a package source that has them (check there with \`sudo apt-get update && apt-cache policy ${packages.join(" ")}\`)`
+    : `find the cause on ${guest.name} with \`sudo journalctl -u ${unit}\` and \`df -h\`, and fix it`;
   return new Error(
     `could not ${what} ${packages.join(", ")}: ${complaints.join(" | ") || log}. Way forward: ${wayForward}, then run \`pulumi up\` again`,
   );

@@ -6,39 +6,41 @@ import { eventually } from "../eventually";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-/** Seconds that a server may take to show a certificate after it was told to read it. */
+/** Timeout for a server to present a new certificate after a TLS reload. */
 const showSeconds = 60;
 
-/** Where a member's certificates lie, and whose files they are. */
+/** The directory and ownership of a member's certificate files. */
 interface Place {
   folder: string;
-  /** User and group of the key's file: those of the server, which alone may read it. */
+  /** `user:group` of the private key file. Only this user, which runs the database server, may read the key. */
   owner: string;
-  /** User and group of the files that anybody may read. */
+  /** `user:group` of the world-readable certificate files. */
   shared?: string;
 }
 
 /**
- * An empty file that lies beside a member's certificates from before they change until its server has read them. The
- * options file does not tell this: after two runs that were cut it may name certificates that lie there again.
+ * Returns the path of an empty flag file that exists from just before the certificates change until the server has
+ * reloaded them. The options file alone cannot show a pending reload: after two interrupted runs, it may again match
+ * the certificates on disk.
  */
 const unread = (folder: string): string => `${folder}/unread`;
 
-/** A shell condition: the server has read the certificates that the options file names. */
+/** Returns a shell condition that is true if the server has loaded the certificates listed in the options file. */
 export const areRead = (folder: string): string => sh`[ ! -e ${unread(folder)} ]`;
 
-/** Notes that a server has read its certificates. Called once the options file names them. */
+/** Records that the server has loaded its certificates. Call it only after the options file lists them. */
 export const noteRead = (guest: Guest, folder: string): Promise<string> => guest.run(sh`rm -f ${unread(folder)}`);
 
-/** The authorities that a member trusts now, as one PEM text; empty where it has none yet. */
+/** Returns the PEM bundle of the CAs that a member trusts, or an empty string if it has none yet. */
 export const presentBundle = (guest: Guest, { folder }: Pick<Place, "folder">): Promise<string> =>
   guest.probe(sh`cat ${folder}/ca.pem 2>/dev/null || true`);
 
 /**
- * Writes the certificates that a member has after a step. The authorities that it trusts come first; the options file
- * does not name them until its server has read all. The old certificate is removed before the key changes: a run that is
- * cut between them must not leave a certificate and a key that do not belong together. `step` says which part of a
- * rotation this is.
+ * Writes a member's CA bundle, and issues a new server certificate if needed (`anew` in the result). `step` names the
+ * phase of a CA rotation.
+ *
+ * The CA bundle is written first; the options file lists the CAs only after the server has loaded all of them. The old
+ * certificate is removed before the key changes, so that an interrupted run never leaves a mismatched pair.
  */
 export async function writeCertificates(
   guest: Guest,
@@ -62,8 +64,8 @@ export async function writeCertificates(
 }
 
 /**
- * Waits until a server shows a certificate that the first of the authorities has signed, at each of these ends.
- * `openssl` asks with the member's own certificate, for a server may talk only to those who have one of the cluster.
+ * Waits until the server presents a certificate signed by the first CA at each of the endpoints. `openssl` connects
+ * with the member's own certificate, because the server may require a client certificate from the cluster's CA.
  */
 export async function showsCertificate(
   guest: Guest,
@@ -75,14 +77,14 @@ export async function showsCertificate(
   for (const end of ends) {
     const connect = sh`timeout 10 openssl s_client ${end.split(" ")} -cert ${folder}/server.pem -key ${folder}/server.key -verify_return_error -CAfile /dev/stdin 2>&1 || true`;
     await eventually(
-      `${guest.name} to show its new certificate (${end})`,
+      `${guest.name} to present its new certificate (${end})`,
       { seconds: showSeconds, every: 1000, log: guest.log },
       async () => verdictOf(await guest.probe(connect, signer!.certificate)),
     );
   }
 }
 
-/** Whether `openssl s_client` accepted the server's certificate; if not, why. */
+/** Returns true if `openssl s_client` accepted the server's certificate, or else the error that it printed. */
 function verdictOf(answer: string): true | string {
   if (/^Verif(ication: OK|y return code: 0 )/m.test(answer)) return true;
   return /(verify error|error|errno).*/i.exec(answer)?.[0] ?? "no certificate";

@@ -14,42 +14,41 @@ import { onlyUnder } from "./lease";
 import { become, redacted, type Session } from "./session";
 import { sh } from "./shell";
 
-/** Seconds that one command may take. What may take longer runs in a unit on the guest, and runs ask for its state. */
+/**
+ * Timeouts of a read-only command and of a mutating one. Longer work runs in a systemd unit, which the provider polls.
+ */
 const lookSeconds = 60;
 const runSeconds = 900;
-/** Seconds for which a command that keeps running gets new questions: it may grow with each. */
+/** Age after which a persistent command is restarted, because its memory use may grow with each request. */
 const keptSeconds = 300;
-/** Seconds that a command whose time is over is still waited for. Then the connection to its guest is cut. */
+/** Extra time to wait for a command after its timeout, before the connection to the guest is destroyed. */
 const graceSeconds = 30;
 
-/**
- * Runs a command as root that changes nothing, and writes each line of its output as it comes, until it ends or `until`
- * says so.
- */
+/** Runs a read-only command as root, and streams its output line by line until it exits or `until` is aborted. */
 export type Follow = (command: string, to: Writable, until: AbortSignal) => Promise<void>;
 
 /**
- * Runs a command as root that may change something, with input of any length, and writes its output line by line. The
- * guest refuses it when this run does not hold the lease.
+ * Runs a mutating command as root with input of any length, and streams its output line by line. The guest rejects the
+ * command unless this run holds the lease.
  */
 export type Feed = (command: string, from: Readable, to: Writable) => Promise<void>;
 
 /**
- * Shell commands that read a command's whole input before the command itself runs. A connection that is cut ends the
- * input like any other end, and half of some SQL may be SQL: only the length shows that all is there. The input may be
- * secret, so it is kept in a variable of the shell, not in a file.
+ * Returns shell commands that buffer all of standard input and check its length before the real command runs. A dropped
+ * connection looks like a normal end of input, and truncated SQL may still be valid SQL. The input may be secret, so it
+ * is buffered in a shell variable instead of a file.
  */
 const onlyWhole = (stdin: string): string =>
   stdin === ""
     ? ""
     : sh`input=$(cat; echo .)
-[ "$(printf %s "$input" | wc -c)" = ${Buffer.byteLength(stdin) + 1} ] || { echo "the input did not arrive whole" >&2; exit 1; }
+[ "$(printf %s "$input" | wc -c)" = ${Buffer.byteLength(stdin) + 1} ] || { echo "received incomplete input" >&2; exit 1; }
 exec < <(printf %s "\${input%.}"); unset input
 `;
 
 /**
- * Runs a command and writes its output line by line. A command that prints without end ends on its guest once nobody
- * reads it any more: its output closes with the channel.
+ * Returns a function that runs a command and streams its output line by line. A command that prints forever exits on
+ * the guest when the channel closes, because that closes its standard output.
  */
 export const printOver =
   (ssh: NodeSSH, name: string, session: Session) =>
@@ -68,14 +67,14 @@ export const printOver =
         sh`${[...become(session), "/bin/bash", "--norc", "-euo", "pipefail", "-c", command]}`,
         (error, opened) => {
           if (error) return reject(error);
-          // Listened to at once: a short command's end may have come with its beginning.
+          // Attach the listeners at once: a short command may already have exited when the channel opens.
           opened.on("exit", (status: number | null) => {
             code = status;
           });
           opened.stderr.on("data", (part: Buffer) => {
             stderr += part.toString();
           });
-          // A command that wants no more of its input ends, and says why.
+          // Ignore write errors: a command that stops reading its input exits and reports its own error.
           if (from)
             void pipeline(Readable.from(pieces(from)), opened, { end: false }).then(
               () => opened.end(),
@@ -101,13 +100,15 @@ export const printOver =
     if (code !== 0) throw failed(stderr);
   };
 
-/** The line that runs a script as root for at most so many seconds. Bash would else read a start-up file, which may print. */
+/**
+ * Returns the command line that runs a script as root with a timeout. `--norc` skips start-up files, which may print.
+ */
 const asRoot = (session: Session, seconds: number, script: string): string =>
   sh`${[...become(session), "timeout", String(seconds), "/bin/bash", "--norc", "-euo", "pipefail", "-c", script]}`;
 
-/** Runs a script to its end. */
+/** Runs a command line and waits for its result. */
 async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: number): Promise<Outcome> {
-  // `timeout` ends what hangs on the guest, but not what waits there for a disk that does not answer.
+  // `timeout` on the guest cannot kill a process that is blocked on an unresponsive disk, so a local timer backs it up.
   let hangs = false;
   const late = setTimeout(
     () => {
@@ -123,9 +124,12 @@ async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: numbe
   return hangs ? { ...outcome, stderr: `${outcome.stderr}\n${lateWords(seconds)}` } : outcome;
 }
 
-const lateWords = (seconds: number): string => `it did not end within ${seconds} s`;
+const lateWords = (seconds: number): string => `the command did not finish within ${seconds} s`;
 
-/** Asks commands that keep running, one question after another. One that has ended, or is old, is started again. */
+/**
+ * Returns a function that sends requests to persistent commands, one at a time. A command that has exited or is too old
+ * is restarted.
+ */
 function dialoguesOver(ssh: NodeSSH, session: Session): (command: string, line: string) => Promise<Outcome> {
   const kept = new Map<string, Dialogue>();
   let last: Promise<unknown> = Promise.resolve();
@@ -143,6 +147,7 @@ function dialoguesOver(ssh: NodeSSH, session: Session): (command: string, line: 
   };
 }
 
+/** Returns a `Guest` that runs its commands over an SSH connection. */
 export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
   const redact = (text: string) => redacted(session, text);
   const outputOf = ({ code, stdout, stderr }: Outcome, shown: string, seconds: number) => {
@@ -163,8 +168,7 @@ export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
       keep ? outputOf(await ask(command, stdin), command, lookSeconds) : execute(lookSeconds, command, stdin),
     run,
     async write(path, content, { mode = "0644", owner = "root:root" } = {}) {
-      // A power cut must find the old file or the new one: renamed before its content is on the disk, it would be
-      // empty.
+      // Sync before renaming, so that a power loss leaves either the old file or the new one, never an empty file.
       const replace = sh`
 new=$(mktemp ${path}.XXXXXX); trap 'rm -f "$new"' EXIT
 chmod ${mode} "$new"; cat >"$new"; chown ${owner} "$new"

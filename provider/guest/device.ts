@@ -1,14 +1,15 @@
 import { sh } from "./shell";
 
 /**
- * Shell commands that put the path of a Cinder volume's device into `$device`, or nothing where the guest does not have
- * the volume, or the member has none. The device is found by the volume's id, for kernel names such as vdb may change at each boot. The names
- * that udev gives hold the id after a beginning that depends on the bus: virtio-…, scsi-0QEMU_QEMU_HARDDISK_…, wwn-0x….
- * Some leave out the id's dashes, and some its end. Where no such name is there, the kernel may still know the id as the
- * disk's serial number.
+ * Returns shell commands that set `$device` to the device path of a Cinder volume. It is empty if the volume is not
+ * attached or the member has none.
+ *
+ * The device is found by volume ID, because kernel names such as vdb may change at each boot. udev's names contain the
+ * ID after a prefix that depends on the bus: virtio-…, scsi-0QEMU_QEMU_HARDDISK_…, wwn-0x…. Some omit the ID's dashes,
+ * and some truncate it. If udev has no such name, the kernel may still report the ID as the disk's serial number.
  */
 export function findDevice(volume: string): string {
-  // Of an empty id every device would have the beginning.
+  // An empty ID would match every device.
   if (volume === "") return "device=\n";
   const idStart = volume.slice(0, 20);
   const nameWithId = sh`*${idStart.replaceAll("-", "")}*`;

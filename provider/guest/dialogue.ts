@@ -3,17 +3,22 @@ import type { NodeSSH } from "node-ssh";
 import type { ClientChannel } from "ssh2";
 import { reason } from "../errors";
 
-/** How a command has answered. `code` is 0 while it runs, and null once the connection is lost. */
+/**
+ * The result of a command or request. `code` is 0 if a persistent command replied, and null if the connection was lost.
+ */
 export interface Outcome {
   code: number | null;
   stdout: string;
   stderr: string;
 }
 
-/** The exit code of `timeout` for a command that took too long. */
+/** The exit code that `timeout` returns when a command times out. */
 export const tooLate = 124;
 
-/** A command that runs on a guest, and answers each line of its input with one line. It ends with its connection. */
+/**
+ * A long-running command on a guest that replies to each input line with one output line. It exits when its connection
+ * closes.
+ */
 export class Dialogue {
   readonly began = Date.now();
   hasEnded = false;
@@ -33,7 +38,10 @@ export class Dialogue {
     });
   }
 
-  /** Sends a line and waits for the answer. Ask the next only after that. One that comes too late is never read. */
+  /**
+   * Sends a line and waits for the reply. Requests must not overlap. After a timeout, the command is closed, so a late
+   * reply is never read.
+   */
   ask(line: string, seconds: number): Promise<Outcome> {
     const late = setTimeout(() => {
       this.code = tooLate;
@@ -45,7 +53,7 @@ export class Dialogue {
     }).finally(() => clearTimeout(late));
   }
 
-  /** Closes the command's input. A question that waits gets no answer. */
+  /** Closes the command's input. A pending request resolves with no output. */
   end(): void {
     this.hasEnded = true;
     this.onOutcome?.({ code: this.code, stdout: "", stderr: this.stderr });
@@ -61,7 +69,7 @@ export class Dialogue {
       .on("line", (line) => {
         const waiting = this.onOutcome;
         this.onOutcome = undefined;
-        // After a line that nobody has asked for, answers would belong to other questions.
+        // After an unsolicited line, replies would no longer match their requests.
         if (waiting) waiting({ code: 0, stdout: `${line}\n`, stderr: "" });
         else this.end();
       });

@@ -1,6 +1,6 @@
 import type { NodeSSH } from "node-ssh";
 
-/** The first cause of each ended connection. */
+/** The first recorded reason why each connection ended. */
 const endings = new WeakMap<NodeSSH, "dropped" | "closed">();
 
 function noteEnding(ssh: NodeSSH, ending: "dropped" | "closed"): void {
@@ -8,15 +8,15 @@ function noteEnding(ssh: NodeSSH, ending: "dropped" | "closed"): void {
 }
 
 /**
- * Watches an established connection. Without an `error` listener, a connection that breaks while idle would end the
- * process, and every other cluster's run with it.
+ * Records when an established connection drops. Without an `error` listener, a connection that breaks while idle would
+ * crash the process, and with it the runs of all other clusters.
  */
 export function watchForDrop(ssh: NodeSSH): void {
   const onDrop = () => noteEnding(ssh, "dropped");
   ssh.connection?.on("error", onDrop).on("end", onDrop).on("close", onDrop);
 }
 
-/** Whether the network or the other side has ended a connection. */
+/** Checks whether the network or the remote host has ended a connection. */
 export const hasDropped = (ssh: NodeSSH): boolean => endings.get(ssh) === "dropped";
 
 /** Closes a connection that is no longer needed. */
@@ -25,7 +25,10 @@ export function close(ssh: NodeSSH): void {
   ssh.dispose();
 }
 
-/** Destroys a connection on which a command hangs. This is not a drop: the command would hang on a new one too. */
+/**
+ * Destroys a connection on which a command hangs. This does not count as a drop, because the command would hang on a
+ * new connection too.
+ */
 export function abandon(ssh: NodeSSH): void {
   noteEnding(ssh, "closed");
   ssh.connection?.destroy();

@@ -2,9 +2,9 @@ import type { Readable } from "node:stream";
 import { sh } from "./shell";
 
 /**
- * Runs a command with what comes from here as its input, however long. A connection that is cut ends the input like any
- * other, and half of a statement may be one: so it comes in pieces, each after its length, the last with none, and a
- * command whose input ends before is killed.
+ * Python program that streams input of any length to a command on the guest. A dropped connection looks like a normal
+ * end of input, and a truncated statement may still be valid. The input is therefore sent in length-prefixed chunks,
+ * ending with an empty one, and the command is killed if that last chunk never arrives.
  */
 const program = `import os, signal, subprocess, sys
 command = subprocess.Popen(["/bin/bash", "--norc", "-euo", "pipefail", "-c", sys.argv[1]], stdin=subprocess.PIPE, start_new_session=True)
@@ -20,14 +20,15 @@ except BrokenPipeError:
     whole = True  # It wants no more, and says why.
 if not whole:
     os.killpg(command.pid, signal.SIGKILL)
-    sys.exit("the input did not arrive whole")
+    sys.exit("received incomplete input")
 try: command.stdin.close()
 except BrokenPipeError: pass
 sys.exit(command.wait())`;
 
+/** Wraps a command so that it reads length-prefixed input, and is killed if that input is truncated. */
 export const fed = (command: string): string => sh`exec python3 -c ${program} ${command}`;
 
-/** The pieces as that program reads them. */
+/** Splits a stream into the length-prefixed chunks that the Python program reads. */
 export async function* pieces(from: Readable): AsyncGenerator<Buffer> {
   for await (const part of from) {
     const piece = Buffer.from(part as Buffer);

@@ -5,71 +5,74 @@ import { sh } from "./shell";
 import { hasMarkedData, isMarkedHeld, marker, mountPoint, writtenBy } from "./volume";
 
 /**
- * The script that says whether the unit may start. It is written before a member's first package, and after all else
- * that the unit needs.
+ * Path of the start guard, the script that decides whether the datastore's unit may start. It is written before the
+ * member's first package is installed, and after every other file that the unit needs.
  */
 export const guard = "/usr/local/lib/datastores/may-start";
-/** Where a program on a member that starts its server by itself finds the lease of a run, which it must respect. */
+/** Directory of the lease files. A program on a member that starts the database by itself must respect the lease. */
 export const leaseFolder = folder;
-/** The script that puts on the disk what the volume holds, and says so in a stamp. */
+/** Path of the script that flushes the data volume to disk and then records the state transfer in a stamp file. */
 export const settle = "/usr/local/lib/datastores/settle";
 
 /**
- * The script that makes the data the service's own user's, and writes down which version opens them. It runs before
- * each start, and before whatever else makes the server open the data.
+ * Path of the script that gives the service user ownership of the data, and records which version opens it. The script
+ * runs before each start, and before anything else that makes the server open the data.
  */
 export const take = "/usr/local/lib/datastores/take";
 /**
- * A shell command: writes down on the volume which version opened its data, where that is not written yet. It has to
- * run before another version is installed, which may never have opened them.
+ * Shell command that records on the volume which version opened the data, unless that is already recorded. It must run
+ * before another version is installed, because the new version may never have opened the data.
  */
 export const signed = sh`! mountpoint -q ${mountPoint} || [ -s ${mountPoint}/${writtenBy} ] || ${take}`;
-/** The file beside the marker that says which state transfer was the last to be whole on the disk. */
+/** The file next to the marker that identifies the last state transfer that was completely flushed to disk. */
 const stamp = ".transferred";
-/** A shell command: prints what tells one state transfer from another, the number and birth of the file it made. */
+/** Returns a shell command that identifies a state transfer by the inode and birth time of the file that it created. */
 const identity = (transfer: string) => `stat -c %i:%.9W "${transfer}" 2>/dev/null`;
 
 /**
- * A shell condition: the last state transfer is whole on the disk, and no power cut came before that. `transfer` is a
- * file that each state transfer makes anew.
+ * Returns a shell condition that is true if the last state transfer was completely flushed to disk before any power
+ * loss. `transfer` is a file that each state transfer recreates.
  */
 export const transferred = (transfer: string, root: string): string =>
   `[ "$(${identity(transfer)})" = "$(cat "${root}/${stamp}" 2>/dev/null)" ]`;
 
 /**
- * A shell command: until the next boot, lets a member start that was not verified yet, or that does not hold the whole
- * of its last state transfer. Such a member does not start by itself: a state transfer that nobody asked for may take
- * as its donor the member that clients write to.
+ * Shell command that, until the next boot, allows a member to start although it is unverified or its last state
+ * transfer is incomplete. Such a member never starts by itself, because an unplanned state transfer might pick the
+ * member that clients write to as its donor.
  */
 export const letStart = sh`mkdir -p /run/datastores; touch /run/datastores/let-start`;
 
-/** What a datastore's unit needs before it may start, and what it does when it starts. */
+/** The start conditions and start hooks of a datastore's systemd unit. */
 export interface Start {
-  /** The server's package, and the user that it runs as. */
+  /** The server's Debian package, and the user that the server runs as. */
   server: string;
   user: string;
-  /** A file that is there once the server is configured. */
+  /** A file that exists once the server is configured. */
   configured: string;
   /**
-   * The folder of the data, below the volume's root. A member that has had data does not start while it is missing or
-   * empty.
+   * The data directory, relative to the volume's root. A member that has had data does not start while this directory
+   * is missing or empty.
    */
   data: string;
   /** A command that runs as root before each start. */
   first: string;
-  /** Lines for the unit's `[Service]` that come before all others, and those that come after. */
+  /**
+   * Extra lines for the unit's `[Service]` section: `before` precedes the guard's own lines, and `service` follows
+   * them.
+   */
   before?: string[];
   service?: string[];
   /**
-   * For a datastore whose members get their data by state transfers: a file below the volume's root that each transfer
-   * makes anew, and a shell condition under which a start gets a transfer by itself.
+   * Set for datastores whose members get their data by state transfer. `file` is recreated by each transfer, and is
+   * relative to the volume's root. `anew` is a shell condition that is true if a start would request a new transfer.
    */
   transfers?: { file: string; anew: string };
 }
 
 /**
- * Lets the datastore's unit start only on its marked volume. A guest that boots without its disk, or with an emptied
- * one, stays down and says why in the unit's journal.
+ * Installs the start guard, so that the datastore's unit starts only on its marked volume. A guest that boots without
+ * its volume, or with an emptied one, stays down and logs the reason in the unit's journal.
  */
 export async function guardUnit(guest: Guest, service: string, start: Start): Promise<void> {
   const { transfers } = start;
@@ -80,11 +83,13 @@ export async function guardUnit(guest: Guest, service: string, start: Start): Pr
   if (transfers) await guest.write(settle, settleScript(transfers.file), { mode: "0755" });
   await guest.write(`${settings}/datastore.conf`, unitSettings(start));
   await guest.run("systemctl daemon-reload");
-  // The guard is written last: without it the unit starts nothing, and where it is, all of the others are there.
+  // Write the guard last: the unit cannot start without it, and its presence implies that the other files exist.
   await guest.write(guard, guardScript(start), { mode: "0755" });
 }
 
-/** The guard: says whether the unit may start now. Data that a later version has opened are opened by no older one. */
+/**
+ * Returns the start guard script. Among other checks, it stops an older version from opening a newer version's data.
+ */
 function guardScript({ server, configured, data, transfers }: Start): string {
   return `#!/bin/sh
 # Exit code 1 is systemd's word for "not now": the unit is skipped, not failed.
@@ -103,15 +108,18 @@ fi
 `;
 }
 
-/** A line of the guard: refuses a start on half a state transfer, unless the start gets a new one by itself. */
+/**
+ * Returns the guard line that refuses to start after an incomplete state transfer, unless the start requests a new one.
+ */
 function refusesHalfTransfer({ file, anew }: NonNullable<Start["transfers"]>): string {
   const isWhole = transferred(`${mountPoint}/${file}`, mountPoint);
   return `${isWhole} || ${anew} || [ -e /run/datastores/let-start ] || refuse "its last state transfer was not whole on the disk when it lost power: the next pulumi up starts it"\n`;
 }
 
 /**
- * Makes the data the service's own user's, and writes down which version opens them. On another image that user may
- * have another number. The root of the data is changed last: where a run was cut before that, the next one sees it.
+ * Returns the script that gives the service user ownership of the data, and records which version opens it. The user's
+ * UID may differ on another image. The top directory is changed last, so that the next run notices an interrupted
+ * change.
  */
 function takeScript({ server, user, data }: Start): string {
   const path = `${mountPoint}/${data.split("/")[0]!}`;
@@ -129,8 +137,8 @@ sync -f ${mountPoint}
 }
 
 /**
- * Waits until all that a state transfer brought is on the disk, and then says so in the stamp. State transfers do not
- * see to that themselves, and a power cut right after one leaves empty files among whole ones.
+ * Returns the script that flushes a state transfer to disk and then writes the stamp file. State transfers do not sync
+ * their files, so a power loss right after one leaves some files empty.
  */
 const settleScript = (transfer: string): string => `#!/bin/sh
 set -e
@@ -146,17 +154,17 @@ sync -f .
 `;
 
 /**
- * What is added to the datastore's unit. A start that fails is tried again, five times in all: after a power cut
- * members find each other only once all of them are back. A stop comes to an end too, also of a server that hangs.
+ * Returns the systemd drop-in for the datastore's unit. A failed start is tried up to five times, because after a power
+ * loss the members find each other only once all of them are back. A stop always finishes, even if the server hangs.
  */
 function unitSettings({ first, before = [], service = [], transfers }: Start): string {
   const lines = [
     ...before,
-    // The plus: these run with all rights, also in a unit that may execute nothing but its server.
+    // The "+" prefix runs these with full privileges, even in a unit that may execute only its server.
     `ExecCondition=+${guard}`,
     `ExecStartPre=+${take}`,
     `ExecStartPre=+${first}`,
-    // The minus: a full disk has no room for the stamp, and that ends no server.
+    // The "-" prefix ignores failure: a disk that is too full for the stamp file must not stop the server.
     transfers && `ExecStartPost=-+${settle}`,
     ...service,
     "SendSIGKILL=yes",

@@ -5,7 +5,7 @@ import type { Session } from "./session";
 import { connect, connectBastion, fingerprintsOf, type Bastion, type Connection } from "./ssh";
 import type { Member } from "../planning/spec";
 
-/** Seconds for a guest that is up to let in a key that it was just given. */
+/** Timeout for a running guest to accept an SSH key that was just authorized. */
 const presentSeconds = 20;
 
 /**
@@ -15,23 +15,23 @@ const presentSeconds = 20;
 export type KeysAfterRebuild = (member: Member) => Promise<string[] | undefined>;
 
 /**
- * The guests of one run: one connection each, made at the first call, and the host keys they showed; so of their
- * bastion.
+ * The SSH connections of one run, and the host keys that they presented. There is one connection to each guest, opened
+ * on first use, and one to the bastion.
  */
 export class Guests {
   private readonly connections = new Map<string, Promise<Connection>>();
   /** The entries of `connections` that connected successfully. */
   private readonly established = new Map<string, Connection>();
   private readonly pins: Record<string, string>;
-  /** Host keys that the cloud has told of guests with a new disk. */
+  /** Host keys of rebuilt guests, as read from their consoles, by member name. */
   private readonly told = new Map<string, string>();
   private bastion?: Promise<Bastion>;
-  /** Asked when a member shows an unexpected host key at the first contact. Later, its key must not change. */
+  /** Called when a member presents an unexpected host key at first contact. After that, its key must not change. */
   keysAfterRebuild?: KeysAfterRebuild;
 
   /**
-   * `pins`: the host key that each server showed before, by server id, and the bastion's by its place. A new server
-   * starts anew.
+   * `pins` holds the pinned host key fingerprints: by server ID for members, and by `host:port` for the bastion. A
+   * replaced server has a new ID, and so no pin.
    */
   constructor(
     private readonly members: Member[],
@@ -44,12 +44,15 @@ export class Guests {
     this.pins = { ...pins };
   }
 
-  /** Dials a guest once; a failure stays the answer for this run. Only `again` and `reconnect` dial a second time. */
+  /**
+   * Returns a guest, and connects on first use. A failure is cached for the run: only `reconnectAfterBoot` and
+   * `reconnect` try again.
+   */
   readonly reach = async (name: string): Promise<Guest> => (await this.dial(name)).guest;
 
   /**
-   * Dials a guest once more, that has booted anew: it shows the host key that it showed before, or one of those of its
-   * new disk. None of them known, the first is trusted.
+   * Reconnects to a guest after a reboot. It must present its previous host key or, after a rebuild, one of `keys`. If
+   * `keys` is empty, the first key that it presents is trusted.
    */
   async again(name: string, keys?: string[] | void): Promise<Guest> {
     const before = await this.connections.get(name);
@@ -61,7 +64,7 @@ export class Guests {
     return this.reach(name);
   }
 
-  /** Whether the last attempt to dial a member succeeded. */
+  /** Checks whether the last attempt to connect to a member succeeded. */
   isReached(name: string): boolean {
     return this.established.has(name);
   }
@@ -72,8 +75,8 @@ export class Guests {
   }
 
   /**
-   * Closes all established connections and dials those members again, for at most `seconds`. Each must show the host key
-   * that it showed before. Commands on the new connections use the lease ID `run`. Returns the names of the members.
+   * Closes all established connections and reconnects to those members, for at most `seconds`. Each must present the
+   * same host key as before. Commands on the new connections use the lease ID `run`. Returns the names of the members.
    */
   reconnect(seconds: number, run = this.session.run): string[] {
     this.session = { ...this.session, run };
@@ -88,7 +91,7 @@ export class Guests {
     return before.map(([name]) => name).sort();
   }
 
-  /** Its disk is new: it shows one of these keys, if any is told, and what it showed before counts no more. */
+  /** Discards a rebuilt member's pinned host key. If `keys` is not empty, the member must present one of them. */
   private renew(name: string, keys: string[]): void {
     delete this.pins[this.serverOf(name)];
     this.told.delete(name);
@@ -104,7 +107,8 @@ export class Guests {
   }
 
   /**
-   * Dials a guest once more, with the present key alone, and goes on over that connection: it is proven to let it in.
+   * Reconnects to a guest using only the current private key, which proves that the guest accepts it. The new
+   * connection replaces the old one.
    */
   async byPresentKey(name: string): Promise<Guest> {
     const before = await this.dial(name);
@@ -115,17 +119,17 @@ export class Guests {
     return now.guest;
   }
 
-  /** Whether the bastion, where there is one, lets in a former key alone. */
+  /** Checks whether there is a bastion that accepted only a previous private key. */
   async bastionByFormer(): Promise<boolean> {
     return (await this.dialBastion())?.byFormer ?? false;
   }
 
-  /** Shows what a command prints on a guest for as long as it prints. */
+  /** Runs a read-only command on a guest and streams its output. */
   async follow(name: string, ...what: Parameters<Follow>): Promise<void> {
     await (await this.dial(name)).follow(...what);
   }
 
-  /** Gives a command on a guest input of any length. */
+  /** Runs a command on a guest and streams input of any length to it. */
   async feed(name: string, ...what: Parameters<Feed>): Promise<void> {
     await (await this.dial(name)).feed(...what);
   }
@@ -139,7 +143,7 @@ export class Guests {
     return connection;
   }
 
-  /** Dials a member again with the keys of its new disk, if `error` is about its host key and it was rebuilt. */
+  /** Reconnects with the host keys of the member's new disk, if `error` is a host key mismatch caused by a rebuild. */
   private async connectIfRebuilt(name: string, error: unknown): Promise<Connection> {
     if (!(error instanceof WrongHostKey) || !this.keysAfterRebuild) throw error;
     // If the wrong key is the bastion's, this throws the same error again.
@@ -151,7 +155,7 @@ export class Guests {
       );
     });
     if (!keys || (keys.length === 0 && this.session.access.hostKeys?.[name] !== undefined)) throw error;
-    // The pin is replaced only once the member has shown one of these keys.
+    // Replace the pin only after the member has presented one of these keys.
     const pins = keys.length > 0 ? fingerprintsOf(keys.join("\n"), "the server's console") : undefined;
     const connection = await this.open(name, pins);
     this.renew(name, keys);
@@ -177,8 +181,9 @@ export class Guests {
   }
 
   /**
-   * One for all guests, so that in a run it shows one key; and its sshd turns away some of those who come all at once
-   * (MaxStartups). A connection that has dropped is replaced.
+   * Returns the bastion connection, and replaces it if it has dropped. All guests share one connection, so that the
+   * bastion presents a single host key per run, and because sshd rejects some of many simultaneous logins
+   * (MaxStartups).
    */
   private dialBastion(seconds = this.session.seconds("bastion")): Promise<Bastion | undefined> {
     const { bastion } = this.session.access;
@@ -199,7 +204,7 @@ export class Guests {
     return this.bastion;
   }
 
-  /** The fingerprints of which one must be shown: of the keys that were given, or else what was shown before. */
+  /** Returns the fingerprints to accept from a host: those of the given keys, or else the pinned one. */
   private accepted(given: string | undefined, argument: string, pin: string): string[] | undefined {
     if (given !== undefined) return fingerprintsOf(given, argument);
     const pinned = this.pins[pin];
@@ -210,7 +215,9 @@ export class Guests {
     return { ...this.session, seconds: this.session.seconds(name), log: (line) => this.session.log(name, line) };
   }
 
-  /** The pins to remember: of each of these servers, and of the bastion, what it showed now or before. */
+  /**
+   * Returns the pins to store for these members and the bastion: the fingerprint from this run, or else the old pin.
+   */
   async shown(members: Member[]): Promise<Record<string, string>> {
     const { bastion } = this.session.access;
     const pins: Record<string, string> = {};
@@ -236,5 +243,5 @@ export class Guests {
   }
 }
 
-/** No server's id: those have no colon. */
+/** Returns the key under which the bastion's pin is stored. It cannot collide with a server ID, which has no colon. */
 const placeOf = ({ host, port = 22 }: NonNullable<Session["access"]["bastion"]>): string => `${host}:${port}`;

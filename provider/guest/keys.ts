@@ -2,7 +2,7 @@ import { admitting, dismissing } from "../security/keys";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-/** Where sshd reads whom a user lets in, as Debian has it. */
+/** Reads a user's `authorized_keys` file from its default location on Debian. */
 async function authorized(guest: Guest, user: string): Promise<{ path: string; owner: string; text: string }> {
   const [home = "", group = "", ...lines] = (
     await guest.probe(sh`
@@ -12,7 +12,7 @@ home=$(getent passwd ${user} | cut -d : -f 6); echo "$home"; id -gn ${user}
   return { path: `${home}/.ssh/authorized_keys`, owner: `${user}:${group}`, text: lines.join("\n") };
 }
 
-/** Lets a public key in beside those that the login user lets in. */
+/** Adds a public key to the login user's `authorized_keys`, and keeps the existing keys. */
 export async function admit(guest: Guest, user: string, key: string): Promise<void> {
   const { path, owner, text } = await authorized(guest, user);
   const wanted = admitting(text, key);
@@ -23,7 +23,7 @@ export async function admit(guest: Guest, user: string, key: string): Promise<vo
   await guest.write(path, wanted, { mode: "600", owner });
 }
 
-/** Takes former public keys out. Only for a guest that is reached by the present one. */
+/** Removes previous public keys from `authorized_keys`. The connection must already use the current key. */
 export async function dismiss(guest: Guest, user: string, former: string[], present: string): Promise<void> {
   const { path, owner, text } = await authorized(guest, user);
   const wanted = dismissing(text, former, present);

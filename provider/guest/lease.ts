@@ -6,23 +6,26 @@ import type { Guest } from "./guest";
 import { sh } from "./shell";
 
 export const folder = "/run/datastores";
-/** Seconds without renewal after which a run counts as dead. Counted by the guest's uptime: clocks may be set. */
+/** Time without renewal after which a lease expires. It is measured by the guest's uptime, because clocks can jump. */
 const lifetime = 30;
 const held = 75;
-/** Seconds to wait for a command whose connection dropped: a little more than the time limit of a command. */
+/** Time to wait for a command whose connection dropped: a little more than the command timeout. */
 const commandSeconds = 930;
 
 /**
- * The shell words that stop a command on a guest whose lease another run holds. A command outlives its run, so
- * each holds `busy` shared, and a lease changes hands only when nobody does.
+ * Returns a shell preamble that aborts the command unless this run holds the guest's lease. A command can outlive its
+ * run, so each one holds a shared lock on `busy`, and the lease passes to another run only when that lock is free.
  */
 export const onlyUnder = (run: string): string =>
   sh`mkdir -p ${folder}; exec 8>${folder}/busy; flock -s 8
 [ "$(head -n 1 ${folder}/lease 2>/dev/null)" = ${run} ] || { echo "this run no longer holds the lease of this guest" >&2; exit ${held}; }`;
 
-/** Of what a shell was given, that which stands behind those words. */
+/** Returns a script without its lease check preamble. */
 export const commandOf = (script: string): string => script.split(`exit ${held}; }\n`).at(-1)!;
 
+/**
+ * Returns a script that acquires or renews the lease. If another run holds it, prints the seconds left and the holder.
+ */
 const take = (run: string, title: string) =>
   sh`
 mkdir -p ${folder}; exec 9>${folder}/lock; flock 9
@@ -34,20 +37,20 @@ if [ -s ${folder}/lease ]; then
 fi
 ` + write(run, title);
 
-/** Writes the lease. The script must hold `lock` and have set `now`. */
+/** Returns shell commands that write the lease. The calling script must hold `lock` and have set `now`. */
 const write = (
   run: string,
   title: string,
 ) => sh`printf '%s\\n' ${run} "$((now + ${lifetime}))" ${title} >${folder}/lease.new
 mv ${folder}/lease.new ${folder}/lease`;
 
-/** Prints `busy` while a command that may change the guest is running. */
+/** Script that prints `busy` if a mutating command is running on the guest. */
 const printBusy = sh`exec 8>${folder}/busy; flock -x -n 8 || echo busy`;
 
 /**
- * Gives the lease the new ID `id` if the run still has it, expired or not, and then does `printBusy`. Otherwise it prints
- * what happened to the lease. The IDs of a run are its name, and its name with a dot and a number. Only a reboot removes
- * the file `lock`.
+ * Returns a script that changes the lease's ID to `id` if the run still owns the lease, expired or not, and then runs
+ * `printBusy`. Otherwise the script prints what happened to the lease. A run's IDs are `NAME` and `NAME.NUMBER`. Only a
+ * reboot removes the file `lock`.
  */
 const transfer = (run: string, id: string, title: string) =>
   sh`
@@ -59,7 +62,7 @@ exec 9>${folder}/lock; flock 9
 read -r uptime _ </proc/uptime; now=\${uptime%.*}
 ` + `${write(id, title)}\n${printBusy}`;
 
-/** What the run that holds this guest's lease says of itself, or nothing. Only looks. */
+/** Returns the description of the run that holds a guest's lease, or an empty string. Changes nothing. */
 export const holder = async (guest: Guest): Promise<string> =>
   (
     await guest.probe(sh`
@@ -69,27 +72,33 @@ read -r uptime _ </proc/uptime
 [ "\${uptime%.*}" -ge "$until" ] || echo "$what"`)
   ).trim();
 
+/** The leases that a run holds on its guests. */
 export interface Held {
   release(): Promise<void>;
-  /** Has a guest boot anew by our own act, which ends its lease: taken again on the guest that the act answers. */
+  /**
+   * Runs an action that reboots a guest, which ends its lease. Then takes the lease on the guest that the action
+   * returns.
+   */
   through(guest: Guest, act: () => Promise<Guest>): Promise<void>;
   /** Moves a guest's lease to the connection that `connect` returns, which replaces the current one. */
   switchConnection(guest: Guest, connect: () => Promise<Guest>): Promise<void>;
   /**
-   * Stops renewing, before the connections are replaced. Returns the lease ID for the new connections. Once a guest has
-   * that ID, it refuses any command that is still on its way over an old connection.
+   * Stops renewing the leases before the connections are replaced. Returns the lease ID for the new connections. Once a
+   * guest has that ID, it rejects any command that is still in flight on an old connection.
    */
   suspend(): string;
-  /** Continues to hold a guest's lease over a new connection. Refuses if the run has lost that lease. */
+  /** Resumes a guest's lease over a new connection. Throws if the run has lost that lease. */
   resume(guest: Guest): Promise<void>;
   /** Waits until no command from before `suspend` is running on a resumed guest. */
   awaitCommands(): Promise<void>;
 }
 
 /**
- * Takes the lease of every guest and keeps it renewed until `release`. All are asked side by side; where another run
- * has one, all are given back and asked one after another, in the order given: the same for every run, so that two runs
- * cannot each hold half and wait for the other. The lease of a dead run is waited for.
+ * Acquires the lease of every guest, and renews the leases until `release` is called.
+ *
+ * All guests are first tried in parallel. If another run holds any lease, the acquired ones are released and the guests
+ * are tried one at a time. Every run uses the same order, so two runs cannot deadlock with half of the leases each. If
+ * the holder is dead, this waits for its lease to expire.
  */
 export async function lease(guests: Guest[], run: string, doing: string): Promise<Held> {
   const leases = new Leases(run, `${doing}, on ${hostname()}, since ${new Date().toISOString()}`);
@@ -122,7 +131,7 @@ class Leases implements Held {
   }
 
   async takeAll(guests: Guest[]): Promise<void> {
-    // Renewed from the first answer on: another guest may be slow to give its.
+    // Start renewing each lease as soon as it is acquired, because another guest may be slow to respond.
     const asked = await Promise.allSettled(
       guests.map(async (guest) => {
         if ((await tryOn(guest, this.id, this.title)) === "") this.taken.set(guest.name, guest);
@@ -181,9 +190,9 @@ class Leases implements Held {
 
   async awaitCommands(): Promise<void> {
     for (const guest of [...this.taken.values()].filter(({ name }) => this.busy.has(name))) {
-      guest.log("a command from before the connection dropped is still running; waiting for it to end");
+      guest.log("a command from before the connection dropped is still running; waiting for it to finish");
       await eventually(
-        `the interrupted command on ${guest.name} to end`,
+        `the interrupted command on ${guest.name} to finish`,
         { seconds: commandSeconds, log: guest.log },
         async () => (await guest.probe(printBusy)).trim() === "" || "it is still running",
       );
@@ -201,19 +210,19 @@ class Leases implements Held {
     this.renewal = Promise.all([...this.taken.values()].map((guest) => this.renewOn(guest)));
   }
 
-  // By `run`: a lease that was lost is not taken again, for the plan of this run is old by then.
+  // Uses `run`, which checks the lease first. A lost lease must not be reacquired, because the plan is stale by then.
   private async renewOn(guest: Guest): Promise<void> {
     await guest.run(take(this.id, this.title)).catch((error) => guest.log(`lease not renewed: ${reason(error)}`));
   }
 
-  /** The lease of a busy member is left to expire, which makes the next run wait for the command. */
+  /** Releases the leases. A busy member's lease is left to expire, which makes the next run wait for the command. */
   private async giveBack(): Promise<void> {
     const idle = [...this.taken.values()].filter(({ name }) => !this.busy.has(name));
     await Promise.allSettled(idle.map((guest) => guest.run(sh`rm -f ${folder}/lease`)));
   }
 }
 
-/** Returns the refusal for what `transfer` printed on a member whose lease the run no longer has. */
+/** Returns the refusal for a lost lease, given the output of `transferLeaseScript`. */
 function leaseLost(name: string, answer: string): Refused {
   if (answer === "rebooted")
     return new Refused(
@@ -226,15 +235,16 @@ function leaseLost(name: string, answer: string): Refused {
     "cannot continue, because the run lost its lease while it was disconnected",
     holder
       ? `${name} is held by: ${holder}`
-      : `the lease of ${name} is gone, as after another run, \`unlock --force\` or a reboot`,
+      : `the lease of ${name} was removed, probably by another run, \`unlock --force\` or a reboot`,
     "wait until any other run has ended, then run `pulumi up` again",
   );
 }
 
-/** Nothing when the lease is ours, else the seconds that it has left and whose it is. */
+/** Tries once to acquire a lease. Returns an empty string on success, or else the seconds left and the holder. */
 const tryOn = async (guest: Guest, run: string, title: string): Promise<string> =>
   (await guest.probe(take(run, title))).trim();
 
+/** Acquires a guest's lease, and waits for a dead run's lease to expire. Throws if the holder keeps renewing it. */
 async function takeOn(guest: Guest, run: string, title: string) {
   const began = Date.now();
   let told = false;
@@ -244,11 +254,11 @@ async function takeOn(guest: Guest, run: string, title: string) {
     const [seconds, ...what] = holder.split(" ");
     if (Date.now() - began > (lifetime + 10) * 1000)
       throw new Refused(
-        "one run at a time changes a cluster",
+        "cannot change a cluster while another run holds its lease",
         `${guest.name} is held by: ${what.join(" ")}`,
-        "wait until that run ends, or end it; its lease ends by itself 30 s after it",
+        "wait for that run to finish, or stop it. Its lease expires 30 s after it stops",
       );
-    if (!told) guest.log(`held by another run (${what.join(" ")}); its lease ends in ${seconds} s unless it is alive`);
+    if (!told) guest.log(`held by another run (${what.join(" ")}); its lease expires in ${seconds} s unless renewed`);
     told = true;
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }

@@ -3,34 +3,35 @@ import { commandOf, folder } from "./lease";
 import { sh } from "./shell";
 
 /**
- * What keeps a guest for a run: the run's lease, and those of its commands that still run. Another run that wants the
- * lease waits for both.
+ * Everything that locks a guest for a run: the run's lease, and its commands that are still running. Another run must
+ * wait for both before it can take the lease.
  */
 export interface Grip {
-  /** Its `seconds` are those that it has left: zero or fewer when its run is dead. */
+  /** The lease, if any. `seconds` is the time until it expires, and is zero or negative if its run is dead. */
   lease?: { seconds: number; title: string };
   commands: Command[];
 }
 
+/** A process on a guest that has the `busy` lock file open. */
 export interface Command {
   pid: number;
-  /** For how long it has run, as `ps` writes it. */
+  /** The time since the command started, as printed by `ps`. */
   elapsed: string;
-  /** The beginning of the command's text. */
+  /** The first line of the command, truncated. */
   words: string;
-  /** The signal that ended it, if `letGo` did. */
+  /** The signal with which `forceUnlock` terminated the command, if it did. */
   ended?: "TERM" | "KILL";
 }
 
-/** Seconds that a command has to end by itself once it is asked to. */
+/** Time that a command has to exit after SIGTERM. */
 const graceSeconds = 10;
 
 const enterFolder = sh`cd ${folder} 2>/dev/null || exit 0`;
 
 /**
- * Prints the lease and the commands that keep the guest. A process that has the lock's file open holds the lock, or
- * waits for it. The files are compared by inode, for a path may be another file to another process; `find -samefile`
- * would open the lock's file itself, and be found too.
+ * Script that prints the lease and the commands that lock the guest. Any process with the lock file open either holds
+ * the lock or waits for it. Files are compared by inode, because another process may see a different file at the same
+ * path. `find -samefile` is not used, because it would open the lock file and list itself.
  */
 const look = `${enterFolder}
 holders() { for fd in /proc/[0-9]*/fd/*; do [ ! "$fd" -ef busy ] || { pid=\${fd#/proc/}; echo "\${pid%%/*}"; }; done | sort -un; }
@@ -44,11 +45,12 @@ for pid in $(holders); do
   echo "command $pid $elapsed $(base64 -w 0 "/proc/$pid/cmdline" 2>/dev/null || true)"
 done`;
 
-const lockLease = sh`mkdir -p ${folder}; exec 9>${folder}/lock; flock -w 10 9 || { echo "another run is just taking the lease" >&2; exit 1; }`;
+const lockLease = sh`mkdir -p ${folder}; exec 9>${folder}/lock; flock -w 10 9 || { echo "another run is acquiring the lease right now" >&2; exit 1; }`;
 
 /**
- * Removes the lease and ends the commands. No run can take the lease meanwhile, so all these commands are of the run that
- * had it, or of earlier ones. The guest refuses that run's next command, so it cannot renew the lease that it lost.
+ * Script that removes the lease and kills the commands. No run can take the lease meanwhile, so all of these commands
+ * belong to the last holder or to earlier runs. The guest rejects that holder's next command, so it cannot renew the
+ * lost lease.
  */
 const release = `${lockLease}
 ${look}
@@ -64,16 +66,13 @@ holders | sed 's/^/outlived TERM /'
 end KILL ${graceSeconds}
 holders | sed 's/^/outlived KILL /'`;
 
-/** What keeps the guest. Changes nothing. */
+/** Returns the lease and the commands that lock a guest, without changing anything. */
 export const gripOf = async (guest: Guest): Promise<Grip> => parseGrip(await guest.probe(look), false);
 
-/**
- * Takes the guest from the run that keeps it: removes the lease, and ends the commands that still run. Returns what there
- * was.
- */
+/** Removes a guest's lease and kills the commands that still lock it. Returns the lease and commands that it found. */
 export const letGo = async (guest: Guest): Promise<Grip> => parseGrip(await guest.probe(release), true);
 
-/** Reads what `look` or `release` printed; `wasReleased` says which. */
+/** Parses the output of the listing script or, if `wasReleased` is set, of the force-unlock script. */
 function parseGrip(answer: string, wasReleased: boolean): Grip {
   const lines = answer.split("\n").map((line) => line.split(" "));
   const lease = lines.find(([kind]) => kind === "lease");
@@ -96,8 +95,8 @@ function parseGrip(answer: string, wasReleased: boolean): Grip {
 }
 
 /**
- * The first line of a command that this package sent, or the arguments of any other process. Neither has a secret in it:
- * those go by standard input.
+ * Returns the first line of a command that this package sent, or the arguments of any other process. Neither contains
+ * secrets, which are passed on standard input.
  */
 const wordsOf = (cmdline: string): string =>
   commandOf(cmdline.replaceAll("\0", " ")).trim().split("\n")[0]!.slice(0, 120);

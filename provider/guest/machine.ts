@@ -4,45 +4,47 @@ import { guard } from "./guard";
 import type { Guest } from "./guest";
 import { assignments, sh } from "./shell";
 
-/** An amount of memory in MiB, and what asks for it. */
+/** An amount of memory in MiB. `by` names the setting or component that requires it. */
 export interface Memory {
   mib: number;
   by: string;
 }
 
-/** What a datastore needs of a member's machine. Its texts also stand in messages to people. */
+/** A datastore's requirements for a member's machine. The strings also appear in messages to users. */
 export interface Needs {
-  /** What people call its server. */
+  /** The display name of the database server. */
   server: string;
-  /** The release of Debian that the full tests ran it on. */
+  /** The Debian release on which the full tests ran this datastore. */
   release: string;
-  /** The server's unit. */
+  /** The server's systemd unit. */
   unit: string;
-  /** The names of the processes that are its own. */
+  /** The names of the server's processes. */
   processes: string[];
-  /** How the names of its packages begin. */
+  /** The name prefixes of the server's packages. */
   packages: string[];
-  /** Packages that its own would replace, as patterns of dpkg. */
+  /** dpkg patterns for conflicting packages, which the installation would replace. */
   rivals: string[];
   ports: Record<"clients" | "members", number[]>;
   /**
-   * The memory that the server takes. `room` is what it needs at any time: with less no new cluster is made, and for
-   * one that is there a warning is printed.
+   * The memory that the server uses. `room` is its peak requirement: with less memory, a new cluster is refused and an
+   * existing one gets a warning.
    */
   memory: Memory & { room?: Memory };
-  /** How many files the server wants to open, what asks for them, and how many its unit allows as it is packaged. */
+  /** The open files limit that the server needs, the setting that requires it, and the limit in the packaged unit. */
   files: { wanted: number; by: string; packaged: number };
-  /** MiB of the root file system that the packages, their indexes and what they write take. */
+  /** MiB that the packages, their indexes and the files that they write need on the root file system. */
   space: number;
 }
 
-/** What is seen of a machine. What the machine could not say is undefined, and is not judged. */
+/**
+ * The facts about a machine that preflight checks use. A fact that could not be read is undefined, and is not checked.
+ */
 export interface MachineSight {
-  /** An earlier run began to change it. */
+  /** Whether an earlier run has started to set up the machine. */
   begun: boolean;
-  /** Whether it is a container: its clock, swap and kernel are its host's. */
+  /** Whether the machine is a container, which shares its host's clock, swap and kernel. */
   container: boolean;
-  /** Milliseconds that its clock is ahead of ours: at least, and at most. */
+  /** Lower and upper bound, in milliseconds, of how far the machine's clock is ahead of the local clock. */
   ahead?: [number, number];
   uptime?: number;
   synchronised?: boolean;
@@ -51,28 +53,28 @@ export interface MachineSight {
   /** The name of process 1. */
   init?: string;
   apt?: boolean;
-  /** As in `debian 12`. */
+  /** The distribution and its version, such as `debian 12`. */
   release?: string;
   title?: string;
   architecture?: string;
-  /** The state that systemd says the system is in. `failed` names the units that failed. */
+  /** The output of `systemctl is-system-running`. `failed` lists the failed units. */
   state?: string;
   failed: string[];
   hostname?: string;
   resolver?: "answers" | "hangs";
-  /** The addresses that other members' names have here. */
+  /** The addresses to which the other members' names resolve on this machine. */
   names: Record<string, string[]>;
   mtu?: number;
-  /** Members that small packets reach, and packets of the machine's MTU do not. */
+  /** Members that are reachable with small packets, but not with packets of the full MTU. */
   cut: string[];
   /**
-   * What came of connecting to other members, by member and port: `open`, `refused` where no process listens, `silent`,
-   * or an error.
+   * The results of connecting to other members, by member and port: `open`, `refused` (no process listens), `silent`
+   * (timed out), or an error message.
    */
   calls: Record<string, Record<string, string>>;
   /** The processes that listen on the datastore's ports. */
   listeners: Record<string, string>;
-  /** A server of the same kind that runs already. `rivals` are packages that the datastore's own would replace. */
+  /** A server process of the same kind that is already running. `rivals` lists installed conflicting packages. */
   process?: string;
   rivals: string[];
   /** An AppArmor profile that is enforced on the server. */
@@ -80,17 +82,17 @@ export interface MachineSight {
   selinux: boolean;
   memory?: { total: number; available: number; swap: number };
   swappiness?: number;
-  /** How many files systemd can allow a unit to open, and how many it allows the server's unit, once that is there. */
+  /** The highest open files limit that systemd can grant, and the limit of the server's unit if that is installed. */
   files?: { most: number; unit?: number };
-  /** MiB that are free where packages are installed, and where that is. */
+  /** Free MiB on the fullest file system that packages are installed to, and its mount point. */
   space?: { mib: number; at: string };
   readOnly?: string;
   volume?: { mib: number; readOnly: boolean };
   xfs?: boolean;
-  /** The process that holds apt's locks, and for how many seconds it has run. */
+  /** The process that holds apt's locks, and its age in seconds. */
   apter?: { who: string; seconds: number };
   /**
-   * Whether unattended-upgrades installs by itself, whether it reboots by itself, and which packages it leaves alone.
+   * The settings of unattended-upgrades: whether it installs upgrades, whether it reboots, and which packages it skips.
    */
   upgrades: boolean;
   reboots: boolean;
@@ -100,16 +102,16 @@ export interface MachineSight {
 export interface Asked {
   member: Member;
   needs: Needs;
-  /** Other members, and the ports on which each is called. */
+  /** The other members, and the ports to test on each. */
   others: { name: string; address: string; ports: number[] }[];
 }
 
-/** A name that no hosts file knows. */
+/** A name that is in no hosts file, so that resolving it tests DNS. */
 const elsewhere = "deb.debian.org";
 
 /**
- * A script by which a machine says what it is like, as `key=value` lines. Questions that may hang are asked side by
- * side in the background, and ended after seconds.
+ * Returns a script that prints the facts about a machine as `key=value` lines. Probes that may hang run in parallel in
+ * the background, with timeouts of a few seconds.
  */
 function questions({ member, needs, others }: Asked): string {
   const parts = [
@@ -123,7 +125,10 @@ function questions({ member, needs, others }: Asked): string {
   return parts.join("");
 }
 
-/** `within` ends a whole group of processes: a child that lives on would keep the answer open. */
+/**
+ * Shell helpers for the probes. `within` kills the whole process group, because a surviving child would keep the output
+ * open.
+ */
 const shellFunctions = sh`
 set +eu +o pipefail; export LC_ALL=C
 echo "began=$EPOCHREALTIME"
@@ -131,7 +136,7 @@ tell() { printf '%s=%s\\n' "$1" "\${2//$'\\n'/ }"; }
 within() { timeout -k 1 "$@" 2>/dev/null; }
 `;
 
-/** What may hang: names, systemd, packages and sockets. */
+/** Returns the probes that may hang: DNS, systemd, packages and sockets. */
 const slowQuestions = (
   needs: Needs,
 ): string => sh`{ within 2 getent hosts ${elsewhere} >/dev/null; case $? in 124|137) tell resolver hangs;; *) tell resolver answers;; esac; } &
@@ -153,7 +158,7 @@ tell container "$container"
 [ -n "$container" ] || within 3 timedatectl show -p NTP -p NTPSynchronized &
 `;
 
-/** The machine's own MTU, and the functions that try how it reaches other members. */
+/** Returns the probe of the machine's MTU, and the shell functions that test connectivity to other members. */
 const networkQuestions = (
   member: Member,
 ): string => sh`link=$(ip -o address show 2>/dev/null | while read -r _ link _ address _; do [ "\${address%/*}" != ${member.address} ] || echo "$link"; done)
@@ -172,13 +177,13 @@ called() {
 }
 `;
 
-/** How another member's name resolves here, whether full packets reach it, and what comes of calling its ports. */
+/** Returns the probes of one other member: name resolution, full-size packets, and a connection to each port. */
 const questionsAbout = ({ name, address, ports }: Asked["others"][number]): string =>
   sh`named ${name} & measured ${name} ${address} &
 for port in ${ports.map(String)}; do called ${name} ${address} "$port" & done
 `;
 
-/** What the machine knows at once. The last lines wait for all answers. */
+/** Returns the probes that finish immediately. The last lines wait for the background probes. */
 function quickQuestions(needs: Needs): string {
   const enforced = `(^|/)(${needs.processes.join("|")}) \\(enforce\\)`;
   return sh`tell begun "$(ls ${guard} 2>/dev/null)"
@@ -208,14 +213,14 @@ wait
 echo "ended=$EPOCHREALTIME"`;
 }
 
-/** Looks at a machine. Changes nothing. */
+/** Collects the facts about a machine without changing anything. */
 export async function lookAtMachine(guest: Guest, asked: Asked): Promise<MachineSight> {
   const began = Date.now();
   const answers = assignments(await guest.probe(questions(asked)));
   return sightOf(answers, began, Date.now());
 }
 
-/** What a machine answered, by key. */
+/** The `key=value` output of the probe script. */
 type Answers = Record<string, string | undefined>;
 
 const textOf = (answer: string | undefined): string | undefined => answer || undefined;
@@ -224,13 +229,13 @@ const truthOf = (answer: string | undefined): boolean | undefined => (answer ? a
 const wordsOf = (answer = ""): string[] => answer.split(" ").filter(Boolean);
 const mibOf = (kib: string | undefined): number => Math.floor(Number(kib) / 1024);
 
-/** The answers whose keys begin with a prefix, by the rest of the key. */
+/** Returns the entries whose keys start with a prefix, with that prefix removed. */
 const answersUnder = (answers: Answers, prefix: string): [key: string, answer: string][] =>
   Object.entries(answers)
     .filter(([key]) => key.startsWith(prefix))
     .map(([key, answer = ""]) => [key.slice(prefix.length), answer]);
 
-/** `asked` and `answered` are the times of the question and of the answer, by our clock. */
+/** Parses the probe output. `sentAt` and `receivedAt` are the local times at which the probe started and returned. */
 const sightOf = (answers: Answers, asked: number, answered: number): MachineSight => ({
   begun: Boolean(answers.begun),
   container: Boolean(answers.container),
@@ -243,8 +248,8 @@ const sightOf = (answers: Answers, asked: number, answered: number): MachineSigh
 });
 
 /**
- * How far the machine's clock is ahead of ours. It told its time at the beginning and at the end of its answer, and
- * both lie between our question and our reading of the answer.
+ * Returns the bounds of how far the machine's clock is ahead of the local clock. The script prints the machine's time
+ * when it starts and when it ends, and both moments lie between `sentAt` and `receivedAt`.
  */
 function aheadOf({ began, ended }: Answers, asked: number, answered: number): MachineSight["ahead"] {
   if (!began || !ended) return undefined;
@@ -280,14 +285,14 @@ const networkOf = (answers: Answers) => ({
 function callsOf(answers: Answers): MachineSight["calls"] {
   const calls: MachineSight["calls"] = {};
   for (const [key, outcome] of answersUnder(answers, "call.")) {
-    // The port is what stands behind the last dot: a member's name may have dots too.
+    // Split at the last dot, because a member's name may contain dots too.
     const [name = "", port = ""] = key.split(/\.(?=\d+$)/);
     (calls[name] ??= {})[port] = outcome;
   }
   return calls;
 }
 
-/** What is there already that may keep the datastore's server from running. */
+/** Parses the existing software that may prevent the database server from running. */
 const rivalsOf = (answers: Answers) => ({
   process: textOf(answers.process),
   rivals: (answers.rivals ?? "").split(",").filter(Boolean),
@@ -315,7 +320,7 @@ function filesOf({ files, LoadState: unitState, LimitNOFILE: limit }: Answers): 
   return { most: Number(files), unit: unitState === "loaded" ? numberOf(limit) : undefined };
 }
 
-/** Who uses apt now, and what unattended-upgrades does by itself. */
+/** Parses the holder of apt's locks and the settings of unattended-upgrades. */
 function upgradesOf(answers: Answers) {
   const [seconds, ...who] = wordsOf(answers.apter);
   const hasUpgrader = Boolean(answers.upgrader);

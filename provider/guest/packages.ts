@@ -2,31 +2,34 @@ import { apt, ended, failure, isAtWork, runApt } from "./apt";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-/** A shell command: prints the version of a Debian package, held or not; nothing when it is not installed. */
+/** Returns a shell command that prints the installed version of a Debian package, held or not, or else nothing. */
 export const installedVersion = (name: string): string =>
   sh`dpkg-query -W -f '\${db:Status-Abbrev}\${Version}' ${name} 2>/dev/null | sed -n 's/^[hi]i *//p'`;
 
-/** The version of a Debian package that a guest has; empty when it is not installed. */
+/** Returns the version of a Debian package on a guest, or an empty string if it is not installed. */
 export const versionOn = (guest: Guest, name: string): Promise<string> =>
   guest.probe(`${installedVersion(name)} || true`);
 
-/** A shell command: prints the major version of an installed package, such as `10.11` of `1:10.11.6-0+deb12u1`. */
+/**
+ * Returns a shell command that prints a package's installed major version, such as `10.11` for `1:10.11.6-0+deb12u1`.
+ */
 export const installedMajor = (name: string): string =>
   `${installedVersion(name)} | sed -En 's/^([0-9]+:)?([0-9]+[.][0-9]+).*/\\2/p'`;
 
-/** A shell command: prints the version of a Debian package that the package sources offer; nothing where none does. */
+/** Returns a shell command that prints apt's candidate version of a package, or nothing if no source offers it. */
 export const offeredVersion = (name: string): string =>
   sh`LC_ALL=C apt-cache policy ${name} | sed -n 's/^ *Candidate: *\\([^ (]\\)/\\1/p'`;
 
-/** The major version in a Debian package's version, such as `10.11` in `1:10.11.6-0+deb12u1`; undefined without one. */
+/** Returns the major version in a Debian version, such as `10.11` for `1:10.11.6-0+deb12u1`, or undefined. */
 export const majorOf = (debian: string): string | undefined => /^(?:\d+:)?(\d+\.\d+)/.exec(debian.trim())?.[1];
 
-/** `10.11.19` of a server's `10.11.19-MariaDB-0+deb12u1` or of a Debian package's `1:10.11.19-0+deb12u1`. */
+/**
+ * Returns the upstream version, such as `10.11.19` for a server's `10.11.19-MariaDB-0+deb12u1` or a package's
+ * `1:10.11.19-0+deb12u1`.
+ */
 export const releaseOf = (version: string): string | undefined => /^(?:\d+:)?(\d+(?:\.\d+)+)/.exec(version.trim())?.[1];
 
-/**
- * The major version of a package on the first of these guests that has it. Guests that cannot be reached are skipped.
- */
+/** Returns the major version of a package on the first guest that has it. Unreachable guests are skipped. */
 export async function majorAmong(guests: Promise<Guest>[], name: string): Promise<string | undefined> {
   const versions = await Promise.all(
     guests.map((connecting) =>
@@ -39,7 +42,7 @@ export async function majorAmong(guests: Promise<Guest>[], name: string): Promis
   return versions.map(majorOf).find((major) => major !== undefined);
 }
 
-/** Those of the packages that are not installed, or only in part. */
+/** Returns the given packages that are not fully installed. */
 export async function missingPackages(guest: Guest, packages: string[]): Promise<string[]> {
   const missing = await guest.probe(
     sh`for name in ${packages}; do dpkg-query -W -f '\${db:Status-Abbrev}' "$name" 2>/dev/null | grep -q '^[hi]i' || echo "$name"; done`,
@@ -48,31 +51,33 @@ export async function missingPackages(guest: Guest, packages: string[]): Promise
 }
 
 /**
- * A shell command: lists the packages whose names begin with one of these, each after its state. dpkg-query fails where
- * one beginning has no package, and lists those of the others all the same.
+ * Returns a shell command that lists the state and name of each package with one of these name prefixes. Failure is
+ * ignored: dpkg-query fails if any prefix has no match, but still lists the other matches.
  */
 function packagesAmong(beginnings: string[]): string {
   const patterns = beginnings.map((beginning) => `${beginning}*`);
   return sh`{ dpkg-query -W -f '\${db:Status-Abbrev}\${Package}\n' ${patterns} 2>/dev/null || true; }`;
 }
 
-/** A shell command: prints the installed packages whose names begin with one of these, held or not. */
+/** Returns a shell command that prints the installed packages with one of these name prefixes, held or not. */
 export const installedAmong = (beginnings: string[]): string => `${packagesAmong(beginnings)} | sed -n 's/^[hi]i *//p'`;
 
-/** A shell command: prints those of them that apt does not hold. */
+/**
+ * Returns a shell command that prints the installed packages with one of these name prefixes that apt does not hold.
+ */
 export const unheld = (beginnings: string[]): string => `${packagesAmong(beginnings)} | sed -n 's/^ii *//p'`;
 
 /**
- * Makes apt hold the packages whose names begin with one of these. Then neither a timer nor a person who upgrades all
- * packages upgrades them, unless the hold is taken away first. This restarts no server.
+ * Puts the packages with one of these name prefixes on hold, so that neither a timer nor a manual `apt upgrade`
+ * upgrades them until the hold is removed. This does not restart the server.
  */
 export const holdPackages = (guest: Guest, beginnings: string[]): Promise<string> =>
   guest.run(`names=$(${unheld(beginnings)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
 
 /**
- * Makes unattended-upgrades leave alone the packages whose names begin with one of these: each machine upgrades by its
- * own timer, which may come on several members at once. unattended-upgrades reads them as Python's regular expressions,
- * and matches from the beginning of a name.
+ * Excludes the packages with one of these name prefixes from unattended-upgrades. Each machine has its own timer, so
+ * several members could otherwise upgrade at once. unattended-upgrades treats each prefix as a Python regular
+ * expression that is anchored at the start of the name.
  */
 export function sparePackages(guest: Guest, beginnings: string[]): Promise<boolean> {
   const patterns = beginnings.map((beginning) => `"${beginning}"; `).join("");
@@ -83,9 +88,9 @@ export function sparePackages(guest: Guest, beginnings: string[]): Promise<boole
 }
 
 /**
- * Makes needrestart report a unit, and not restart it. On Ubuntu needrestart restarts whatever uses a library that apt
- * has upgraded, by a timer that may come on several members at once. It tries its patterns in no fixed order, so this
- * one names the whole unit.
+ * Makes needrestart report a unit instead of restarting it. On Ubuntu, needrestart restarts every service that uses an
+ * upgraded library, on a timer that may fire on several members at once. It tries its patterns in no fixed order, so
+ * this pattern matches the unit's full name.
  */
 export async function spareUnit(guest: Guest, unit: string): Promise<void> {
   const pattern = unit.replaceAll(".", "\\.");
@@ -97,9 +102,8 @@ export async function spareUnit(guest: Guest, unit: string): Promise<void> {
 }
 
 /**
- * Makes apt install one version of these packages where the sources offer several, as a vendor's own sources do.
- * Without this apt would take what a package depends on from the newest version, and then nothing can be installed.
- * `names` may be apt's patterns.
+ * Pins packages to one version, for sources that offer several, as vendor repositories do. Without a pin, apt would
+ * pick the newest version of each dependency, and the installation would fail. `names` may contain apt patterns.
  */
 export const preferVersion = (guest: Guest, names: string[], version: string): Promise<boolean> =>
   guest.write(
@@ -107,13 +111,13 @@ export const preferVersion = (guest: Guest, names: string[], version: string): P
     `Package: ${names.join(" ")}\nPin: version ${version}\nPin-Priority: 990\n`,
   );
 
-/** The name of a package that is given as apt takes it: by name, or as `NAME=VERSION`. */
+/** Returns the package name from `NAME` or `NAME=VERSION`. */
 const nameOf = (wanted: string): string => wanted.split("=")[0]!;
 
-/** Installs Debian packages, given as apt takes them: by name, or as `NAME=VERSION` with `*` in the version. */
+/** Installs Debian packages, each given as `NAME` or `NAME=VERSION`. The version may contain `*`. */
 export async function installPackages(guest: Guest, packages: string[], seconds = 1800): Promise<void> {
   const names = packages.map(nameOf);
-  // What a run that was cut has begun may be just these.
+  // An interrupted run may still be installing these same packages.
   if (await isAtWork(guest)) await ended(guest, seconds);
   if ((await missingPackages(guest, names)).length === 0) return;
   await runApt(guest, installation(packages), seconds);
@@ -121,7 +125,7 @@ export async function installPackages(guest: Guest, packages: string[], seconds 
   if (missing.length > 0) throw await failure(guest, "install", missing);
 }
 
-/** The script that installs packages. What is there stays as it is: an upgrade would restart the datastore. */
+/** Returns the script that installs packages. It upgrades nothing, because an upgrade would restart the datastore. */
 const installation = (packages: string[]): string => sh`
 apt-mark unhold ${packages.map(nameOf)} >/dev/null 2>&1 || true
 dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --no-upgrade --download-only ${packages} && ${apt} install --no-upgrade ${packages}`;

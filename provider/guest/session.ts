@@ -1,28 +1,28 @@
 import type { Access } from "../document/inputs";
 
-/** What holds for all connections of a run. */
+/** Settings shared by all SSH connections of a run. */
 export interface Session {
-  /** Names the run that may change guests; see lease.ts. */
+  /** The lease ID that allows this run to change guests; see lease.ts. */
   run: string;
-  /** How long to dial, when not as long as a server may take to boot. */
+  /** Connection timeout. The default is long enough for a server to boot. */
   seconds?: number;
   access: Access;
-  /** Private keys that are tried where the present one is not let in: a run that was cut may not have come to that. */
+  /** Previous private keys, tried if the current one is rejected. An interrupted run may not have authorized it yet. */
   former?: string[];
-  /** Strings that may appear in no message. */
+  /** Strings that must be redacted from every message. */
   secrets: string[];
   log: (line: string) => void;
 }
 
-/** The words before a command that make it run as root. */
+/** Returns the prefix that runs a command as root, which is empty if the login user is root. */
 export const become = ({ access }: Session): string[] => (access.user === "root" ? [] : ["sudo", "-n"]);
 
-/** The least length of a secret's line that is taken out of texts: shorter ones stand in other texts by chance. */
+/** Minimum length for one line of a secret to be redacted by itself. Shorter lines would match unrelated text. */
 const leastLength = 8;
 
 /**
- * A text without the session's secrets. Each line of a secret of several lines is taken out by itself too, for a text
- * that comes line by line never has the whole secret in it.
+ * Replaces the session's secrets in a string. Each line of a multi-line secret is also redacted by itself, because
+ * output that is streamed line by line never contains the whole secret.
  */
 export function redacted({ secrets }: Session, text: string): string {
   const lines = secrets.flatMap((secret) => secret.split(/\s*\n/)).filter(({ length }) => length >= leastLength);

@@ -1,15 +1,17 @@
-/** A single quote within a quoted word: the word's quotes end before it, and begin again after it. */
+/** A single quote inside a single-quoted shell word: close the quotes, add an escaped quote, and reopen them. */
 const quoteMark = "'\\''";
 
-/** One word of a shell command, in quotes unless it has only characters that no shell reads as more than themselves. */
+/** Quotes a value as one shell word, unless it contains no special characters. */
 const quote = (value: string) => (/^[\w./:@%=,+-]+$/.test(value) ? value : `'${value.replaceAll("'", quoteMark)}'`);
 
-/** A shell command in which every interpolated value is one quoted word; an array is that many words. */
+/**
+ * Builds a shell command in which each interpolated value is one quoted word. An array becomes one word per element.
+ */
 export function sh(text: TemplateStringsArray, ...values: (string | number | string[])[]): string {
-  // JavaScript makes `undefined` of a part with an escape that it does not know, such as a backslash before a digit, and
-  // that word would stand in the command.
+  // In a tagged template, a part with an invalid escape, such as a backslash before a digit, is `undefined`. That word
+  // would otherwise end up in the command.
   if ((text as readonly (string | undefined)[]).includes(undefined))
-    throw new Error(`a backslash in a command is written twice: ${text.raw.join("…")}`);
+    throw new Error(`a backslash in a shell command must be doubled: ${text.raw.join("…")}`);
   return String.raw(
     { raw: text },
     ...values.map((value) =>
@@ -21,7 +23,7 @@ export function sh(text: TemplateStringsArray, ...values: (string | number | str
   );
 }
 
-/** The `key=value` lines of a command's output. */
+/** Parses the `key=value` lines of a command's output. */
 export const assignments = (output: string): Record<string, string | undefined> =>
   Object.fromEntries(
     output
@@ -31,8 +33,8 @@ export const assignments = (output: string): Record<string, string | undefined> 
   );
 
 /**
- * A command after which each boot starts a unit. It first asks whether that is so already: `systemctl enable` makes
- * systemd read all units anew, which takes a small server a second or more.
+ * Returns a shell command that enables a unit at boot. It skips a unit that is already enabled, because `systemctl
+ * enable` reloads all units, which takes a second or more on a small server.
  */
 export const startedAtBoots = (unit: string): string =>
   sh`systemctl is-enabled --quiet ${unit} || systemctl enable --quiet ${unit}`;

@@ -2,21 +2,21 @@ import { reason } from "../errors";
 import type { Guest } from "./guest";
 
 /**
- * Whether one that was to answer nobody took its settings live; `told`: it was asked to. It may be silent again in the
- * middle: then its restart gives them.
+ * Waits for an attempt to reconfigure a previously unresponsive server without a restart, and logs the result. Returns
+ * whether the settings were applied. If the server stops responding again, the planned restart applies them.
  */
 export const tookSettings = (guest: Guest, told: Promise<boolean>): Promise<boolean> =>
   told.then(
     (took) => {
       guest.log(
         took
-          ? "it answers again, and took its settings: it is not restarted"
-          : "it answered for a moment alone, and was told nothing",
+          ? "the server responds again and has applied its settings; skipping the restart"
+          : "the server responded only briefly, so its settings were not applied",
       );
       return took;
     },
     (error) => {
-      guest.log(`it answers now and then, and did not take its settings: ${reason(error)}`);
+      guest.log(`the server responds only intermittently and did not apply its settings: ${reason(error)}`);
       return false;
     },
   );

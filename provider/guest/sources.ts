@@ -1,18 +1,18 @@
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-/** A source of packages, and the key that signs it. */
+/** An apt repository and its signing key. */
 export interface Source {
-  /** A line as apt takes it: `deb https://… 50x main`. Or several lines, of sources with one key. */
+  /** A sources.list line, such as `deb https://… 50x main`, or several lines that share one key. */
   source: string;
-  /** In ASCII armour, or where it is to be had. */
+  /** The ASCII-armoured key, or an HTTPS URL to download it from. */
   key: string;
 }
 
 const keyFile = "/etc/apt/keyrings/datastores.asc";
 const sourceFile = "/etc/apt/sources.list.d/datastores.list";
 
-/** Has apt take packages from a source, which counts only for what its key has signed. */
+/** Adds an apt repository that is trusted only for packages signed by its own key. */
 export async function addSource(guest: Guest, { source, key }: Source): Promise<void> {
   await guest.run(sh`mkdir -p /etc/apt/keyrings`);
   if (/^https:\/\/\S+$/.test(key.trim()))

@@ -12,9 +12,9 @@ import type { Guest } from "./guest";
 import { onlyUnder } from "./lease";
 import type { Session } from "./session";
 
-/** Seconds a server may take from ACTIVE to a first login. */
+/** Time that a server may take from becoming ACTIVE to accepting the first login. */
 const bootSeconds = 180;
-/** Asked for in this order, so that a host shows the same one of its keys each time. */
+/** Host key algorithms in a fixed order of preference, so that a host presents the same key each time. */
 const hostKeyAlgorithms: ServerHostKeyAlgorithm[] = [
   "ssh-ed25519",
   "ecdsa-sha2-nistp256",
@@ -22,8 +22,8 @@ const hostKeyAlgorithms: ServerHostKeyAlgorithm[] = [
   "rsa-sha2-256",
 ];
 /**
- * The algorithms by which a host shows a key of another type than this one. A key begins with the length of its type's
- * name, and then that name.
+ * Returns the algorithms for key types other than this key's type. In the SSH wire format, a key starts with the length
+ * of its type name, followed by that name.
  */
 const algorithmsBut = (key: Buffer, algorithms: ServerHostKeyAlgorithm[]): ServerHostKeyAlgorithm[] => {
   const type = key.toString("latin1", 4, 4 + key.readUInt32BE(0));
@@ -33,17 +33,17 @@ const algorithmsBut = (key: Buffer, algorithms: ServerHostKeyAlgorithm[]): Serve
 export interface Target {
   name: string;
   address: string;
-  /** Fingerprints (`SHA256:…`) of which the host must show one; undefined on first contact. */
+  /** The accepted host key fingerprints (`SHA256:…`). Undefined on first contact. */
   pins?: string[];
-  /** The argument in which people give its host key. */
+  /** The argument in which users set this host's key, for error messages. */
   argument?: string;
 }
 
-/** One connection to one guest, and the fingerprint it showed. */
+/** An SSH connection to a guest, and the fingerprint of the guest's host key. */
 export interface Connection {
   guest: Guest;
   fingerprint: string;
-  /** Whether it let in a former key alone. */
+  /** Whether the guest accepted only a previous private key. */
   byFormer: boolean;
   follow: Follow;
   feed: Feed;
@@ -52,11 +52,11 @@ export interface Connection {
   close(): void;
 }
 
-/** The machine that guests are reached through, and the fingerprint it showed. */
+/** An SSH connection to the bastion (jump host), and the fingerprint of its host key. */
 export interface Bastion {
   fingerprint: string;
   byFormer: boolean;
-  /** A way to port 22 of a guest. */
+  /** Opens a tunnel to port 22 of a guest. */
   tunnel(address: string): Promise<Duplex>;
   /** Whether the network or the bastion has ended the connection. */
   readonly dropped?: boolean;
@@ -67,19 +67,19 @@ type Tunnels = Pick<Bastion, "tunnel">;
 
 const fingerprint = (key: Buffer) => `SHA256:${createHash("sha256").update(key).digest("base64").replace(/=+$/, "")}`;
 
-/** The fingerprints of a host's public keys as `ssh-keyscan` prints them: lines of [host] type base64. */
+/** Returns the fingerprints of public host keys given in `ssh-keyscan` format: lines of `[host] type base64`. */
 export const fingerprintsOf = (keys: string, argument: string): string[] => {
   const found = keys
     .trim()
     .split(/\s+/)
     .filter((word) => word.startsWith("AAAA"));
-  if (found.length === 0) throw new Error(`${argument}: not a public host key; give it as ssh-keyscan prints it`);
+  if (found.length === 0) throw new Error(`${argument} must be a public host key, as printed by ssh-keyscan`);
   return found.map((key) => fingerprint(Buffer.from(key, "base64")));
 };
 
 /**
- * In OpenSSH's own form: PKCS#8, which `openssl genpkey` writes, ssh2 does not read. What the parser says may quote the
- * key.
+ * Converts a private key to OpenSSH format, because ssh2 cannot read the PKCS#8 that `openssl genpkey` writes. The
+ * parser's error is omitted, because it may quote the key.
  */
 async function openSsh(privateKey: string): Promise<string> {
   const { parsePrivateKey } = await import("sshpk");
@@ -87,18 +87,18 @@ async function openSsh(privateKey: string): Promise<string> {
     return parsePrivateKey(privateKey).toString("ssh-private");
   } catch {
     throw new Error(
-      "access.privateKey must be an unencrypted private key in OpenSSH or PEM form: give what is in the key's file, whole",
+      "access.privateKey must be an unencrypted private key in OpenSSH or PEM form: pass the full contents of the private key file, not its path or the public key. If the key has a passphrase, remove the passphrase from a copy of the key with `ssh-keygen -p -N '' -f COPY`, and pass the copy",
     );
   }
 }
 
-/** What servers are given of a private key. */
+/** Returns the public key of a private key, in OpenSSH format. */
 export async function publicHalf(privateKey: string): Promise<string> {
   const { parsePrivateKey } = await import("sshpk");
   return parsePrivateKey(privateKey).toPublic().toString("ssh");
 }
 
-/** Dials until the guest lets us in: a server that is ACTIVE may still be booting. */
+/** Connects to a guest, and retries until the login succeeds, because an ACTIVE server may still be booting. */
 export async function connect(target: Target, session: Session, through?: Tunnels): Promise<Connection> {
   const kind = through ? "guest behind a bastion" : "guest";
   const way = { kind, login: { username: session.access.user }, through } as const;
@@ -117,7 +117,7 @@ export async function connect(target: Target, session: Session, through?: Tunnel
   };
 }
 
-/** Dials the machine that guests are reached through. */
+/** Connects to the bastion through which guests are reached. */
 export async function connectBastion(
   target: Target,
   session: Session,
@@ -135,23 +135,25 @@ export async function connectBastion(
   };
 }
 
-/** How a host is dialed: what it is, as which user and at which port, and over which bastion. */
+/** The route to a host: the kind of host, the login user and port, and the bastion, if any. */
 interface Way {
   kind: keyof typeof hints;
   login: Pick<Config, "username" | "port">;
   through?: Tunnels;
 }
 
-/** Dials a host until it lets us in. It must show one of the known host keys, if there are any. */
+/** Connects to a host, and retries until the login succeeds. If host keys are pinned, it must present one of them. */
 async function dial(target: Target, session: Session, { kind, login, through }: Way) {
-  // Loaded only when a guest is dialed: a preview with nothing to do would wait for it in vain.
+  // Imported lazily, so that a preview without changes does not pay for loading it.
   const { NodeSSH } = await import("node-ssh");
   let shown = "";
   let ssh = new NodeSSH();
   const privateKeys = await Promise.all([session.access.privateKey, ...(session.former ?? [])].map(openSsh));
-  /** Which of the private keys is tried next. */
+  /** Index of the private key to try next. */
   let turn = 0;
-  /** A host has a key of each type, and the one that is known may not be the first that it shows. */
+  /**
+   * The algorithms still to try. A host has one key per type, and the pinned key may not be the first that it offers.
+   */
   let algorithms = hostKeyAlgorithms;
   const unknownKeys: string[] = [];
   const attempt = async (): Promise<true | string> => {
@@ -173,8 +175,8 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
           return false;
         },
       });
-      // A command is several small packets: the kernel would hold each back until the one before is confirmed, 40 ms
-      // later.
+      // Disable Nagle's algorithm. A command is several small packets, and each would wait 40 ms for the previous
+      // acknowledgement.
       ssh.connection?.setNoDelay(true);
       watchForDrop(ssh);
       return true;
@@ -183,7 +185,7 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
       const hasNoOtherKey = algorithms.length === 0 || reason(error).includes("no matching host key format");
       if (unknownKeys.length > 0 && hasNoOtherKey) throw wrongHostKey(target, unknownKeys[0]!, error);
       if (unknownKeys.length > before) return attempt();
-      // Each attempt tries one of the private keys, until the host lets one in.
+      // Each attempt uses one private key. Move on to the next if the host rejected this one.
       if (reason(error).includes(refused)) turn = (turn + 1) % privateKeys.length;
       return reason(error);
     }
@@ -203,30 +205,31 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
 const wrongHostKey = ({ name, address, pins, argument }: Target, shown: string, cause: unknown): Error =>
   new WrongHostKey(
     `${name} (${address}) shows the host key ${shown}, expected ${pins!.join(" or ")}: ` +
-      `another machine answers there, or its keys were made anew. If that is known, give the new key in ${argument ?? "access.hostKeys"}`,
+      `either another machine has this address, or the host keys were regenerated. If the change is expected, set the new key in ${argument ?? "access.hostKeys"}`,
     { cause },
   );
 
-/** What ssh2 says where no key is let in. */
+/** Part of ssh2's error message when the host rejects the private key. */
 const refused = "authentication methods failed";
 
 const keptOut =
-  "Is access.user the user that the image makes, and was the server made with the public half of access.privateKey?";
-const boots = "`openstack console log show` tells whether it booted";
+  "Check that access.user is the image's default user, and that the server was created with the public key of access.privateKey";
+const boots = "Run `openstack console log show` to see whether the server booted";
 
-/** What keeps most people out. */
+/** Troubleshooting hints for a connection timeout, by kind of host and by cause. */
 const hints = {
   guest: {
     keptOut,
-    silent: `May this machine reach port 22 there (access.allowedCidrs, routes), or is access.bastion needed? ${boots}`,
+    silent: `Check that this machine can reach port 22 of the server (access.allowedCidrs, routes), or set access.bastion. ${boots}`,
   },
   bastion: {
-    keptOut: "Is access.bastion.user right, and does that user let the public half of access.privateKey in?",
-    silent: "May this machine reach it, at access.bastion.host and access.bastion.port?",
+    keptOut:
+      "Check that access.bastion.user is correct, and that the public key of access.privateKey is authorized for that user",
+    silent: "Check that this machine can reach the bastion at access.bastion.host and access.bastion.port",
   },
   "guest behind a bastion": {
     keptOut,
-    silent: `May the bastion reach port 22 there (access.allowedCidrs, routes)? ${boots}`,
+    silent: `Check that the bastion can reach port 22 of the server (access.allowedCidrs, routes). ${boots}`,
   },
 };
 

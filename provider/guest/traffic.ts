@@ -3,17 +3,19 @@ import type { Guest } from "./guest";
 import { sh } from "./shell";
 import { mountPoint } from "./volume";
 
-/** MiB of which each step counts as progress: what an idle server writes in half an hour is less. */
+/**
+ * The smallest amount of I/O, in MiB, that counts as progress. An idle server writes less than this in half an hour.
+ */
 const step = 64;
 
 /**
- * How much was read from and written to a member's data volume since its guest booted: it grows while data arrive, are
- * loaded, or a log is replayed, whatever the database says of itself. Nothing where the kernel does not tell.
+ * Returns the MiB read from and written to the data volume since boot, or nothing if the kernel does not report it. The
+ * number grows during a transfer, a load or a log replay, regardless of what the database reports.
  */
 export async function traffic(guest: Guest): Promise<Progress> {
   const stat = await guest.probe(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);
   const [, , read = NaN, , , , written = NaN] = stat.trim().split(/\s+/).map(Number);
-  // The kernel's sectors have 512 bytes, whatever the disk's have.
+  // The kernel counts 512-byte sectors, regardless of the disk's sector size.
   const mib = (read + written) / 2048;
-  return Number.isNaN(mib) ? {} : { "MiB read and written there": Math.floor(mib / step) * step };
+  return Number.isNaN(mib) ? {} : { "MiB of disk I/O": Math.floor(mib / step) * step };
 }

@@ -1,7 +1,7 @@
 import type { Guest } from "./guest";
 import { assignments, sh } from "./shell";
 
-/** What systemd says of a unit: `activating` also while its start waits for its turn. */
+/** Returns a systemd unit's ActiveState. A unit whose start job is still queued counts as `activating`. */
 export async function stateOf(guest: Guest, unit: string): Promise<string> {
   const { ActiveState = "unknown", Job } = assignments(
     await guest.probe(sh`systemctl show -p ActiveState -p Job ${unit}`),
@@ -9,6 +9,7 @@ export async function stateOf(guest: Guest, unit: string): Promise<string> {
   return ActiveState === "inactive" && Job ? "activating" : ActiveState;
 }
 
+/** Checks whether a unit is stopped or its state is unknown. */
 export const isDown = (state: string): boolean => ["inactive", "failed", "unknown"].includes(state);
-/** Whether systemd itself says so of a unit: a state that nobody tells is no proof that it ended. */
+/** Checks whether systemd confirms that a unit has stopped. An unknown state is no proof of that. */
 export const hasEnded = (state: string): boolean => ["inactive", "failed"].includes(state);

@@ -6,21 +6,24 @@ import { eventually } from "../eventually";
 import type { Guest } from "./guest";
 import { assignments, sh } from "./shell";
 
-/** Where a member's data volume is mounted. The datastore's own directory lies below it, beside the marker. */
+/** The mount point of a member's data volume. It contains the marker and the datastore's own directory. */
 export const mountPoint = "/var/lib/datastore";
-/** The file at a volume's root that says whose it is. */
+/** The file at a volume's root that records which member owns the volume. */
 export const marker = ".datastore.json";
-/** The file beside the marker that says which major version opened the data last. */
+/** The file next to the marker that records which major version last opened the data. */
 export const writtenBy = ".written-by";
 const unit = "var-lib-datastore.mount";
-/** A shell condition, which the guard asks too: the marker says that the member has had data of a verified cluster. */
+/**
+ * Shell condition that is true if the marker says that the member has had data of a verified cluster. The start guard
+ * uses it too.
+ */
 export const hasMarkedData = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${marker}`;
-/** A shell condition, likewise: the marker says that the cluster was stopped. */
+/** Shell condition that is true if the marker says that the cluster was stopped. The start guard uses it too. */
 export const isMarkedHeld = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${marker}`;
 
 /**
- * The UUID that a member's file system is made with. It follows from the owner, so that a file system is known as ours
- * also when a run was cut between formatting and marking it; any other without a marker is somebody else's.
+ * Returns the UUID for a member's file system. It is derived from the owner, so that the file system is recognized even
+ * if a run was interrupted between formatting it and writing the marker. Any other unmarked file system is foreign.
  */
 function uuidFor(owner: Owner, member: Member): string {
   const hex = createHash("sha256")
@@ -29,35 +32,37 @@ function uuidFor(owner: Owner, member: Member): string {
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-5${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** What a volume's marker says of its member. */
+/** The member's state, as recorded in its volume's marker. */
 export interface Mark {
-  /** Whether the volume ever held the member's whole data. If so, the datastore does not start once it is empty. */
+  /**
+   * Whether the volume has ever held the member's complete data. If so, the datastore does not start on an empty one.
+   */
   hasHadData: boolean;
-  /** Whether a run took the member out of the cluster. If so, it does not start before it joins again. */
+  /** Whether a run removed the member from the cluster. If so, the member does not start until it rejoins. */
   left: boolean;
-  /** What other members held when a person decided that the cluster goes on from this member's data, without theirs. */
+  /** The data of other members that a user abandoned by forcing a recovery from this member's data. */
   chosenOver?: Record<string, string>;
-  /** A run stopped the cluster: no boot starts the member before another run does. */
+  /** Set if a run stopped the cluster. The member then stays down across reboots until another run starts it. */
   held?: true;
 }
 
 export interface VolumeSight extends Mark {
-  /** `new`: no signature, or formatted by us and not yet marked. `ours`: its marker names this member. */
+  /** `new`: blank, or formatted by this package but not yet marked. `ours`: the marker names this member. */
   disk: "absent" | "new" | "ours" | "foreign";
-  /** Why the disk is foreign. */
+  /** The reason why the disk is foreign. */
   why?: string;
-  /** The UUID of its file system. */
+  /** The UUID of the volume's file system. */
   uuid?: string;
   mounted: boolean;
-  /** The major version that opened its data last: an older one may not be able to read them. */
+  /** The major version that last opened the data. An older version may be unable to read it. */
   writtenBy?: string;
-  /** How large a mounted volume is to its guest, and how large its file system is. */
+  /** The sizes of a mounted volume's block device and file system, as the guest sees them. */
   bytes?: { device: number; fileSystem: number };
 }
 
 /**
- * Looks at the volume and runs `below` at its root, which is `$root` there. A volume that is not mounted yet is mounted
- * for this, read-only, in a mount namespace that ends with the look. What `below` prints is the second answer.
+ * Inspects a member's volume, and runs an extra script in which `$root` is the volume's root. Returns the volume's
+ * status and that script's output. An unmounted volume is temporarily mounted read-only, in a private mount namespace.
  */
 export async function lookAtVolume(
   guest: Guest,
@@ -105,10 +110,10 @@ case "$signature" in *TYPE=xfs*) unshare --mount --propagation private /bin/bash
   return [volumeSightOf(assignments(head), owner, member), rest.join("---\n")];
 }
 
-/** What a look at the device printed, as `key=value`. */
+/** The `key=value` output of the script that inspects the device. */
 type Answers = Record<string, string | undefined>;
 
-/** Judges from what was printed of a device whose volume it is, and what its marker says. */
+/** Determines a volume's ownership and marker from the output of the inspection script. */
 function volumeSightOf(answers: Answers, owner: Owner, member: Member): VolumeSight {
   const status = { mounted: answers.mounted === "yes", hasHadData: false, left: false, ...sizesOf(answers) };
   if (answers.disk === "absent") return { ...status, disk: "absent" };
@@ -125,13 +130,13 @@ function volumeSightOf(answers: Answers, owner: Owner, member: Member): VolumeSi
   return { ...status, disk: "ours", uuid: answers.UUID, ...found, ...(version && { writtenBy: version }) };
 }
 
-/** The sizes of a mounted volume; the script prints none of another. */
+/** Returns the sizes of a mounted volume. The script prints no sizes for an unmounted one. */
 function sizesOf({ device, blocks: product = "" }: Answers): Pick<VolumeSight, "bytes"> {
   const [blockSize = 0, blocks = 0] = product.split("*").map(Number);
   return blocks > 0 ? { bytes: { device: Number(device), fileSystem: blockSize * blocks } } : {};
 }
 
-/** What is there in place of one file system of our kind; undefined where that is there. */
+/** Describes what the device holds instead of a single XFS file system. Returns undefined if it holds exactly that. */
 function otherContent({ disk, PTTYPE: partitions, TYPE: type }: Answers): string | undefined {
   if (disk === "other") return `another file system is mounted at ${mountPoint}`;
   if (partitions) return `it holds a ${partitions} partition table`;
@@ -140,7 +145,8 @@ function otherContent({ disk, PTTYPE: partitions, TYPE: type }: Answers): string
 }
 
 /**
- * Why a file system without a marker is not a new one of ours; undefined where it is, and only its marker is missing.
+ * Returns the reason why an unmarked file system is foreign, or undefined if this package formatted it and it is still
+ * empty.
  */
 function whyUnmarked({ UUID: uuid, files }: Answers, owner: Owner, member: Member): string | undefined {
   if (uuid !== uuidFor(owner, member)) return "it holds a file system without our marker";
@@ -149,7 +155,7 @@ function whyUnmarked({ UUID: uuid, files }: Answers, owner: Owner, member: Membe
   return `we formatted it, but its marker is gone: with ${content} in ${marker} at its root it is taken as it is`;
 }
 
-/** What a marker says; or, where it is not this member's or cannot be understood, why not. */
+/** Parses a marker. Returns the reason as a string if the marker is invalid or belongs to another member. */
 function readMark(text: string, owner: Owner, member: Member): Mark | string {
   const wrong = (why: string) => `its marker, ${marker} at its root, ${why}`;
   let found: Record<string, unknown>;
@@ -171,12 +177,14 @@ function readMark(text: string, owner: Owner, member: Member): Mark | string {
 
 const isTable = (value: unknown): value is Record<string, string> => typeof value === "object" && value !== null;
 
-/** The share of a volume that its file system has at least: some MiB of an encrypted volume are its header. */
+/**
+ * The minimum fraction of a volume that its file system must fill. An encrypted volume loses some MiB to its header.
+ */
 export const usable = 0.95;
-/** Bytes at a device's end that xfs may leave unused: too few for an allocation group of their own. */
+/** Bytes that XFS may leave unused at the end of a device, because they are too few for another allocation group. */
 const unusedBytes = 2 ** 20;
 
-/** Whether a volume is mounted, with a file system that fills it and is as large as was asked for. */
+/** Checks whether a volume is mounted, and its file system fills it and has the requested size. */
 export function isReady({ disk, mounted, bytes }: VolumeSight, wantedGiB = 0): boolean {
   if (!mounted || disk !== "ours") return false;
   if (bytes === undefined) return true;
@@ -184,8 +192,8 @@ export function isReady({ disk, mounted, bytes }: VolumeSight, wantedGiB = 0): b
 }
 
 /**
- * Looks at the volume as `lookAtVolume` does, once its device is there: the guest sees an attachment a moment after the
- * cloud says that it is done.
+ * Waits for the volume's device to appear, then inspects it like `observeVolume`. The guest sees an attachment shortly
+ * after the cloud reports it as complete.
  */
 export async function lookOnceAttached(
   guest: Guest,
@@ -208,18 +216,18 @@ export async function lookOnceAttached(
 }
 
 /**
- * Formats the volume when it is new, mounts it now and at each boot, marks it, and makes its file system as large as
- * the volume, also while a server runs on it.
+ * Formats the volume if it is new, mounts it now and at each boot, and writes the marker. Also grows the file system to
+ * the volume's size, which is safe while the database is running.
  */
 export async function mountVolume(guest: Guest, owner: Owner, member: Member, wantedGiB?: number): Promise<void> {
   const [status] = await lookAtVolume(guest, owner, member, ":");
   if (status.disk === "foreign")
     throw new Refused(
-      "a volume that we did not format is never touched",
+      "cannot use a volume that this package did not format for this member",
       `the volume ${member.volume} of ${member.name}: ${status.why}`,
-      "mend its marker if that is what is wrong; else empty the volume yourself if its data may go, or give the member another volume",
+      "if the volume's marker is wrong, fix it. If the data is not needed, wipe the volume yourself. Otherwise give the member another volume",
     );
-  // A volume that was restored from a backup of another one is ours by its marker, and keeps the other's UUID.
+  // A volume restored from a backup is recognized by its marker, and keeps the original volume's UUID.
   const uuid = status.uuid ?? uuidFor(owner, member);
   const format = sh`
 dd if="$device" of=/dev/null bs=4096 count=1 status=none
@@ -238,20 +246,20 @@ systemctl daemon-reload
 for i in $(seq 50); do [ -e ${device} ] && break; sleep 0.2; done
 systemctl enable --now ${unit}
 chmod 755 ${mountPoint}`);
-  // The first look may not have replayed the file system's log: only a mounted volume shows what it really holds.
+  // Inspect the volume again: the first inspection may not have replayed the file system's log.
   const [mounted] = await lookAtVolume(guest, owner, member, ":");
   const wasOnlyMarked = status.disk === "new" && mounted.disk === "ours" && !mounted.hasHadData;
   if (mounted.disk !== status.disk && !wasOnlyMarked)
     throw new Refused(
-      "a plan holds only while a volume is what it was seen to be",
-      `the volume ${member.volume} of ${member.name} is ${mounted.disk} now, and was ${status.disk}`,
-      "run `pulumi up` again: it plans from what it then sees",
+      "cannot continue, because the volume's content changed when it was mounted",
+      `the volume ${member.volume} of ${member.name} changed from "${status.disk}" to "${mounted.disk}"`,
+      "run `pulumi up` again to plan from the current state",
     );
   if (mounted.disk === "new") await mark(guest, owner, member, { hasHadData: false, left: false });
   if (!isReady({ ...mounted, disk: "ours" }, wantedGiB)) await growFileSystem(guest, member, wantedGiB ?? 0);
 }
 
-/** Makes the file system as large as its volume, once the guest sees the new size: a moment after the cloud has it. */
+/** Waits until the guest sees the volume's new size, which lags behind the cloud, and then grows the file system. */
 async function growFileSystem(guest: Guest, member: Member, wantedGiB: number): Promise<void> {
   await eventually(
     `the volume of ${member.name} to have ${wantedGiB} GiB`,
@@ -259,13 +267,13 @@ async function growFileSystem(guest: Guest, member: Member, wantedGiB: number): 
     async () => {
       const bytes = Number(await guest.probe(`${findDevice(member.volume)}blockdev --getsize64 "$device"`));
       if (bytes >= wantedGiB * 2 ** 30 * usable) return true;
-      return `${member.name} sees ${(bytes / 2 ** 30).toFixed(1)} GiB; \`openstack volume show ${member.volume}\` tells what it is`;
+      return `${member.name} sees ${(bytes / 2 ** 30).toFixed(1)} GiB; check the actual size with \`openstack volume show ${member.volume}\``;
     },
   );
   await guest.run(sh`xfs_growfs ${mountPoint} >/dev/null`);
 }
 
-/** Writes the marker. */
+/** Writes the volume's marker. Returns false if it was already up to date. */
 export function mark(guest: Guest, owner: Owner, member: Member, facts: Mark): Promise<boolean> {
   const { hasHadData, left, chosenOver, held } = facts;
   const content = JSON.stringify({ ...owner, member: member.name, hasHadData, left, chosenOver, held });
@@ -273,31 +281,31 @@ export function mark(guest: Guest, owner: Owner, member: Member, facts: Mark): P
 }
 
 /**
- * Marks a member as stopped: from now on its unit does not start, neither at a boot nor by hand. Only a mounted volume
- * that is ours is written to.
+ * Marks a member as stopped, so that its unit starts neither at boot nor by hand. Throws unless the member's own volume
+ * is mounted.
  */
 export async function hold(guest: Guest, owner: Owner, member: Member): Promise<void> {
   const [status] = await lookAtVolume(guest, owner, member, ":");
   if (status.disk !== "ours" || !status.mounted)
     throw new Refused(
-      "only a member whose own volume is mounted is kept stopped",
-      `the volume ${member.volume} of ${member.name} is ${status.disk}${status.mounted ? "" : ", and not mounted"}`,
-      "run `pulumi up` again: it plans from what it then sees",
+      "cannot mark a member as stopped unless its own volume is mounted",
+      `the volume ${member.volume} of ${member.name} has the status "${status.disk}"${status.mounted ? "" : " and is not mounted"}`,
+      "run `pulumi up` again to plan from the current state",
     );
   await mark(guest, owner, member, { ...status, held: true });
 }
 
-/** Whether a member is marked as stopped. Its volume has to be mounted. */
+/** Checks whether a member is marked as stopped. Its volume must be mounted. */
 export const isHeld = async (guest: Guest): Promise<boolean> =>
   (await guest.probe(`! ${isMarkedHeld} 2>/dev/null || echo held`)) !== "";
 
-/** Takes the mark of a stopped member away, if it has one: it may start again. */
+/** Clears a member's stopped mark, if any, so that it can start again. */
 export async function release(guest: Guest, owner: Owner, member: Member): Promise<void> {
   const [{ held, ...status }] = await lookAtVolume(guest, owner, member, ":");
   if (held) await mark(guest, owner, member, status);
 }
 
-/** Bytes of the data volume: those in use, and all. Undefined while it is not mounted. */
+/** Returns the used and total bytes of the data volume, or undefined if it is not mounted. */
 export async function usage(guest: Guest): Promise<{ used: number; size: number } | undefined> {
   const answer = await guest.probe(
     sh`! mountpoint -q ${mountPoint} || df --block-size=1 --output=used,size ${mountPoint} | tail -n 1`,
