@@ -1,7 +1,7 @@
 import { commonRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** Says for each step whether a run may perform it only if its preview listed it. */
+/** The approval rule of each step: whether a run may perform the step only if the preview listed it. */
 export const approval: ApprovalRules<Action> = {
   ...commonRules,
   recover: disruptive,

@@ -8,8 +8,8 @@ import { normalized, optionOf, settingLine } from "./settings/spelling";
 import type { Status } from "./status";
 
 /**
- * What is seen of a member once there are to be other members, all of whom its options name, other settings, or other
- * passwords.
+ * Returns the status that a member will have once a change of members, settings or passwords is pending. A change of
+ * members affects every member, because each option file lists all of them.
  */
 export function withPendingChange(status: Status, { passwords, ...change }: Change<Options>): Status {
   const now = reconfigured(status, change);
@@ -33,7 +33,7 @@ function reconfigured(status: Status, { members, options }: Change<Options>): St
   };
 }
 
-/** By what they set, the lines that set it: other spellings of one wish are none of another. */
+/** Returns the normalized line of each setting, by option name, so that a different spelling is not a change. */
 function settingsOf({ configuration }: Options): Record<string, string> {
   const { settings, parts } = apart(configuration);
   return Object.fromEntries([

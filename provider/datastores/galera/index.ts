@@ -17,7 +17,7 @@ import { command, reads } from "./sql";
 import { handlers } from "./actions/handlers";
 import { withVendor } from "./vendors/vendor";
 
-/** Has the guests of a cluster know whose server they have. */
+/** Returns a run context whose guests are tagged with the cluster's database vendor. */
 const served = (cluster: Galera): Galera => ({
   ...cluster,
   guest: async (name) => withVendor(await cluster.guest(name), cluster.spec.options.vendor),

@@ -11,7 +11,7 @@ export const model: Model<Status> = {
   stopped,
   afterServerReplaced: underNew,
   isServing: runs,
-  // A member that is up outside the primary component has already had its time to rejoin.
+  // A member that is up outside the primary component has already had time to rejoin it.
   recoversByItself: (status) => status.is === "starting" || (status.is === "up" && status.primary),
   holdsData: (status) => status.is !== "down" || status.data.is !== "none" || status.hasHadData,
   volatileFields,
@@ -22,7 +22,7 @@ export const model: Model<Status> = {
 function settle(now: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = now.map(([name]) => name);
   const ran = names.flatMap((name) => (observed[name]?.is === "up" && runs(observed[name]) ? [observed[name]] : []));
-  // More than are known are no stale count: a run that was killed let them in.
+  // A size above the number of known members is not stale: an interrupted run added the extra members.
   const most = Math.max(0, ...ran.map(({ size }) => size));
   const size = most > names.length ? most : sightsWhere(now, runs).length;
   const uuid = ran.map(historyOf).find((history) => history !== undefined) ?? "known";
@@ -56,8 +56,8 @@ function volatileFields(_: Status, all: Statuses): string[] {
 }
 
 /**
- * What is seen of a member whose server was made again over its volume, if it is known what it held. What ran there was
- * not closed.
+ * Returns the status of a member after its server is replaced and its volume is kept. A database that was running
+ * counts as not shut down cleanly. If the volume's content is unknown, returns the status of a new server.
  */
 function underNew(status: Status): Status {
   if (!("installed" in status)) return status.is === "foreign" ? status : blank;
@@ -72,7 +72,7 @@ function dataUnderNew(status: Status): Data | undefined {
   return uuid === undefined ? undefined : { is: "whole", uuid, seqno: -1, safeToBootstrap: false };
 }
 
-/** After a clean shutdown, only the member that stopped last is safe to bootstrap from. */
+/** Returns a member's status after a clean shutdown. Only the member that stopped last is safe to bootstrap from. */
 function stopped(name: string, members: string[]): Status {
   const data: Data = { is: "whole", uuid: "known", seqno: 0, safeToBootstrap: name === members.at(-1) };
   return { is: "down", data, ...prepared, held: true };

@@ -27,12 +27,12 @@ import { isKnown, tellsPosition, type Data, type Prepared, type Status } from ".
 import { ask, receives, unitState, type Wsrep } from "./sql";
 import { vendorOf } from "./vendors/vendor";
 
-/** Seconds for members to find each other again after all of them lost power, before anything else is thought of. */
+/** Seconds that members get to re-form the primary component by themselves, for example after a power loss. */
 export const reformSeconds = 60;
-/** Seconds without progress while InnoDB replays its log, at the end of which it can tell its position. */
+/** Seconds without progress allowed while InnoDB replays its log to recover the Galera position. */
 const positionSeconds = 900;
 
-/** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
+/** Observes a member's packages, volume, data and database server, without changing them. */
 export async function observe(cluster: Galera, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? serverOf(guest) : settled(guest));
@@ -72,11 +72,11 @@ export async function observe(cluster: Galera, member: Member): Promise<Status> 
   };
 }
 
-/** The version that a member's system tables are of, where a run has to upgrade them. */
+/** Returns the major version of a member's system tables, or undefined if the server upgrades them by itself. */
 const tablesIn = ({ tables = "" }: Files, guest: Guest): string | undefined =>
   vendorOf(guest).upgradesItself ? undefined : majorOf(tables);
 
-/** What a server says of its place in the cluster. */
+/** Converts a server's wsrep status variables into the fields of a member status. */
 const viewed = (view: Wsrep): { primary: boolean; state: string; size: number; uuid: string } => ({
   primary: view.cluster_status === "Primary",
   state: view.local_state_comment,
@@ -84,17 +84,17 @@ const viewed = (view: Wsrep): { primary: boolean; state: string; size: number; u
   uuid: view.cluster_state_uuid,
 });
 
-/** The options that a server runs with, and those that it is to have; and whether it has the release that it is to have. */
+/** The options that a server runs with, the options that it should have, and whether its packages are up to date. */
 interface Software {
   running: string;
   wanted: string;
   upgraded: boolean;
 }
 
-/** What is seen of a member whose server runs and does not answer root. */
+/** Returns the status of a member whose server is running but does not respond to root. */
 function unanswered(title: string, { state, why }: Server, prepared: Prepared, { running, wanted }: Software): Status {
   if (["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
-  // One that has no connection left for us is not starting: it may well run in the cluster.
+  // A server that has run out of connections is not starting, and may still be serving in the cluster.
   return {
     is: "silent",
     why: `${title} is ${state} and does not answer root on its socket: ${why}`,
@@ -104,7 +104,10 @@ function unanswered(title: string, { state, why }: Server, prepared: Prepared, {
   };
 }
 
-/** Whether a server that runs waits for a restart, or was not given yet what it would take without one. */
+/**
+ * Checks whether a running server needs a restart (`current` is false), or only lacks settings that can be applied at
+ * runtime (`configured` is false).
+ */
 async function upToDate(
   guest: Guest,
   { running, wanted, upgraded }: Software,
@@ -118,31 +121,31 @@ async function upToDate(
 interface Server {
   state: string;
   view?: Wsrep;
-  /** Why there is no view. */
+  /** The reason why `view` is missing. */
   why: string;
 }
 
-/** What the server says at this moment. */
+/** Returns the server's unit state and wsrep status, without waiting. */
 async function serverOf(guest: Guest): Promise<Server> {
   const state = await unitState(guest);
   return { state, ...(isDown(state) ? { why: "" } : await ask(guest)) };
 }
 
 /**
- * What the server says. One that is just starting, does not answer, or runs outside the cluster gets time to find the
- * others.
+ * Returns the server's state once it has settled. A server that is starting, unresponsive or outside the primary
+ * component gets time to find the other members. After that time, returns the last observed state.
  */
 async function settled(guest: Guest): Promise<Server> {
   let last: Server = { state: "", why: "" };
   await eventually(
-    `${vendorOf(guest).title} to be in the cluster, or down`,
+    `${vendorOf(guest).title} to join the cluster or stop`,
     { seconds: reformSeconds, log: guest.log },
     async () => {
       last = await serverOf(guest);
       const { state, view, why } = last;
       if (isDown(state) || view?.cluster_status === "Primary" || saysLockedOut(last.why)) return true;
-      if (view) return `it is up, and ${view.cluster_status}`;
-      return (await receives(guest)) ? true : `it is ${state}: ${why}`;
+      if (view) return `the server is up and its cluster status is ${view.cluster_status}`;
+      return (await receives(guest)) ? true : `the server is ${state}: ${why}`;
     },
   ).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
@@ -151,9 +154,9 @@ async function settled(guest: Guest): Promise<Server> {
 }
 
 /**
- * Adds to data that were not closed their position, which MariaDB can tell. It replays InnoDB's log for that, as any
- * start would, in a unit that a lost connection does not cut. What it said holds until the server starts, which removes
- * it. A glance lets it replay nothing.
+ * Adds the Galera position to data that was not shut down cleanly. To recover the position, the database replays
+ * InnoDB's log, as any start would. It does so in a systemd unit, which survives a dropped connection. The result stays
+ * valid until the next start of the server, which deletes it. A passive observation only reads an existing result.
  */
 async function positioned(guest: Guest, data: Data, { installed, mounted }: Prepared, passive = false): Promise<Data> {
   if (!tellsPosition(data) || data.seqno >= 0 || !installed || !mounted) return data;
@@ -163,32 +166,35 @@ async function positioned(guest: Guest, data: Data, { installed, mounted }: Prep
   return passive ? { ...data, asked: false } : data;
 }
 
-/** In `WSREP: Recovered position: 5a3a…-8b:42,0-1-7` a GTID may stand before or after. */
+/** The log line `WSREP: Recovered position: 5a3a…-8b:42,0-1-7`. A GTID may precede or follow the position. */
 const recovered = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)/;
 
-/** The history and the position that MariaDB has told; undefined where it told none. */
+/** Reads the state UUID and sequence number that the database recovered. Returns undefined if there are none. */
 async function toldPosition(guest: Guest): Promise<{ uuid: string; seqno: number } | undefined> {
   const answer = await guest.probe(sh`cat ${positionFile} 2>/dev/null || true`);
   const [, uuid = "", seqno] = recovered.exec(answer) ?? [];
   return isKnown(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
 }
 
-/** Waits until MariaDB has said in the position file what it holds. The file stays empty where it cannot open that. */
+/**
+ * Makes the database write the position of its data to the position file, and waits until it has finished. The file
+ * stays empty if the database cannot open the data.
+ */
 export async function letTell(guest: Guest): Promise<void> {
   await guest.probe(askPosition(vendorOf(guest)));
   await eventually(
-    `${vendorOf(guest).title} to tell its position`,
+    `${vendorOf(guest).title} to recover its position`,
     { seconds: positionSeconds, log: guest.log, progress: () => traffic(guest) },
     async () =>
       ["active", "activating"].includes((await guest.probe(sh`systemctl is-active ${positionUnit} || true`)).trim())
-        ? "it replays its log"
+        ? "InnoDB is replaying its log"
         : true,
   );
 }
 
 /**
- * Looks at a member's packages, options and certificates. A set of packages that a cut left half or that an image has
- * brought, another version, another authority's certificates: each is seen, so each is mended.
+ * Observes a member's packages, options and certificates. Detects an interrupted installation, packages that came with
+ * the image, a wrong version and certificates from a different CA, so that the plan can fix each of them.
  */
 async function software(
   guest: Guest,

@@ -5,7 +5,7 @@ import { versionsOfPercona, wrongInPercona } from "./vendors/perconaOptions";
 import { container, wrongParts } from "./settings/replication";
 import { optionOf, unquoted } from "./settings/spelling";
 
-/** Settings that the package itself decides, and why: another value would break the cluster or its safety. */
+/** Settings reserved for this package, each with the reason why a different value would break the cluster. */
 const ours: [string, string][] = [
   ...[
     "datadir",
@@ -16,29 +16,32 @@ const ours: [string, string][] = [
     "chroot",
   ].map((name): [string, string] => [
     name,
-    "a state transfer and a start find the data where the package has put them",
+    "server starts and state transfers expect the data where this package puts it",
   ]),
   ...["port", "socket", "bind_address", "networking", "extra_port"].map((name): [string, string] => [
     name,
-    "clients, members and the package itself reach the database there",
+    "clients, other members and this package rely on it to connect",
   ]),
-  ["binlog_format", "Galera replicates rows"],
-  ["default_storage_engine", "Galera replicates InnoDB's tables"],
-  ["innodb_autoinc_lock_mode", "with another one members that write side by side wait for each other for ever"],
+  ["binlog_format", "Galera needs row-based replication"],
+  ["default_storage_engine", "Galera replicates InnoDB tables"],
+  ["innodb_autoinc_lock_mode", "members that write concurrently would deadlock in any other mode"],
   ...["ssl_ca", "ssl_capath", "ssl_cert", "ssl_key"].map((name): [string, string] => [
     name,
-    "the cluster has an authority and certificates of its own",
+    "the cluster has its own CA and certificates",
   ]),
-  ...["pid_file", "user"].map((name): [string, string] => [name, "systemd starts and ends the database by it"]),
-  ["bootstrap", "it ends the server once it has started"],
-  ["plugin_dir", "Debian's packages put the plugins there"],
-  ["plugin_load", "it leaves out the plugins that Debian's own files load; give them as plugin_load_add"],
-  ["init_file", "what it does stays on the member that starts, so members would come to differ"],
-  ["grant_tables", "without them anybody is let in"],
-  ["unix_socket", "the package logs in by it"],
+  ...["pid_file", "user"].map((name): [string, string] => [
+    name,
+    "systemd relies on it to start and stop the database",
+  ]),
+  ["bootstrap", "it makes the server exit right after starting"],
+  ["plugin_dir", "Debian's packages decide where plugins are installed"],
+  ["plugin_load", "unlike plugin_load_add, it drops the plugins that Debian's option files load"],
+  ["init_file", "its statements are not replicated, so the members would diverge"],
+  ["grant_tables", "anyone could log in without the grant tables"],
+  ["unix_socket", "this package uses it to log in"],
 ];
 
-/** Galera's settings that harm nobody, whatever their value. */
+/** The wsrep settings that are safe with any value. */
 const harmless = [
   "applier_threads",
   "applier_uk_checks",
@@ -62,21 +65,21 @@ const harmless = [
   "trx_fragment_unit",
 ].map((name) => `wsrep_${name}`);
 
-/** Why others of Galera's are the package's. */
+/** Patterns for the remaining wsrep settings, each with the reason why they are reserved. */
 const galeras: [RegExp, string][] = [
-  [/^wsrep_(sst|start_position|data_home|recover)/, "the package decides how a member gets its data"],
+  [/^wsrep_(sst|start_position|data_home|recover)/, "this package controls how a member receives its data"],
   [
     /^wsrep_(desync|reject|dirty_reads|ignore_apply|slave_fk|applier_fk|certif|osu|forced|convert|gtid)/,
-    "members would come to differ, or answer with data that do not count",
+    "members could diverge or return stale data",
   ],
-  [/^wsrep_replicate_myisam$/, "Galera replicates only InnoDB's tables safely"],
-  [/^wsrep_on$/, "without it a member keeps its writes to itself"],
-  [/^(wsrep_|w(s(r(ep?)?)?)?$)/, "members find each other by it"],
+  [/^wsrep_replicate_myisam$/, "Galera replicates only InnoDB tables safely"],
+  [/^wsrep_on$/, "a member does not replicate its writes without it"],
+  [/^(wsrep_|w(s(r(ep?)?)?)?$)/, "the members rely on it to find each other"],
 ];
 
 /**
- * Why the package decides a setting; undefined where a user does. MariaDB takes dashes for underscores, these prefixes
- * one after another, and the first letters of a name for the name.
+ * Returns the reason why a setting is reserved for this package, or undefined if users may set it. Matches names as
+ * MariaDB does: dashes equal underscores, prefixes such as `loose_` can be chained, and a name can be abbreviated.
  */
 export function whyOurs(key: string): string | undefined {
   const bare = key
@@ -91,45 +94,44 @@ export const isOurs = (key: string): boolean => whyOurs(key) !== undefined;
 
 const none = /(?!)/;
 /**
- * Options of which the server takes values that cannot be in a cluster: it tells of some only when data are made or a
- * member joins, and of the others never. Tried on real members.
+ * Options with values that the server accepts but that break a cluster, each with its allowed values and an
+ * explanation. The server reports some bad values only when it initializes data or a member joins, and others never.
+ * Verified on real members.
  */
 const bounds: Record<string, [RegExp, string]> = {
   innodb_page_size: [
     /^(4k|8k|16k|32k|64k|4096|8192|16384|32768|65536)$/i,
-    "4K, 8K, 16K, 32K or 64K: with another one no data can be made",
+    "4K, 8K, 16K, 32K or 64K, because the data directory cannot be initialized with any other size",
   ],
-  aria_block_size: [/^(8k|8192)$/i, "8K: no state transfer copies data with another one"],
-  binlog_do_db: [none, "left out: Galera gives other members no writes to databases that it does not name"],
-  binlog_ignore_db: [none, "left out: Galera gives other members no writes to the databases that it names"],
+  aria_block_size: [/^(8k|8192)$/i, "8K, because state transfers fail with any other size"],
+  binlog_do_db: [none, "removed, because Galera would not replicate writes to unlisted databases"],
+  binlog_ignore_db: [none, "removed, because Galera would not replicate writes to the listed databases"],
   replicate_rewrite_db: [
     none,
-    "left out: members that look for the tables of others elsewhere are excluded from the cluster",
+    "removed, because members that apply writes to a different database are evicted from the cluster",
   ],
-  slave_exec_mode: [
-    /^strict$/i,
-    "STRICT: with another one a member skips writes that it cannot do, and nobody is told",
-  ],
-  slave_skip_errors: [/^(off|0)$/i, "left out: a member would skip writes that it cannot do, and nobody is told"],
+  slave_exec_mode: [/^strict$/i, "STRICT, because otherwise a member silently skips writes that it cannot apply"],
+  slave_skip_errors: [/^(off|0)$/i, "removed, because a member would silently skip writes that it cannot apply"],
   slave_run_triggers_for_rbr: [
     /^(no|yes|logging|[012])$/i,
-    "NO, YES or LOGGING: with another one each member writes the rows of triggers twice, and they exclude each other",
+    "NO, YES or LOGGING, because otherwise the members write the rows of triggers twice and evict each other",
   ],
 };
 
 /**
- * MariaDB reads an option file in pieces of 4 KiB (`mysys/my_default.c`): the rest of a longer line would be a line of
- * its own. Quoted as in JSON a value is no shorter than there.
+ * The maximum length of a quoted value, in bytes. MariaDB reads an option file in pieces of 4 KiB
+ * (`mysys/my_default.c`), and would treat the rest of a longer line as a new line. Values are measured with JSON
+ * quoting, which is never shorter than the quoting in an option file.
  */
 const valueBytes = 4000;
 /**
- * `mariadbd --help --verbose`, by which a running server is given its settings, and `my_print_defaults`, by which the
- * scripts of a state transfer read options, print a value as it is: a further line of it would be lost to one and an
- * option of its own to the other.
+ * Characters that would end a value early, because two tools print values without escaping. This package uses `mariadbd
+ * --help --verbose` to apply settings to a running server, and would lose the lines after the first. The state transfer
+ * scripts use `my_print_defaults`, and would treat each further line as a separate option.
  */
 const ending = /[\0\r\n]/;
 
-const size = must('a size such as "512M" or "2G", as a string: Galera\'s own words');
+const size = must('a string in Galera\'s size notation, such as "512M" or "2G"');
 
 export const options = z
   .strictObject({
@@ -147,11 +149,10 @@ export const options = z
         z
           .string()
           .regex(/^[A-Za-z][\w-]{0,79}$/, {
-            error:
-              "is not the name of a server option: give one as it stands in an option file, such as max_connections",
+            error: "must be the name of a server option as written in an option file, such as max_connections",
           })
           .refine((key) => !isOurs(key), {
-            error: ({ input }) => `is set by the package itself: leave it out; ${whyOurs(String(input))}`,
+            error: ({ input }) => `cannot be set, because ${whyOurs(String(input))}. Remove it`,
           }),
         z.union(
           [
@@ -159,24 +160,28 @@ export const options = z
               .string()
               .refine((value) => !ending.test(value), {
                 error:
-                  "has a NUL or a line break, which the database's tools do not take for a part of the value: write it in one line",
+                  "cannot contain a NUL or a line break, because the database's tools would end the value there. Write it on one line",
               })
               .refine((value) => Buffer.byteLength(JSON.stringify(value)) <= valueBytes, {
-                error: `is longer than a line of an option file can be: ${valueBytes} bytes at most, quoted; shorten it`,
+                error: `must be at most ${valueBytes} bytes when quoted, to fit on one line of an option file. Shorten it`,
               }),
             z.number(),
             z.boolean(),
           ],
           must("the option's value, as a string"),
         ),
-        must("an object with the names of options for keys"),
+        must("an object whose keys are option names"),
       )
       .superRefine((configuration, context) => {
         for (const [key, value] of Object.entries(configuration).filter(([name]) => optionOf(name) === container))
           for (const message of wrongParts(String(value)))
-            context.addIssue({ code: "custom", path: [key], message: `has a part that cannot be: ${message}` });
+            context.addIssue({
+              code: "custom",
+              path: [key],
+              message: `contains an invalid provider option: ${message}`,
+            });
         for (const [key, value] of Object.entries(configuration)) {
-          // MariaDB takes the first letters of a name for the name.
+          // MariaDB accepts abbreviated option names.
           const [like, words] = Object.entries(bounds).find(([name]) => name.startsWith(optionOf(key)))?.[1] ?? [];
           if (like && !like.test(unquoted(String(value))))
             context.addIssue({ code: "custom", path: [key], message: `must be ${words}` });
@@ -189,7 +194,7 @@ export const options = z
       context.addIssue({
         code: "custom",
         path: ["configuration", key],
-        message: `is no option of MariaDB ${wanted} any more, which would not start: leave it out`,
+        message: `cannot be set, because MariaDB ${wanted} no longer has this option and would not start. Remove it`,
       });
   })
   .superRefine(({ vendor, version, configuration }, context) => {
@@ -198,7 +203,7 @@ export const options = z
       context.addIssue({
         code: "custom",
         path: ["version"],
-        message: `must be "${versionsOfPercona.join('" or "')}" with Percona; it is "${version}"`,
+        message: `must be "${versionsOfPercona.join('" or "')}" with Percona, but is "${version}"`,
       });
     for (const key of Object.keys(configuration)) {
       const message = wrongInPercona(key, configuration, version);

@@ -49,29 +49,30 @@ export type Action =
   | "upgrade"
   | "verify";
 
-/** What the phases of a plan go by, once nothing forbids one. */
+/** The input of every planning phase, built after the safety checks have passed. */
 interface PlanContext extends OutlookOf<Status> {
-  /** Members that run in the cluster. */
+  /** Members that are serving in the cluster. */
   running: string[];
-  /** Wanted members whose server runs and does not answer. */
+  /** Desired members whose server is running but unresponsive. */
   silent: string[];
-  /** Those of them that get other options. */
+  /** The unresponsive members whose options are about to change. */
   unconfigured: string[];
-  /** How the cluster begins, where none runs and that is known already. */
+  /** The way to start the cluster. Undefined if a cluster may be running, or if the choice cannot be made yet. */
   start?: Start;
-  /** The member that it begins on, if it does. */
+  /** The member that the cluster starts from, or an empty list. */
   seed: string[];
-  /** Wanted members that are neither in the cluster nor silent, nor start it. */
+  /** Desired members that have to join: all except the serving members, the unresponsive members and the seed. */
   joining: string[];
   /** Members whose guests this plan prepares. */
   guests: SightsOf<Status & Prepared>;
 }
 
 /**
- * Pure: the steps from what is seen to a running cluster of the wanted members. Whoever is seen and not wanted leaves;
- * joins come before restarts and these before leaves, each one member at a time. Address lists are written first: no
- * restart in the middle then finds a member that knows fewer than there will be. Who leaves is prepared only if the
- * cluster starts from it.
+ * Returns the steps that lead from the observed state to a running cluster of the desired members. Has no side effects.
+ *
+ * Observed members that are no longer desired leave. Joins come first, then restarts, then leaves, each one member at a
+ * time. Address lists are written before all of these, so a member that restarts midway already knows every future
+ * member. A leaving member is prepared only if the cluster starts from it.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
@@ -85,7 +86,8 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
 
   const common = planContextOf(desired, observed, membership, upgradePaths[vendor as keyof typeof upgradePaths]);
   const lost = lostOf(membership);
-  // They had their time to find each other and did not. What each holds is seen once it is down; who starts, then too.
+  // These members had time to re-form the cluster and did not. Their data can be inspected only once they are stopped,
+  // so the member to start from is chosen afterwards.
   if (lost.length > 0) return [{ do: "stop", on: lost }, announce(startOver(counted))];
 
   const context = withStart(common);
@@ -112,7 +114,10 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   return [...steps, ...verifyAfter(steps, context)];
 }
 
-/** Ends every plan that changes something. By itself, it repairs the members' markers and their recovery agents. */
+/**
+ * Returns the `verify` step, which ends every plan that changes something. It is also planned on its own, to repair the
+ * members' markers and recovery agents.
+ */
 function verifyAfter(steps: Step<Action>[], context: PlanContext): Step<"verify">[] {
   const verify = { do: "verify" as const, on: context.desired.members };
   if (steps.length > 0 || isUntidy(context)) return [verify];
@@ -120,7 +125,7 @@ function verifyAfter(steps: Step<Action>[], context: PlanContext): Step<"verify"
   return isRecoveryOff ? [{ ...verify, note: "switches automatic recovery on" }] : [];
 }
 
-/** A step on whom is seen only after the steps before. */
+/** Returns a placeholder step, whose members are known only after the preceding steps have run. */
 const announce = (act: Action): Step<Action> => ({ do: act, on: [] });
 
 const stopInOrder = (members: string[], counted: Statuses, observed: Record<string, Status>): Step<"hold">[] =>
@@ -132,7 +137,10 @@ const stopInOrder = (members: string[], counted: Statuses, observed: Record<stri
     inOrder: (waiting) => inOrder(waiting, observed),
   });
 
-/** Who is in nobody's quorum first; then one after another, so that who is last has all of the writes, and says so. */
+/**
+ * Returns the batches in which members stop. Members that are not serving stop first, together. The others stop one at
+ * a time, so that the last one has every write and is marked safe to bootstrap.
+ */
 function inOrder(waiting: string[], observed: Record<string, Status>): string[][] {
   const outside = waiting.filter((name) => !runs(observed[name]!));
   const inside = waiting.filter((name) => !outside.includes(name));
@@ -141,11 +149,14 @@ function inOrder(waiting: string[], observed: Record<string, Status>): string[][
 
 const isSilent = ({ is }: Status): boolean => is === "silent";
 
-/** Members that are up or starting while no cluster runs. A silent one may be in a cluster. */
+/**
+ * Returns the members that are up or starting while no cluster is running. Returns none if a desired member is
+ * unresponsive, because that member may be in a running cluster.
+ */
 const lostOf = ({ counted, staying }: Membership<Status>): string[] =>
   [...namesWhere(counted, runs), ...namesWhere(staying, isSilent)].length > 0 ? [] : namesWhere(counted, isAlive);
 
-/** Adds to an outlook who runs, and how the cluster begins where nobody does. */
+/** Extends the common planning context with the serving members and, if there are none, the way to start. */
 function withStart(context: OutlookOf<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const running = namesWhere(counted, runs);
@@ -154,7 +165,7 @@ function withStart(context: OutlookOf<Status>): PlanContext {
   const seed = start ? [start.on] : [];
   const isHandled = (status: Status, name: string) =>
     [...desired.members, ...seed].includes(name) ||
-    // Where the cluster starts is seen only once all that may tell their position can.
+    // The seed can be chosen only after every member with a recoverable position is prepared to report it.
     (running.length === 0 && !start && status.is === "down" && tellsPosition(status.data));
   return {
     ...context,
@@ -173,18 +184,22 @@ function withStart(context: OutlookOf<Status>): PlanContext {
 const chooseStart = ({ recovery }: Desired, counted: Statuses): Start | undefined =>
   recovery ? startAsDecided(recovery, counted) : startOf(counted);
 
-/** What follows the preparation where more can be seen after it: then all else is planned. */
+/**
+ * Returns the steps that follow the preparation when the members must be observed again before the rest can be planned.
+ * Returns no steps if the whole plan can be made now.
+ */
 function lookAgain({ running, silent, unconfigured, start, counted }: PlanContext): Step<Action>[] {
-  // Nobody tells yet what runs, or who has no room is given some: once they answer, more can be seen.
+  // Either no member reports whether a cluster is running, or an unresponsive member is about to get a larger volume.
+  // Planning continues once these members respond.
   if ((running.length === 0 && silent.length > 0) || unconfigured.length < silent.length)
     return [...restartsOfSilent(unconfigured), announce("verify")];
-  // Servers were made again below data whose position only an installed MariaDB can tell.
+  // Servers were replaced, and the position of their data can be recovered only after the database is installed.
   return running.length === 0 && !start ? [announce(startOver(counted))] : [];
 }
 
 /**
- * Stops members outside of the cluster that runs. They had their time to find back, are in nobody's quorum, and join
- * anew.
+ * Stops the members that are up outside the primary component, so that they can join again. They have had time to
+ * reconnect, and do not count towards any quorum.
  */
 const stopOutsiders = ({ staying }: PlanContext): Step<"stop">[] =>
   together(
@@ -201,18 +216,21 @@ const startCluster = ({ start, seed }: PlanContext): Step<"bootstrap" | "recover
 const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"secure">[] =>
   together("secure", start?.do === "bootstrap" ? seed : toSecure(counted, running)).map((step) => ({
     ...step,
-    ...(differingAccounts(counted) && { note: "accounts that not all members know" }),
+    ...(differingAccounts(counted) && { note: "synchronizes accounts that differ between members" }),
     ...noteFor("passwords", counted),
   }));
 
-/** One of those that run, for all of them: one that is not secured itself, if it can be. */
+/**
+ * Picks one serving member on which to set up the accounts, preferably one that is not secured yet. The change
+ * replicates to the others. Returns an empty list if the accounts need no change.
+ */
 function toSecure(statuses: Statuses, running: string[]): string[] {
   const open = namesWhere(statuses, (status) => status.is === "up" && !status.secured);
   if (open.length === 0) return differingAccounts(statuses) ? running.slice(0, 1) : [];
   return [...open.filter((name) => running.includes(name)), ...running].slice(0, 1);
 }
 
-/** Puts aside what joining members hold and the cluster goes on without. */
+/** Moves aside the data of joining members that is from a different cluster, or that a forced recovery abandoned. */
 function cleanJoining({ observed, counted, running, seed, start, joining }: PlanContext): Step<"clean">[] {
   const history = historyOf(observed[running[0] ?? seed[0]!]!);
   const origin = counted.filter(([name]) => [...running, ...seed].includes(name));
@@ -225,12 +243,12 @@ function cleanJoining({ observed, counted, running, seed, start, joining }: Plan
     ...together("clean", givenUp).map((step) => ({
       ...step,
       argument: "given-up",
-      note: "what is there is kept aside",
+      note: "moves its abandoned data aside",
     })),
   ];
 }
 
-/** Holds data that it took along when it left, and that are not what the cluster runs on now. */
+/** Checks whether a member left earlier and still has data with a different state UUID than the cluster's. */
 const leftWithAnother = (history: string | undefined, status: Status): boolean =>
   status.is === "down" &&
   status.left &&
@@ -250,8 +268,8 @@ const upgradeUnlessWaiting = (context: PlanContext, name: string): Step<"upgrade
   waitsForImage(context, name) ? [] : upgradeTables(context, name);
 
 /**
- * Upgrades the system tables of a member that gets another version, or has one that they are not of. Percona's server
- * does that itself when it starts.
+ * Upgrades a member's system tables if it is getting a new major version, or if they do not match its installed
+ * version. Percona's server does this by itself when it starts.
  */
 function upgradeTables({ desired, observed, upgrades: hop }: PlanContext, name: string): Step<"upgrade">[] {
   if (desired.vendor === "percona") return [];
@@ -261,7 +279,7 @@ function upgradeTables({ desired, observed, upgrades: hop }: PlanContext, name: 
   return version !== undefined && isDue ? [{ do: "upgrade", on: [name], note: `system tables of ${version}` }] : [];
 }
 
-/** Restarts members of the cluster that wait for it, or gives their servers what is due. */
+/** Plans a rolling update of the cluster's members that need a restart, a resize or a rebuild. */
 function restartMembers(context: PlanContext): Step<Action>[] {
   const { desired, staying, pending } = context;
   const { members, authorities = defaultAuthorities, maxUnavailable = 1 } = desired;
@@ -274,7 +292,7 @@ function restartMembers(context: PlanContext): Step<Action>[] {
         name in pending.resize ||
         name in pending.rebuild),
   );
-  // Alone it has no cluster to join.
+  // A single member has no cluster to join.
   const start = members.length === 1 ? "recover" : "join";
   const comesBack = (name: string): Step<Action>[] => [{ do: start, on: [name] }, ...upgradeTables(context, name)];
   return inBatches(
@@ -285,13 +303,13 @@ function restartMembers(context: PlanContext): Step<Action>[] {
 }
 
 /**
- * Galera reads who else is to be trusted while it runs; whom it trusts already it forgets at a start alone. Of one that
- * was never verified nobody has to forget anything.
+ * Checks whether a member must restart to stop trusting a removed CA. Galera can load more CAs at runtime, but drops
+ * one only when it restarts. A member that was never verified does not need this restart.
  */
 const hasToForget = (authorities: string[], status: Prepared): boolean =>
   status.hasHadData && (status.remembers === true || drops(authorities, status));
 
-/** The one that clients write to comes last: they have to find another only once. */
+/** Returns the names sorted by bytes written. The member that clients write to is last, so they fail over once. */
 const byWrites = (statuses: Statuses): string[] =>
   statuses
     .map(([name, status]) => ({ name, written: (status.is === "up" && status.written) || 0 }))
@@ -304,11 +322,11 @@ const letLeave = ({ desired, counted, seed }: PlanContext): Step<"leave">[] =>
     namesWhere(counted, (status, name) => !desired.members.includes(name) && (mayRun(status) || seed.includes(name))),
   );
 
-/** Whether a member's marks are not those of a verified cluster that runs. */
+/** Checks whether any member's volume marker differs from that of a verified, running cluster. */
 const isUntidy = ({ guests }: PlanContext): boolean =>
   guests.some(
     ([, { hasHadData, left, chosenOver, held }]) => !hasHadData || left || chosenOver !== undefined || held === true,
   );
 
-/** How many members may be away at a time, and why no more. */
+/** Returns the number of members that may be unavailable at the same time, and the reason for that limit. */
 export const disruptionLimit = (members: string[]): { most: number; because: string } => mostAway(members.length);

@@ -5,15 +5,15 @@ import { mostFiles } from "./join/transfer";
 import { vendors } from "./vendors/vendor";
 
 /**
- * MiB of Debian's packages, the archives and indexes that they come by, and the data directory that Debian makes and
- * nobody uses.
+ * Disk space in MiB for Debian's packages, apt's archives and indexes, and the unused data directory that the package
+ * creates.
  */
 const space = 700;
 
 /** The TCP port on which the members' recovery agents report to each other. */
 export const agentPort = 4570;
 
-/** Servers whose place apt would take. */
+/** Server packages that conflict with the cluster's server: apt would remove them to install it. */
 const rivals = [
   "mariadb-server*",
   "mysql-server*",
@@ -22,7 +22,7 @@ const rivals = [
   "percona-xtradb-cluster-server*",
 ];
 
-/** What a member needs of its machine. */
+/** Returns the requirements that a member's host must meet. */
 export function needs({ vendor: name, version, configuration }: Options): Needs {
   const vendor = vendors[name];
   const set = new Map(Object.entries(configuration).map(([key, value]) => [optionOf(key), unquoted(String(value))]));
@@ -39,9 +39,9 @@ export function needs({ vendor: name, version, configuration }: Options): Needs 
     ports: { clients: [3306], members: [4444, 4567, 4568, agentPort] },
     memory: {
       mib: Math.ceil((bytesOf(pool) ?? 0) / 2 ** 20) + vendor.memory,
-      by: `innodb_buffer_pool_size = ${pool} and ${vendor.memory} MiB beside it`,
+      by: `innodb_buffer_pool_size = ${pool} and ${vendor.memory} MiB of overhead`,
     },
-    // As MariaDB reckons itself (Server System Variables: open_files_limit).
+    // The same formula as MariaDB's (see Server System Variables: open_files_limit).
     files: {
       wanted: Math.max(
         number("open_files_limit", 0),
@@ -55,7 +55,7 @@ export function needs({ vendor: name, version, configuration }: Options): Needs 
   };
 }
 
-/** A number of bytes as MariaDB reads it, with its suffix. */
+/** Parses a size in MariaDB's notation, such as `128M`, into bytes. Returns undefined if it is not a size. */
 export function bytesOf(value: string | undefined): number | undefined {
   const [, digits, suffix = ""] = /^(\d+)([KMGTPE]?)$/i.exec(value?.trim() ?? "") ?? [];
   return digits === undefined ? undefined : Number(digits) * 1024 ** ["", ..."KMGTPE"].indexOf(suffix.toUpperCase());

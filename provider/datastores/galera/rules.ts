@@ -19,36 +19,36 @@ import {
 } from "./status";
 
 export const markerFile = "/var/lib/datastore/.datastore.json";
-/** What a person does to let a member start anew without the data that it holds. */
-export const setAside = `stop the database, \`mv /var/lib/datastore/mysql /var/lib/datastore/mysql.aside\`, and write false for hasHadData into ${markerFile}`;
+/** Instructions for the operator to move a member's data aside, so that the member can start empty. */
+export const setAside = `stop the database, run \`mv /var/lib/datastore/mysql /var/lib/datastore/mysql.aside\`, and set hasHadData to false in ${markerFile}`;
 
 interface Membership extends SituationOf<Status> {
-  /** Members whose server is about to be made again. */
+  /** Members whose server is about to be replaced. */
   replaced: string[];
   recovery?: Recovery;
-  /** Those of `counted` that run in a cluster. */
+  /** The members in `counted` that are serving in a cluster. */
   running: Statuses;
 }
 
 type Rule = RuleOf<Membership>;
 
-/** The first rule that forbids any plan: they are in order of what a person has to mend first. */
+/** Checks the safety rules in the order in which the operator should fix them, and returns the first refusal. */
 export function checkSafety(observed: Omit<Membership, "running">): Refused | undefined {
   const membership = { ...observed, running: sightsWhere(observed.counted, runs) };
   const rules = membership.running.length > 0 ? whileOneRuns : whileNoneRuns;
   return firstRefusal([...always, ...rules, ...ofReplacing], membership);
 }
 
-/** The members whose data matter. While no cluster runs, what a leaver holds may be the newest. */
+/** Returns the members whose data matters. While no cluster is running, a leaving member may have the newest data. */
 const holdersOf = ({ running, counted, staying }: Membership): Statuses => (running.length > 0 ? staying : counted);
 
-/** What a cluster was started without, because a person decided so, is in nobody's way any more. */
+/** Filters out the members whose data a forced recovery abandoned. Their data no longer blocks a plan. */
 const notGivenUp = (among: Statuses, running: Statuses): Statuses =>
   among.filter(([name, status]) => !isGivenUp(running, name, status));
 
 /**
- * Refuses while data have vanished that a member once had. A person may override it while no cluster runs, for only they
- * know that a volume is lost; a cluster that runs loses nothing by waiting for it.
+ * Refuses while a member that once had data has none. If all members are down, `recovery` overrides this, because only
+ * the operator can know that a volume is lost. A running cluster loses nothing by waiting for the volume.
  */
 const noDataVanished: Rule = (membership) => {
   const { counted, running, recovery } = membership;
@@ -58,49 +58,52 @@ const noDataVanished: Rule = (membership) => {
     (status) => status.is === "down" && status.hasHadData && status.data.is === "none",
   );
   if (emptied.length === 0) return undefined;
-  const rule = "a member whose data vanished neither starts a cluster nor joins one";
+  const rule = "cannot bootstrap or join a cluster with a member whose data has disappeared";
   const wayForward =
-    "attach the volume that holds its data; if that is lost, and others hold the data, delete the member's server and volume, then `pulumi refresh` and `pulumi up`";
+    "attach the volume that has the member's data. If that volume is lost and other members have the data, delete the member's server and volume, then run `pulumi refresh` and `pulumi up`";
   return running.length > 0
     ? new Refused(rule, describeMembers(counted), wayForward)
     : orDecide(rule, counted, wayForward);
 };
 
-/** Refuses a start while a member is in a cluster, and nothing overrides that: it may take writes at this moment. */
+/**
+ * Refuses to start a cluster while a member is in a primary component. This cannot be overridden, because the member
+ * may be accepting writes.
+ */
 const nobodyIsInACluster: Rule = ({ counted: statuses }) =>
   sightsWhere(statuses, (status) => status.is === "up" && status.primary).length > 0 &&
   new Refused(
-    "no cluster is started while a member is in one",
+    "cannot bootstrap a cluster while a member is already in a primary component",
     describeMembers(statuses),
-    "wait a minute for that member to be Synced, then run `pulumi up` again",
+    "wait a minute for that member to become Synced, then run `pulumi up` again",
   );
 
 /**
- * Refuses to forget a member while no cluster runs, and nothing overrides that: that a person will not see it again does
- * not say that it does not run.
+ * Refuses to forget a member while no cluster is running. This cannot be overridden, because a member that the operator
+ * has given up on may still be running.
  */
 const nobodyIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
   forgotten.length > 0 &&
   new Refused(
-    "a member is forgotten only by a running cluster",
-    `${describeMembers(statuses)}; ${forgotten.join(", ")} cannot be seen`,
-    "start the servers of those that are to be forgotten, so that what they hold is seen; or start the others' cluster yourself, with `galera_new_cluster` on the one with the newest data once MariaDB is stopped on all of them",
+    "cannot forget a member while no cluster is running",
+    `${describeMembers(statuses)}; ${forgotten.join(", ")} cannot be observed`,
+    "start the servers of the members in `forget`, so that their data can be inspected. Or bootstrap the cluster yourself: stop MariaDB on all remaining members, then run `galera_new_cluster` on the one with the newest data",
   );
 
 /**
- * Refuses a member with another history. Of a cluster that runs nothing overrides this or the rules below: to choose
- * another's data would end what takes writes now.
+ * Refuses a member with a different cluster state UUID. While a cluster is running, neither this rule nor the ones
+ * below can be overridden, because choosing other data would stop a cluster that is accepting writes.
  */
 const thereIsOneHistory: Rule = ({ counted: statuses, running }) =>
   historiesOf(sightsWhere(notGivenUp(statuses, running), (status) => !(status.is === "down" && status.left))).size >
     1 &&
   new Refused(
-    "a member with another history is no part of this cluster, and a join would erase it",
+    "cannot join a member with a different cluster state UUID, because joining would erase its data",
     describeMembers(statuses),
-    `two clusters exist: decide which data is right, and on the members of the other ${setAside}`,
+    `the members belong to two clusters, so decide which one to keep. On each member of the other cluster, ${setAside}`,
   );
 
-/** Refuses a member that holds later writes than the cluster that runs: a join would erase them. */
+/** Refuses a member that has newer writes than the running cluster, because joining would erase them. */
 export function nobodyIsNewer({
   sights: statuses,
   running,
@@ -110,16 +113,17 @@ export function nobodyIsNewer({
 }): Refused | undefined {
   const newer = newerThanCluster(running, notGivenUp(statuses, running));
   if (newer.length === 0) return undefined;
+  const names = namesOf(newer).join(", ");
   return new Refused(
-    "a cluster that runs on older data takes nobody in who holds newer",
+    "cannot join a member that has newer writes than the running cluster, because joining would erase them",
     describeMembers(statuses),
-    `wait a minute, and run \`pulumi up\` again, if those that run are still at their writes. Else the cluster was started without ${namesOf(newer).join(", ")}: both have gone on since, so decide which data is right. To keep the newer: on those that run ${setAside}. To keep what runs: the same on those that hold the newer. Then \`pulumi refresh\` and \`pulumi up\``,
+    `the running members may still be applying writes, so wait a minute and run \`pulumi up\` again. If the error persists, the cluster was bootstrapped without ${names} and the data has diverged. To keep the data of ${names}, do this on the running members: ${setAside}. To keep the running cluster's data, do the same on ${names} instead. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 }
 
 /**
- * Refuses members that would get all data from one of another major version, whose files are not what they copy. One
- * that comes with its own data gets the writes that it missed, which is another matter.
+ * Refuses a full state transfer (SST) when no donor has the joiner's major version, because the data files differ
+ * between versions. A joiner that has its own data is not affected: it receives only the writes that it missed.
  */
 export function noFullTransfer(
   desired: string | undefined,
@@ -136,62 +140,62 @@ export function noFullTransfer(
   if (desired === undefined || givers.length === 0 || takers.length === 0) return undefined;
   if (givers.some((name) => marksOf(name).version === desired)) return undefined;
 
-  const versions = givers.map((name) => `${name} is of ${marksOf(name).version}`).join(", ");
+  const versions = givers.map((name) => `${name} runs ${marksOf(name).version}`).join(", ");
   const wayForward =
-    "bring it in first, with the `version` and `image` that the others have, and change these in a `pulumi up` of its own";
+    "join the member first, with the `version` and `image` that the other members have. Then change both in a separate `pulumi up`";
   const isOpened = takers.some((name) => marksOf(name).writtenBy === desired);
   return new Refused(
-    "who joins without data gets them from a member of its own major version",
-    `${takers.join(", ")} would be of ${desired}, and ${versions}`,
+    "cannot join a member without data unless a donor runs the same major version",
+    `${takers.join(", ")} would run ${desired}, but ${versions}`,
     isOpened
-      ? `${wayForward}. Its own data were opened by ${desired} already, so with these set back ${madeAnew}`
+      ? `${wayForward}. Version ${desired} has already opened the member's data, so after reverting both arguments, ${madeAnew}`
       : wayForward,
   );
 }
 
-/** Refuses while members that run disagree on their cluster, or it counts a member that is not known. */
+/** Refuses while the serving members disagree on the cluster's size, or the cluster includes an unknown member. */
 const theyAreOneCluster: Rule = ({ counted, staying, running, forgotten }) => {
   const sizes = new Set(running.flatMap(([, status]) => (status.is === "up" ? [status.size] : [])));
   const [size = 0] = sizes;
-  // Who cannot be seen is forgotten only once the cluster does not count it.
+  // An unreachable member can be forgotten only after the cluster has stopped counting it.
   const mayCount = (status: Status, name: string) =>
     forgotten.length > 0 ? isAlive(status) : namesOf(staying).includes(name) || mayRun(status);
   const most = sightsWhere(counted, mayCount).length;
   if (forgotten.length === 0 && size > most)
     return new Refused(
-      "a cluster has no members but those that are known",
+      "cannot change a cluster that includes unknown members",
       describeMembers(counted),
-      "a run that was killed may have let others in: set the arguments to what that run wanted, run `pulumi up` to its end, and change them then; else stop the database on those that do not belong to it",
+      "an interrupted run may have added them. If so, restore the arguments of that run and let `pulumi up` finish before you change them again. Otherwise, stop the database on the hosts that do not belong to the cluster",
     );
   if (sizes.size === 1 && size >= running.length && size <= most) return undefined;
   return new Refused(
-    "members that run must be one cluster of nobody else",
+    "cannot continue unless the running members form a single cluster with no other members",
     describeMembers(counted),
     forgotten.length > 0
-      ? `the cluster still counts a member that cannot be seen: power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
-      : "if members are just finding each other, run `pulumi up` again; else stop the database on those that do not belong together",
+      ? `the cluster still counts an unreachable member. Power off ${forgotten.join(", ")}, then run \`pulumi up\` again`
+      : "if the members are still reconnecting, run `pulumi up` again. Otherwise, stop the database on the members that do not belong to the cluster",
   );
 };
 
-/** Refuses to take a server of two away: the other alone is no majority. */
+/** Refuses to replace a server in a two-member cluster, because the remaining member would lose quorum. */
 const othersKeepTheirMajority: Rule = ({ counted, staying, replaced }) =>
   replaced.length > 0 &&
   staying.length === 2 &&
   new Refused(
-    "a server is taken away only where the others keep their majority",
+    "cannot replace a server in a two-member cluster, because the other member would lose quorum",
     describeMembers(counted),
-    "set `members` to 3 first, and back to 2 when the server is made again",
+    "set `members` to 3 first, and back to 2 after the server is replaced",
   );
 
-/** Refuses to take a server away while another member does not run. */
+/** Refuses to replace a server while another member is not serving. */
 const allOthersRun: Rule = ({ counted, staying, replaced }) => {
   const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !runs(status));
   return replaced.length > 0 && othersServe(idle, describeMembers(counted));
 };
 
 const always: Rule[] = [
-  // A member that has lost its accounts gets them back. One that gets other options is started as at a boot, which
-  // starts no cluster and makes nobody forget anything.
+  // An unresponsive member does not block the plan if the plan repairs it. A locked-out member gets its accounts back.
+  // A member whose options change is started as at boot, which neither bootstraps a cluster nor discards any data.
   (membership) => allAreSeen(membership, describeMembers, isLockedOut),
   (membership) => noVolumeIsForeign(holdersOf(membership), describeMembers),
   noDataVanished,

@@ -5,7 +5,7 @@ import { dataPath } from "./settings/configuration";
 import type { RunContext } from "../../member/runContext";
 import { vendorOf } from "./vendors/vendor";
 
-/** What a member itself says of the cluster. */
+/** A member's view of the cluster: its `wsrep_*` status variables, without the prefix. */
 export interface Wsrep {
   cluster_status: string;
   cluster_size: string;
@@ -13,43 +13,46 @@ export interface Wsrep {
   cluster_conf_id: string;
   local_state_comment: string;
   ready: string;
-  /** Position of the last write that this member has done. */
+  /** Sequence number of the last write that this member committed. */
   last_committed: string;
-  /** Bytes that this member's own clients had replicated since it started. */
+  /** Bytes that this member has replicated for its own clients since it started. */
   replicated_bytes: string;
-  /** Bytes that it received from others since then. */
+  /** Bytes that this member has received from other members since it started. */
   received_bytes: string;
-  /** Position of the oldest write that this member could still give to one that missed it. */
+  /** Sequence number of the oldest write in this member's cache, from which it can serve an incremental transfer. */
   local_cached_downto: string;
 }
 
-/** Root's client on a guest. Names may have any letters, whatever the guest's language. */
+/** Returns the command line of the SQL client for root. It uses UTF-8, so names work in any locale of the guest. */
 export function clientOn(guest: Guest): string {
   const { client, sessionStart } = vendorOf(guest);
   return sh`${client} --batch --skip-column-names --default-character-set=utf8mb4 --init-command=${sessionStart}`;
 }
 
-/** A text as statements have it. */
+/** Quotes a string as an SQL literal. */
 export const quote = (text: string): string => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
 
 /** Runs statements as root through the local socket, where no password is needed. */
 export const execute = (guest: Guest, statements: string): Promise<string> =>
   guest.run(`${clientOn(guest)} --connect-timeout=5`, statements);
 
-/** The same, as a person reads what they answer. */
+/** Runs a statement from the CLI as root, and returns the result formatted as a table. */
 export const command = async (_: RunContext<unknown>, guest: Guest, words: string[]): Promise<string> =>
   (await guest.run(`${vendorOf(guest).client} --table --connect-timeout=5`, words.join(" "))).trimEnd();
 
-/** What does the statements of a dump, with rows as long as a server may take, and stops at the first that fails. */
+/**
+ * Returns the command that loads an SQL dump from standard input. It allows the largest packets that a server can
+ * accept, and stops at the first statement that fails.
+ */
 export const reads = async (_: RunContext<unknown>, guest: Guest) => ({
   command: `${vendorOf(guest).client} --max-allowed-packet=1G --connect-timeout=5`,
 });
 
-/** The rows of what changes nothing, their columns between tabs. */
+/** Runs read-only statements as root, and returns the rows with tab-separated columns. */
 export const query = (guest: Guest, statements: string): Promise<string> =>
   guest.probe(`${clientOn(guest)} --connect-timeout=5`, statements);
 
-/** The member's own view, or why its server does not tell it. */
+/** Returns a member's wsrep status, or the reason why its server did not report it. */
 export async function ask(guest: Guest): Promise<{ view?: Wsrep; why: string }> {
   const rows = await guest.probe(
     `${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>&1 || true`,
@@ -57,7 +60,7 @@ export async function ask(guest: Guest): Promise<{ view?: Wsrep; why: string }> 
   return viewIn(rows);
 }
 
-/** The view in what a server said, and in its own words why there is none. */
+/** Parses the output of `SHOW GLOBAL STATUS`. If it has no wsrep status, returns the client's error as `why`. */
 export function viewIn<View extends Wsrep>(rows: string): { view?: View; why: string } {
   const status = Object.fromEntries(rows.split("\n").map((row) => row.replace(/^wsrep_/, "").split("\t")));
   return status.cluster_status === undefined
@@ -65,16 +68,16 @@ export function viewIn<View extends Wsrep>(rows: string): { view?: View; why: st
     : { view: status as unknown as View, why: "" };
 }
 
-/** The member's own view; undefined while its server does not answer. */
+/** Returns a member's wsrep status, or undefined if its server does not respond. */
 export const wsrep = async (guest: Guest): Promise<Wsrep | undefined> => (await ask(guest)).view;
 
 /**
- * What systemd says of the server: `activating` also for as long as a state transfer takes, and while its start waits
- * for its turn.
+ * Returns the systemd state of the database's unit. The state is `activating` throughout a state transfer, and also
+ * while a start job is queued.
  */
 export const unitState = (guest: Guest): Promise<string> => stateOf(guest, vendorOf(guest).unit);
 
-/** Whether it has ever been ready since it was last begun to be started. */
+/** Checks whether the database's unit has become active since its latest start began. */
 export async function hasStarted(guest: Guest): Promise<boolean> {
   const { ActiveEnterTimestampMonotonic: ready = 0, InactiveExitTimestampMonotonic: begun = 0 } = assignments(
     await guest.probe(
@@ -84,6 +87,6 @@ export async function hasStarted(guest: Guest): Promise<boolean> {
   return Number(ready) > Number(begun);
 }
 
-/** Whether a state transfer is under way, which may take hours and has found the cluster already. */
+/** Checks whether a member is receiving a state transfer. If so, it has found the cluster, but may need hours. */
 export const receives = async (guest: Guest): Promise<boolean> =>
   (await guest.probe(`[ ! -e ${dataPath}/sst_in_progress ] || echo yes`)) !== "";

@@ -9,35 +9,40 @@ import {
 } from "../../member/status";
 
 /**
- * What lies in a member's data directory while its server is down. `seqno` is -1 when nothing tells it. Torn are data
- * that lost power in the middle of a statement that changes tables: Galera forgets its position for as long, and
- * InnoDB, which finishes or undoes the statement, tells it. Partial is what a state transfer did not bring whole, or
- * not to the disk before a power cut; the latter knows its history. `asked` is false where only a look was allowed, and
- * MariaDB could tell more.
+ * The content of a member's data directory while its server is down.
+ *
+ * - `whole`: the data is consistent.
+ * - `torn`: the server lost power during a DDL statement. Galera clears its saved position while such a statement
+ *   runs. InnoDB completes or rolls back the statement, and then reports the position.
+ * - `partial`: a state transfer did not finish, or was not flushed to disk before a power loss. In the second case the
+ *   state UUID is known.
+ *
+ * `seqno` is -1 if the position is unknown. `asked` is false if a passive observation skipped recovering the position.
  */
 export type Data =
   | { is: "none" }
   | { is: "whole" | "torn" | "partial"; uuid: string; seqno: number; safeToBootstrap: boolean; asked?: false };
 
 export interface Prepared extends PreparedMember {
-  /** It has the defaults of an older major version, which other members had when it came. */
+  /** The member uses the defaults of an older major version, which other members were running when it was added. */
   olderDefaults?: true;
-  /** The major version that its system tables are of, as `mariadb-upgrade` has written down. */
+  /** The major version of the member's system tables, as recorded by `mariadb-upgrade`. */
   tables?: string;
   /**
-   * The volume's marker says that the cluster was started from here by a person's decision, and what others held that
-   * it goes on without.
+   * The data that a forced recovery abandoned, by member name. It is stored in the volume marker of the member that the
+   * cluster was started from.
    */
   chosenOver?: Record<string, string>;
   held?: true;
-  /** The member's recovery agent is missing, outdated or paused, or does not have the wanted member list. */
+  /** The member's recovery agent is missing, outdated or paused, or does not have the desired member list. */
   recoveryOff?: true;
 }
 
 /**
- * What is seen of a member. `lockedOut` says that its server knows its administrator no more. Of one that is up:
- * `current` says that it runs with all that is wanted, and waits for no restart; `written` are the bytes that its own
- * clients had replicated since it started; `accounts` names who may log in there.
+ * The observed state of a Galera member. `lockedOut` means that the server no longer accepts root.
+ *
+ * For a member that is up, `current` means that no restart is pending. `written` is the number of bytes that it has
+ * replicated for its own clients since it started. `accounts` identifies the set of accounts that exist on it.
  */
 export type Status =
   | UnknownStatus
@@ -59,31 +64,31 @@ export type Status =
 
 export type Statuses = SightsOf<Status>;
 
-/** Part of the running cluster. A donor is, for as long as it gives its data to a joiner or a backup. */
+/** Checks whether a wsrep state counts as serving. This includes a donor, while it sends data to a joiner or backup. */
 export const inCluster = (primary: boolean, state = ""): boolean =>
   primary && ["Synced", "Donor/Desynced"].includes(state);
 
 export const runs = (status: Status) => status.is === "up" && inCluster(status.primary, status.state);
-/** A server that runs and whose accounts have no administrator for us any more. */
+/** Checks whether a member's server is running but no longer accepts root as its administrator. */
 export const isLockedOut = (status: Status): boolean => status.is === "silent" && status.lockedOut === true;
 export const isAlive = ({ is }: Status) => is === "up" || is === "starting";
-/** Runs, or would again after a boot. */
+/** Checks whether a member's server is running, or would start at the next boot. */
 export const mayRun = (status: Status) =>
   isAlive(status) || status.is === "silent" || (status.is === "down" && status.data.is !== "none" && !status.left);
 
 export const isPrepared = ({ installed, mounted, configured }: Prepared): boolean => installed && mounted && configured;
 
-/** Data that a cluster may be started from. */
+/** Checks whether a cluster can be started from this data. */
 export const mayStart = (data: Data): data is Exclude<Data, { is: "none" }> =>
   data.is === "whole" || data.is === "torn";
 
-/** Data whose position is known, or will be once MariaDB is asked. */
+/** Checks whether the position of this data is known, or can be recovered by the database. */
 export const tellsPosition = (data: Data): data is Exclude<Data, { is: "none" }> =>
   data.is !== "none" && (data.is !== "partial" || isKnown(data.uuid));
 
 export const isKnown = (uuid: string): boolean => !/^[0-]*$/.test(uuid);
 
-/** The history that a member runs, or that its data belong to. */
+/** Returns the cluster state UUID of a running member or of a stopped member's data, if it is known. */
 export function historyOf(status: Status): string | undefined {
   const data = status.is === "down" && mayStart(status.data) ? status.data : undefined;
   const uuid = status.is === "up" ? status.uuid : data?.uuid;
@@ -94,8 +99,8 @@ export const historiesOf = (statuses: Statuses) =>
   new Set(statuses.map(([, status]) => historyOf(status)).filter(Boolean));
 
 /**
- * Whether members of one version that run know other accounts: a restored dump fills the tables of accounts of one
- * member alone.
+ * Checks whether the serving members have the same version but different accounts. This happens after a dump is
+ * restored, because that fills the account tables of only one member.
  */
 export function differingAccounts(statuses: Statuses): boolean {
   const known = statuses.flatMap(([, status]) =>
@@ -109,9 +114,9 @@ export function differingAccounts(statuses: Statuses): boolean {
 const committedBy = (status: Status): number | undefined => (status.is === "up" ? status.committed : undefined);
 
 /**
- * Members outside of the running cluster that hold later writes of its history than those that run. One that receives
- * its data from the cluster holds none that this did not give it, but is looked at a moment later, when a client has
- * written more.
+ * Returns the members outside the running cluster that have its state UUID and newer writes than any serving member. A
+ * member that is still receiving data from the cluster is excluded: it can appear to be ahead only because it was
+ * observed a moment later, after a client wrote more.
  */
 export function newerThanCluster(running: Statuses, statuses: Statuses): Statuses {
   if (running.length === 0) return [];
@@ -128,7 +133,7 @@ export function newerThanCluster(running: Statuses, statuses: Statuses): Statuse
   return sightsWhere(statuses, (status) => !isInCluster(status) && isNewer(status));
 }
 
-/** Says in words what was seen, a clause for each member. */
+/** Summarizes the members' states for a message. */
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {

@@ -15,21 +15,21 @@ import { vendorOf } from "../vendors/vendor";
 export type Galera = RunContext<Options>;
 
 /**
- * Seconds in which nothing moves of what may take hours, such as a state transfer. The gate fails at once when the
- * server gives up.
+ * Seconds without progress allowed for an operation that may take hours, such as a state transfer. The wait fails
+ * immediately if the server fails to start.
  */
 const stillSeconds = 1800;
-/** Seconds in which nothing moves of what transfers nothing. */
+/** Seconds without progress allowed for an operation that transfers no data. */
 export const startSeconds = 300;
-/** Seconds for a server to stop: a large buffer pool is written out first. systemd's own limit is the same. */
+/** Seconds allowed for a server to stop, which includes flushing a large buffer pool. systemd has the same limit. */
 export const stopSeconds = 930;
-/** Seconds for a server that is starting to give that up. */
+/** Seconds allowed for a starting server to abort its start. */
 export const abortSeconds = 30;
 
-/** Seconds for a server that has started to answer. */
+/** Seconds allowed for a started server to begin responding. */
 const silentSeconds = 60;
 
-/** Waits for what works on a member's volume for as long as it does. */
+/** Returns wait options that extend the deadline for as long as there is activity on the member's volume. */
 export const whileItMoves = (guest: Guest): WaitOptions => ({
   seconds: stillSeconds,
   log: guest.log,
@@ -37,14 +37,15 @@ export const whileItMoves = (guest: Guest): WaitOptions => ({
 });
 
 /**
- * The traffic on a member's volume until it serves clients. From then on it is theirs, has no end, and is no progress.
+ * Returns the traffic on a member's volume as progress, until the member serves clients. After that, the traffic comes
+ * from clients and never ends, so it does not count.
  */
 const ownTraffic = async (guest: Guest): Promise<Progress> => {
   const view = await wsrep(guest);
   return inCluster(view?.cluster_status === "Primary", view?.local_state_comment) ? {} : traffic(guest);
 };
 
-/** Those of some members that run in the cluster. One that cannot be reached does not count. */
+/** Returns those of the given members that are serving in the cluster. Unreachable members are left out. */
 export async function running(cluster: Galera, among: string[]): Promise<string[]> {
   const views = await Promise.all(among.map(async (name) => cluster.guest(name).then(wsrep, () => undefined)));
   return among.filter((_, index) =>
@@ -53,18 +54,20 @@ export async function running(cluster: Galera, among: string[]): Promise<string[
 }
 
 interface Gate {
-  /** How long nothing may move before the wait ends. */
+  /** Seconds without progress after which the wait fails. */
   seconds?: number;
   /**
-   * The cluster may have no other members than these. Else it may have any: one whose transfer an earlier run began
-   * counts at once.
+   * Whether the cluster must consist of exactly the given members. By default it may include any known member, because
+   * a joiner counts as soon as its state transfer begins, which may have been in an earlier run.
    */
   exactly?: boolean;
-  /** `starting` is being started: the wait ends when its server gives up. Default: true. */
+  /** Whether the member `starting` is being started. If so, the wait fails when its start fails. Default: true. */
   started?: boolean;
 }
 
-/** Waits until each of `on` itself says, steadily, that it is Synced in one Primary component of these members. */
+/**
+ * Waits until every member in `on` reports, several times in a row, that it is Synced in the same primary component.
+ */
 export async function gate(
   cluster: Galera,
   on: string[],
@@ -89,13 +92,13 @@ export async function gate(
     if (disagreement === undefined) return true;
     return [disagreement, ...busy.map(([name, write]) => wordsOf(name, write))].join("; ");
   };
-  const what = `${on.join(", ")} to be one Synced cluster`;
+  const what = `${on.join(", ")} to be Synced in one cluster`;
   await eventually(what, { seconds, steady: 3, log: starting.log, progress }, check);
 }
 
 /**
- * Waits until the cluster has these members and no others, while none of them is being started. `teller` says what is
- * waited for.
+ * Waits until the cluster consists of exactly these members, none of which is being started. Progress is logged through
+ * `logGuest`.
  */
 export const onlyThese = (cluster: Galera, members: string[], teller: Guest): Promise<void> =>
   gate(cluster, members, teller, { seconds: startSeconds, exactly: true, started: false });
@@ -103,8 +106,8 @@ export const onlyThese = (cluster: Galera, members: string[], teller: Guest): Pr
 type View = readonly [name: string, view: Wsrep | undefined];
 
 /**
- * Fails once a server has run for a while and still does not answer its administrator. It is called at each look of a
- * wait.
+ * Returns a check to call on every poll of a wait. The check throws once the server has been active for too long
+ * without responding to root.
  */
 function silenceLimit(starting: Guest): (views: View[]) => Promise<void> {
   let silentSince: number | undefined;
@@ -114,12 +117,15 @@ function silenceLimit(starting: Guest): (views: View[]) => Promise<void> {
     silentSince = isSilent ? (silentSince ?? Date.now()) : undefined;
     if (silentSince === undefined || Date.now() - silentSince <= silentSeconds * 1000) return;
     throw new Error(
-      `${vendorOf(starting).title} on ${starting.name} has started, and does not answer its administrator: ${(await ask(starting)).why}. If a setting is why, take it back in \`configuration\`, then \`pulumi refresh\` and \`pulumi up\``,
+      `${vendorOf(starting).title} on ${starting.name} has started but does not respond to root: ${(await ask(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
     );
   };
 }
 
-/** Says in what members differ from one Synced cluster of themselves and `most` members at most, if they do. */
+/**
+ * Describes why the members are not yet one Synced cluster that includes all of them and has at most `maxSize` members.
+ * Returns undefined if they are.
+ */
 function disagreementOf(views: View[], most: number): string | undefined {
   const isApart = (view: Wsrep): boolean =>
     view.cluster_status !== "Primary" ||
@@ -128,15 +134,17 @@ function disagreementOf(views: View[], most: number): string | undefined {
     Number(view.cluster_size) < views.length ||
     Number(view.cluster_size) > most;
   const lagging = views.filter(([, view]) => !view || isApart(view));
-  if (lagging.length > 0) return lagging.map(([name, view]) => `${name} ${stateOf(view)}`).join("; ");
+  if (lagging.length > 0) return lagging.map(([name, view]) => `${name} is ${stateOf(view)}`).join("; ");
   const histories = new Set(views.map(([, view]) => `${view!.cluster_state_uuid}/${view!.cluster_conf_id}`));
-  return histories.size === 1 ? undefined : `different views: ${[...histories].join(" and ")}`;
+  return histories.size === 1
+    ? undefined
+    : `the members report different cluster views: ${[...histories].join(" and ")}`;
 }
 
 const stateOf = (view: Wsrep | undefined): string =>
-  view ? `${view.local_state_comment}, ${view.cluster_status}, size ${view.cluster_size}` : "does not answer yet";
+  view ? `${view.local_state_comment}, ${view.cluster_status}, size ${view.cluster_size}` : "not responding yet";
 
-/** The writes that hold up members. One that ends in this moment tells nothing. */
+/** Returns the writes that are blocking members. A failed query, as when the write has just ended, is ignored. */
 async function busyOf(cluster: Galera, views: View[]): Promise<[string, BusyWrite][]> {
   const writes = await Promise.all(
     views.map(async ([name, view]) => view && busyWrite(await cluster.guest(name)).catch(() => undefined)),
@@ -144,7 +152,10 @@ async function busyOf(cluster: Galera, views: View[]): Promise<[string, BusyWrit
   return views.flatMap(([name], index): [string, BusyWrite][] => (writes[index] ? [[name, writes[index]]] : []));
 }
 
-/** How far members have come that are behind. What the others do is no progress: clients write to them at any time. */
+/**
+ * Returns the progress of the members that are catching up. Commits on the other members do not count, because clients
+ * can write to them at any time.
+ */
 function advanceOf(views: View[], busy: [string, BusyWrite][]): Progress {
   const newest = Math.max(...views.map(([, view]) => Number(view?.cluster_conf_id ?? 0)));
   const behind = views.flatMap(([name, view]) =>
@@ -153,12 +164,12 @@ function advanceOf(views: View[], busy: [string, BusyWrite][]): Progress {
       : [],
   );
   return {
-    ...Object.fromEntries(behind.map(([name, view]) => [`writes done by ${name}`, Number(view.last_committed)])),
-    ...Object.fromEntries(busy.map(([name, { rows }]) => [`rows changed on ${name} by the one under way`, rows])),
+    ...Object.fromEntries(behind.map(([name, view]) => [`writes committed on ${name}`, Number(view.last_committed)])),
+    ...Object.fromEntries(busy.map(([name, { rows }]) => [`rows changed on ${name} by the current write`, rows])),
   };
 }
 
-/** What donors have said, since a wait began, of data that they could not give. */
+/** Returns the state transfer errors that the donors have logged since the given time. */
 async function wordsOfDonors(cluster: Galera, names: string[], since: number): Promise<string> {
   const minutes = Math.ceil((Date.now() - since) / 60_000) + 1;
   return (
@@ -166,7 +177,7 @@ async function wordsOfDonors(cluster: Galera, names: string[], since: number): P
   ).join("");
 }
 
-/** Fails once a server has given up to start; `donors` tells what others know of it. */
+/** Throws if the server has failed to start. `donorErrors` returns the donors' errors to add to the message. */
 export async function failedToStart(guest: Guest, donors: () => Promise<string> = async () => ""): Promise<void> {
   const { ActiveState, Result, Job, NRestarts } = assignments(
     await guest.probe(`systemctl show -p ActiveState -p Result -p Job -p NRestarts ${vendorOf(guest).unit}`),
@@ -174,52 +185,52 @@ export async function failedToStart(guest: Guest, donors: () => Promise<string> 
   const skipped = ActiveState === "inactive" && Result === "exec-condition" && !Job;
   const again = ActiveState === "activating" && Number(NRestarts) >= 2 && !(await receives(guest));
   if (ActiveState !== "failed" && !skipped && !again) return;
-  // The first cause comes first. Lines from before the server has its log begin without a time. Each server that is
-  // still to get its data complains of the table of plugins: that is left out.
+  // The root cause is logged first. Lines written before the server opens its log have no timestamp. The error about
+  // the plugin table is left out, because every server that has not received its data yet logs it.
   const log = await guest.probe(
     `journalctl -q -o cat -n 60 -u ${vendorOf(guest).unit} | grep -E 'ERROR|not started|Failed|^([^ ]*/)?(mariadbd|mysqld): ' | grep -v 'mysql.plugin table' | tail -n 10 || true`,
   );
   const why = log.trim() === "" ? `result ${Result}` : log.trim().split("\n").join(" | ");
   const more = `${await donors()}${await fullness(guest)}`;
   throw new Error(
-    `${vendorOf(guest).title} does not start on ${guest.name}: ${why}${more === "" ? damage(guest, why) : more}`,
+    `${vendorOf(guest).title} failed to start on ${guest.name}: ${why}${more === "" ? damage(guest, why) : more}`,
   );
 }
 
-/** Says what to do where InnoDB cannot open its data, which may be damaged. Nobody but a person can tell that. */
+/** Returns advice if InnoDB cannot open its data. Only the operator can determine whether the data is corrupt. */
 const damage = ({ name }: Guest, why: string): string =>
   why.includes("Plugin 'InnoDB' registration as a STORAGE ENGINE failed")
-    ? `. Way forward: if a setting is why, take it back in \`configuration\`. If the data are damaged, and others hold them, delete the server and the volume of ${name}, then \`pulumi refresh\` and \`pulumi up\``
+    ? `. Way forward: if a setting is the cause, revert it in \`configuration\`. If the data is corrupt and other members have a copy, delete the server and the volume of ${name}, then run \`pulumi refresh\` and \`pulumi up\``
     : "";
 
-/** Says that a member's volume is full, if it is. Few of the errors that a server then gives name that as the cause. */
+/** Returns advice if the member's volume is full. The server's own errors rarely name that as the cause. */
 async function fullness(guest: Guest): Promise<string> {
   const { used = 0, size = Infinity } = (await usage(guest).catch(() => undefined)) ?? {};
   const mib = (bytes: number) => Math.floor(bytes / 2 ** 20);
   return used / size < 0.99
     ? ""
-    : `. Its volume is full: ${mib(used)} of ${mib(size)} MiB. Way forward: see with \`sudo du -xh --max-depth=2 ${mountPoint}\` what may go, make room, then run \`pulumi up\` again`;
+    : `. Its volume is full: ${mib(used)} of ${mib(size)} MiB. Way forward: find large files with \`sudo du -xh --max-depth=2 ${mountPoint}\`. Free some space, then run \`pulumi up\` again`;
 }
 
 /**
- * A start ends when what it brought is on the disk, which may be long after the member is Synced. Clients write to it
- * by then, so only that less than ever is left in memory is progress.
+ * Waits until the data that a member received is flushed to disk. This ends the unit's start, possibly long after the
+ * member became Synced. Clients are writing by then, so only a new minimum of unflushed data counts as progress.
  */
 export async function onDisk(guest: Guest): Promise<void> {
   let first: number | undefined;
   const progress = async (): Promise<Progress> => {
     const left = await unwritten(guest);
     first ??= left;
-    return { "MiB fewer in memory alone": first - left };
+    return { "MiB less to flush": first - left };
   };
   await eventually(
-    `what ${guest.name} received to be on its disk`,
+    `${guest.name} to flush the received data to disk`,
     { seconds: stopSeconds, log: guest.log, progress },
-    async () => ((await unitState(guest)) === "activating" ? "it is being written" : true),
+    async () => ((await unitState(guest)) === "activating" ? "the flush is still running" : true),
   );
 }
 
-/** How many MiB a guest has in memory that are still to be written to its disks, in steps that are more than noise. */
+/** Returns the MiB that a guest has not yet flushed to disk, rounded up to a multiple of 64 to hide noise. */
 async function unwritten(guest: Guest): Promise<number> {
   const { Dirty = "0", Writeback = "0" } = assignments(
     await guest.probe("grep -E '^(Dirty|Writeback):' /proc/meminfo | sed 's/: */=/; s/ kB$//'"),

@@ -22,14 +22,14 @@ import { stop } from "./stop";
 import { settleSystemTables, upgradeSystemTables } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
-/** Makes the package's own accounts on one member for all: clients can log in from then on. */
+/** Creates the managed accounts on one member, which replicates them to the others. Clients can then log in. */
 const secure: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await secureAccounts(guest, await othersThatServe(cluster, name), cluster.passwords);
   await guest.run(sh`rm -f ${dataPath}/${unsecured}; sync -f ${dataPath}`);
 };
 
-/** The other members that are in the cluster, or may be: they let in nobody who could tell. */
+/** Returns the other members that are in the primary component, or that may be but reject root's login. */
 async function othersThatServe(cluster: Galera, name: string): Promise<Guest[]> {
   const guests = await Promise.all(otherGuests(cluster, name));
   const answers = await Promise.all(guests.map(ask));
@@ -39,24 +39,24 @@ async function othersThatServe(cluster: Galera, name: string): Promise<Guest[]> 
   });
 }
 
-/** Sets aside what a member holds and the cluster goes on without. */
+/** Moves aside a member's data that the cluster no longer uses. */
 const clean: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   await setAside(guest, cluster, member, step?.argument === "given-up" ? step.argument : "left");
 };
 
-/** Upgrades the system tables of a member that runs. */
+/** Upgrades the system tables of a running member. */
 const upgrade: ActionHandler = async (cluster, { name }) => upgradeSystemTables(await cluster.guest(name));
 
 /**
- * Waits until all members agree, steadily. From then on a member does not start from an emptied volume, and the members
- * restart the cluster by themselves after all of them were down.
+ * Waits until all members agree on the cluster, then marks the member as verified. From then on, it refuses to start
+ * from an emptied volume, and the members restart the cluster by themselves after a full outage.
  */
 const verify: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await gate(cluster, names(cluster.spec), guest, { seconds: startSeconds, exactly: true });
-  // A join that was cut leaves the options that it gave the server; a leave that was cut and taken back leaves a server
-  // that no boot starts.
+  // An interrupted join leaves its temporary server options behind. A leave that was interrupted and then reverted
+  // leaves the unit disabled at boot.
   await guest.run(`systemctl unset-environment MYSQLD_OPTS; ${startedAtBoots(vendorOf(guest).unit)}`);
   await onDisk(guest);
   await settleSystemTables(guest);

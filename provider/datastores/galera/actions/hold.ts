@@ -6,9 +6,10 @@ import { guarded, type ActionHandler } from "./prepare";
 import { stop } from "./stop";
 
 /**
- * Stops a member until its cluster is started again. All that are not held yet are in the cluster before, and without
- * this one after it. It is marked before it stops, so that a boot in between does not start it. A member that is down is
- * only marked.
+ * Stops a member and keeps it stopped until the cluster is started again. Before the stop, waits until every member
+ * that is not held yet is in the cluster. After the stop, waits until the cluster no longer counts this member. The
+ * volume is marked first, so that a reboot in between does not start the server. A member that is already down is only
+ * marked.
  */
 export const hold: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -22,7 +23,7 @@ export const hold: ActionHandler = async (cluster, member) => {
   if (isPresent && others.length > 0) await onlyThese(cluster, others, guest);
 };
 
-/** The wanted members that are to be in the cluster until their turn comes: all but those that are held and have gone. */
+/** Returns the desired members that should still be in the cluster: all except those that are held and stopped. */
 async function notHeld(cluster: Galera, present: string[]): Promise<string[]> {
   const held = await Promise.all(names(cluster.spec).map(async (name) => isHeld(await cluster.guest(name))));
   return names(cluster.spec).filter((name, index) => !held[index] || present.includes(name));

@@ -7,10 +7,11 @@ import { stop } from "./stop";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Takes a member out of the cluster: it stops by its own word, so that the others count one fewer and keep their quorum.
- * It starts at no boot any more, and its volume says that it left once the others agree. All who stay are in the cluster
- * before and after that: else what the member holds may be the only copy of the newest rows. One that is down already is
- * only kept from starting.
+ * Removes a member from the cluster. The member shuts down gracefully, so the others reduce the cluster size and keep
+ * their quorum. Its unit is disabled, and its volume is marked as `left` once the others agree.
+ *
+ * All remaining members must be in the cluster both before and after the stop. Otherwise, the leaving member might have
+ * the only copy of the newest rows. A member that is already down is only prevented from starting.
  */
 export const leave: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -20,8 +21,8 @@ export const leave: ActionHandler = async (cluster, member) => {
     (name) => name !== member.name && (present.includes(name) || wanted.includes(name)),
   );
   const isPresent = present.includes(member.name);
-  // The others count a member that still receives its data, which may take hours: where all who stay are in the
-  // cluster, it goes without a gate.
+  // The cluster also counts a member that is still receiving a state transfer, which may take hours. If all remaining
+  // members are serving, such a member is stopped without waiting.
   if (isPresent || !wanted.every((name) => present.includes(name)))
     await onlyThese(cluster, isPresent ? [...staying, member.name] : staying, guest);
   await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);

@@ -45,14 +45,16 @@ import { mostFiles } from "../join/transfer";
 import { unitOf } from "../vendors/perconaUnit";
 import { vendorOf, vendors } from "../vendors/vendor";
 
-/** What is done on one member. */
+/** A function that performs a step on one member. */
 export type ActionHandler = (cluster: Galera, member: Member, step?: Planned<Action>) => Promise<void>;
 
 /**
- * Installs MariaDB. The guard of its unit comes before the package, which would start the server by itself, and after all
- * else that keeps the package as it is: so where the guard is, an installation that was cut left out nothing. Debian's
- * socket units would hold port 3306. A package that is mended under a server that runs may start it anew: then that is
- * waited for.
+ * Installs the database. The unit's guards are installed before the package, which would otherwise start the server.
+ * They come after everything that protects the package from automatic upgrades, so their presence proves that an
+ * interrupted installation skipped none of that.
+ *
+ * Debian's socket units are masked, because they would occupy port 3306. Repairing a package may restart a running
+ * server, so the step then waits until the cluster is Synced again.
  */
 export const install: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -75,20 +77,20 @@ export const install: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Refuses a member that was configured for another vendor: apt would take its server away. The preview refuses that too,
- * but after a failed run its state does not tell which vendor the members got.
+ * Refuses a member that was configured for a different vendor, because apt would remove its server. The preview checks
+ * this too, but after a failed run the state does not record which vendor was installed.
  */
 async function refuseOtherVendor(guest: Guest): Promise<void> {
   const other = Object.values(vendors).find(({ name }) => name !== vendorOf(guest).name)!;
   if (!(await textOf(guest, other.optionsFile)).includes("[mysqld]")) return;
   throw new Refused(
-    "the `vendor` of a cluster cannot change",
+    "cannot change the `vendor` of an existing cluster",
     `${guest.name} has ${other.title}`,
-    `set \`vendor\` back to "${other.name}", or create a new cluster and load a dump there`,
+    `set \`vendor\` back to "${other.name}". To switch vendors, create a new cluster and load a dump into it`,
   );
 }
 
-/** Has apt know the vendor's own package source, where neither the user nor the image has one. */
+/** Adds the vendor's apt repository, unless the user or the image already provides a package source. */
 async function offerVendor(cluster: Galera, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   const { repository, server } = vendorOf(guest);
@@ -97,7 +99,9 @@ async function offerVendor(cluster: Galera, member: Member): Promise<void> {
   await addSource(guest, repository(await versionToInstall(cluster, member, { name: server }), suite));
 }
 
-/** Has the member's unit start only what may be started. The programs that the unit asks are written before it. */
+/**
+ * Installs the guards that prevent unsafe starts of the database's unit. The scripts that they call are written first.
+ */
 export async function guarded(guest: Guest): Promise<void> {
   const vendor = vendorOf(guest);
   const { before, after, programs } = unitOf(vendor);
@@ -112,23 +116,24 @@ export async function guarded(guest: Guest): Promise<void> {
     data: dataDirectory,
     transfers: { file: transferFile, anew: noHistory },
     before,
-    // mariadb-backup, which the server starts for a state transfer, holds the file of each table open.
+    // mariadb-backup, which the server starts for a state transfer, keeps every table's file open.
     service: [...conditions, ...exclusionGuard, `LimitNOFILE=${mostFiles}`, ...after],
     first: `/bin/sh -c "rm -f ${positionFile} ${droppedFile}; mkdir -p /run/datastores; cp ${vendor.optionsFile} ${runningFile}"`,
   });
 }
 
-/** Gives a member its certificates and options. */
+/** Writes a member's certificates and options. */
 export const configure: ActionHandler = async (cluster, member, step) => void (await configured(cluster, member, step));
 
 /**
- * Gives a member its certificates and options, and answers whether its server was told of them: one that is down or
- * silent is not. The options file is written last: where it is as wanted, all else was done too.
+ * Writes a member's certificates and options. Returns whether they were also applied to the running server, which is
+ * not the case if it is down or unresponsive. The option file is written last, so an up-to-date file proves that
+ * everything else was done.
  */
 export async function configured(cluster: Galera, member: Member, step?: Planned<Action>): Promise<boolean> {
   const { spec } = cluster;
   const guest = await cluster.guest(member.name);
-  await eventually("a start that is under way to end", whileItMoves(guest), async () =>
+  await eventually("the server to finish starting", whileItMoves(guest), async () =>
     (await unitState(guest)) === "activating" && !(await wsrep(guest)) ? `${vendorOf(guest).title} is starting` : true,
   );
   await guest.run(sh`mkdir -p ${certificates} /etc/cloud/cloud.cfg.d /run/datastores`);
@@ -157,19 +162,19 @@ export async function configured(cluster: Galera, member: Member, step?: Planned
   return isTold;
 }
 
-/** What a server is told that runs. */
+/** The configuration change to apply to a running server. */
 interface News {
-  /** The options file that the member has, and the one that it gets. */
+  /** The content of the member's current option file. `options` is the new content. */
   before: string;
   options: string;
   authority: Authority;
-  /** The member's own certificate is new. */
+  /** Whether the member's own certificate was reissued. */
   anew: boolean;
 }
 
 /**
- * Has a server that runs take at once what it can: certificates, for connections from then on, and settings. Answers
- * whether it did. Of one that does not answer it is written down with which options it runs.
+ * Applies the runtime settings to a running server, and reloads its certificates for new connections. Returns false if
+ * the server is down or unresponsive. For an unresponsive server, records the options that it is running with.
  */
 async function tellServer(guest: Guest, member: Member, { before, options, authority, anew }: News): Promise<boolean> {
   const state = await unitState(guest);
@@ -187,8 +192,8 @@ async function tellServer(guest: Guest, member: Member, { before, options, autho
 }
 
 /**
- * Writes down which authorities are dropped that Galera still trusts: it gives up none until its server is started anew,
- * which another step does.
+ * Records the removed CAs that the running server still trusts. Galera drops a CA only when it restarts, which is a
+ * separate step.
  */
 async function noteDropped(
   guest: Guest,
@@ -201,7 +206,7 @@ async function noteDropped(
   await guest.write(droppedFile, `${sums.join("\n")}\n`);
 }
 
-/** The options of another member that runs; nothing where none does. */
+/** Returns the option file of another serving member, or an empty string if there is none. */
 async function optionsOfOthers(cluster: Galera, { name }: Member): Promise<string> {
   const [other] = await running(
     cluster,
@@ -217,8 +222,8 @@ const writeOptions = (guest: Guest, file: string, text: string): Promise<boolean
   guest.write(file, text, { mode: "640", owner: "root:mysql" });
 
 /**
- * Gives a server that runs the settings that it takes. First it is written down with which ones it runs then: a setting
- * may leave no connection for the next word, and is then seen to be what has to be taken back.
+ * Applies the settings that a running server can change at runtime. The resulting options are recorded first, because a
+ * setting may block all further connections. The record then shows which setting has to be reverted.
  */
 async function reconfigure(guest: Guest, running: string, options: string): Promise<void> {
   const fixed = await fixedOf(guest, differing(running, options));
@@ -226,16 +231,16 @@ async function reconfigure(guest: Guest, running: string, options: string): Prom
   await setLive(guest, running, options).catch((error) => {
     if (fixed.length === 0)
       throw new Error(
-        `${reason(error)}. ${vendorOf(guest).title} on ${guest.name} does not take this while it runs: mend it in \`configuration\`, or let it count from the next start: change \`restartTrigger\` too`,
+        `cannot apply a setting while ${vendorOf(guest).title} is running on ${guest.name}: ${reason(error)}. Fix the setting in \`configuration\`. Or also change \`restartTrigger\`, to apply it with a restart`,
       );
-    guest.log(`${reason(error)}: it counts from the restart on`);
+    guest.log(`${reason(error)}. The setting takes effect after the restart`);
   });
 }
 
 /**
- * Whether the major version of a member that is to come back does not know an option which the others run with. That is
- * asked before it starts: a server ends at an option that it does not know, but by then its data count as opened by it.
- * It is told which plugins the others have, for their options are none of its own.
+ * Checks whether a returning member's major version lacks an option that the other members run with. This must be
+ * checked before the start: a server exits on an unknown option, but by then its data counts as opened by the new
+ * version. The check loads the other member's plugins, because their options would otherwise be unknown too.
  */
 async function hasDropped(cluster: Galera, guest: Guest, other: string, options: string): Promise<boolean> {
   const versions = await Promise.all(
@@ -247,16 +252,18 @@ async function hasDropped(cluster: Galera, guest: Guest, other: string, options:
 }
 
 /**
- * Has the server judge options before they are written, and refuses those with which it would not start. Where it says
- * the same of the options that the member has, that is only said: it may know more of them once it has its data, which
- * name its plugins.
+ * Has the server validate the options before they are written, and throws if it would not start with them. The error is
+ * only logged if the member's current options cause the same one, or if a new member is joining a running cluster. The
+ * server may recognize more options once it has its data, which lists its plugins.
  */
 export async function judge(cluster: Galera, guest: Guest, before: string, options: string): Promise<void> {
   const refused = await judgeOptions(guest, options);
   if (refused === undefined) return;
   const others = before === "" ? await running(cluster, allMemberNames(cluster)) : [];
   if (others.length > 0 && (await hasDropped(cluster, guest, others[0]!, options)))
-    throw new Error(`${refused}, or set \`version\` and \`image\` back: its data were not opened yet`);
+    throw new Error(
+      `${refused}. Or revert \`version\` and \`image\`, because the new version has not opened the data yet`,
+    );
   const isKnown = before === "" ? others.length > 0 : (await judgeOptions(guest, before)) === refused;
   if (!isKnown) throw new Error(refused);
   guest.log(refused);

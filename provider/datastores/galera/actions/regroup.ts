@@ -3,9 +3,9 @@ import { groupOf } from "../settings/group";
 import { execute, query } from "../sql";
 
 /**
- * Gives a member that runs alone, in a group whose name is too long, a group that others can join. It keeps its data and
- * their history; its clients' connections end. One statement sets both the name and the address, so that a lost
- * connection does not leave it with one of them.
+ * Shortens the group name of a single running member if it is too long for other members to join. The data and its
+ * state UUID are kept, but client connections are closed. One statement sets both the name and the address, so that a
+ * dropped connection cannot leave only one of them changed.
  */
 export async function openGroup({ guest: reach, spec }: Galera, running: string[]): Promise<void> {
   const { cluster } = spec.owner;
@@ -15,7 +15,7 @@ export async function openGroup({ guest: reach, spec }: Galera, running: string[
   const group = (await query(guest, "SELECT @@GLOBAL.wsrep_cluster_name")).trim();
   if (group !== cluster) return;
   guest.log(
-    `nobody can join a group with a name of ${group.length} bytes: it becomes ${groupOf(cluster)}, and clients connect anew`,
+    `renaming the Galera group to ${groupOf(cluster)}, because members cannot join a group whose name has ${group.length} bytes. Clients must reconnect`,
   );
   await execute(
     guest,

@@ -22,8 +22,8 @@ import { noteTables } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Restarts a member. Where its accounts let nobody in any more, its start lets root in again: unless another account
- * does that without a restart.
+ * Restarts a member. If root is locked out, first tries to restore its access through another account, which needs no
+ * restart. If that fails, the restart restores root's access.
  */
 export const restart: ActionHandler = async (cluster, member, step) => {
   if (step?.argument !== "locked") return startAnew(cluster, member, step);
@@ -31,14 +31,16 @@ export const restart: ActionHandler = async (cluster, member, step) => {
   if (!(await letsRootIn(guest, cluster.passwords))) await withWayIn(guest, () => startAnew(cluster, member, step));
 };
 
-/** Gives a member's server another flavor, in the middle of a restart. A database that does not run is in nobody's way. */
+/** Changes the flavor of a member's server during a restart, or directly if its database is not running. */
 export const resize: ActionHandler = async (cluster, member, step) =>
   step?.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
 /**
- * Stops a member and starts it again, with options that wait for that. All are in the cluster before it, and none of
- * them receives its data. The member gets what it misses meanwhile. Of several side by side one after another comes
- * back, so that each has a donor of its own; and none does once one has failed to.
+ * Stops a member and starts it again, which applies its pending options. First waits until all members are in the
+ * cluster and none is receiving a state transfer. The member catches up on the missed writes when it rejoins.
+ *
+ * Members that restart in parallel rejoin one at a time, so that each has a donor to itself. After one fails to rejoin,
+ * the rest stay down.
  */
 const startAnew: ActionHandler = async (cluster, member, step = { do: "restart", on: [member.name] }) => {
   const guest = await cluster.guest(member.name);
@@ -46,11 +48,11 @@ const startAnew: ActionHandler = async (cluster, member, step = { do: "restart",
   const isSilent = step.argument === "silent" || (await answersNobody(guest));
   const present = isSilent
     ? await allThatAnswer(cluster, guest)
-    : await once(step, "who is there", () => allMembers(cluster, guest));
+    : await once(step, "serving members", () => allMembers(cluster, guest));
   await tellWhatItMayMiss(cluster, member);
-  // Its unit may be an older one, which does not write down with which options the server starts.
+  // The unit may be from an older release, which does not record the options that the server starts with.
   await guarded(guest);
-  // What mends a silent server waits for no package source: its upgrade comes with another restart.
+  // Repairing an unresponsive server must not depend on a package repository, so a later restart upgrades it.
   const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, ownPackages(guest));
   await stop(cluster, member);
   const failure = await upgrade?.();
@@ -59,7 +61,7 @@ const startAnew: ActionHandler = async (cluster, member, step = { do: "restart",
   if (failure) throw failure;
 };
 
-/** Starts a member that was stopped for a moment, and waits until it is in the cluster with those that were `present`. */
+/** Starts a member that was just stopped, and waits until it is back in the cluster with the `present` members. */
 async function comeBack(
   cluster: Galera,
   member: Member,
@@ -70,7 +72,7 @@ async function comeBack(
   if (others.length === 0 && allMemberNames(cluster).length > 1) return startAmongSilent(cluster, member);
   if (others.length === 0) await startOnlyMember(cluster, member);
   else await inTurn(step, member.name, () => join(cluster, member));
-  // Of several the last to come back has found all others.
+  // In a batch, the last member to rejoin has already waited for all the others.
   if (step.on.length > 1) return;
   await gate(cluster, isSilent ? [...present, member.name] : present, await cluster.guest(member.name), {
     seconds: startSeconds,
@@ -79,9 +81,9 @@ async function comeBack(
 }
 
 /**
- * Whether a member that was silent needs no restart any more: it is down, or answers again and takes its settings live.
- * On the edge of what silences it, a server answers now and then. One that took no settings is restarted, also where it
- * answers again in the next moment.
+ * Checks whether a previously unresponsive member no longer needs a restart: it is down, or it responds and has applied
+ * its settings at runtime. A server near the limit that made it unresponsive responds intermittently. If it did not
+ * apply the settings, it is restarted even if it responds again a moment later.
  */
 async function needsNoRestart(cluster: Galera, member: Member): Promise<boolean> {
   const guest = await cluster.guest(member.name);
@@ -89,11 +91,14 @@ async function needsNoRestart(cluster: Galera, member: Member): Promise<boolean>
   return (await unitState(guest)) !== "active";
 }
 
-/** Whether a server runs and does not answer its administrator. */
+/** Checks whether a server is running but does not respond to root. */
 const answersNobody = async (guest: Guest): Promise<boolean> =>
   (await unitState(guest)) === "active" && !(await wsrep(guest));
 
-/** Waits until all members are in the cluster, and says which these are. `teller` says what is waited for. */
+/**
+ * Waits until all members are in the cluster, and returns those that were serving before the wait. Progress is logged
+ * through `logGuest`.
+ */
 async function allMembers(cluster: Galera, teller: Guest): Promise<string[]> {
   const present = await running(cluster, allMemberNames(cluster));
   await onlyThese(cluster, [...new Set([...present, ...names(cluster.spec)])], teller);
@@ -101,8 +106,8 @@ async function allMembers(cluster: Galera, teller: Guest): Promise<string[]> {
 }
 
 /**
- * Waits until the members that answer form a cluster, and says which these are. That is enough to restart a silent one:
- * all that is known of it is that its old options may be why, and the others need it no less than before.
+ * Waits until the serving members form one cluster, and returns them. This is enough to restart an unresponsive member:
+ * its old options may be the cause, and the restart leaves the other members no worse off.
  */
 async function allThatAnswer(cluster: Galera, teller: Guest): Promise<string[]> {
   const present = await running(cluster, allMemberNames(cluster));
@@ -110,16 +115,22 @@ async function allThatAnswer(cluster: Galera, teller: Guest): Promise<string[]> 
   return present;
 }
 
-/** Gives a stopped member's server its flavor. No boot starts the database: where it is alone, it is to begin a cluster. */
+/**
+ * Changes the flavor of a stopped member's server. The unit is disabled first, so that the reboot does not start the
+ * database: a single member has to bootstrap the cluster instead.
+ */
 async function giveFlavor(cluster: Galera, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);
   await cluster.resize!(member);
 }
 
-/** Starts a member as its boot would: it finds the cluster that the others form, or it is seen that they form none. */
+/**
+ * Starts a member as at boot, while no other member is serving. It either finds the cluster of the unresponsive
+ * members, or stays non-Primary, which shows that they have none.
+ */
 async function startAmongSilent(cluster: Galera, { name }: Member): Promise<void> {
-  // With another flavor its server has booted anew, and its former guest is gone.
+  // A resize reboots the server, so the earlier connection to the guest is no longer valid.
   const guest = await cluster.guest(name);
   await guest.run(startAsAtBoot(guest));
   try {
@@ -130,14 +141,14 @@ async function startAmongSilent(cluster: Galera, { name }: Member): Promise<void
 }
 
 /**
- * Stops a member as a restart does, and gives its server a new disk with its image. Before packages of another major
- * version come, it writes down on the volume which version opened the data last, and of which one their tables are.
+ * Stops a member as a restart does, and rebuilds its server from the image. Before a major upgrade, records on the
+ * volume the version that last opened the data and the version of the system tables.
  */
 export const rebuild: ActionHandler = async (cluster, member, step = { do: "rebuild", on: [member.name] }) => {
   const guest = await cluster.guest(member.name);
   const getsVersion = await changesVersion(cluster, member);
   if (step.argument !== "idle") {
-    await once(step, "who is there", () => allMembers(cluster, guest));
+    await once(step, "serving members", () => allMembers(cluster, guest));
     await tellWhatItMayMiss(cluster, member);
     if (getsVersion) await refuseToMissMore(cluster, member);
     await guarded(guest);

@@ -17,7 +17,10 @@ import { vendorOf } from "../vendors/vendor";
 
 const newData = `${data}.new`;
 
-/** Makes the data directory of a new cluster aside, and moves it in one go: it is whole or absent. */
+/**
+ * Returns a script that initializes a new cluster's data directory under a temporary name and then renames it, so that
+ * the directory is either complete or absent.
+ */
 const makeNewData = (guest: Guest): string =>
   [
     sh`
@@ -34,9 +37,9 @@ const refuseWithoutData = sh`
 [ -s ${data}/ibdata1 ] || { echo "no data in ${data}" >&2; exit 1; }`;
 
 /**
- * Writes the history of torn data, which Galera forgot, into its file again, as InnoDB tells it: without it the cluster
- * would begin another one. Galera's cache of writes goes: torn data may be a statement ahead of their position, so
- * nobody may join from there by writes alone.
+ * A shell script that repairs grastate.dat after a crash during DDL, using the state UUID that InnoDB reported. Without
+ * it, the bootstrap would generate a new UUID. It also deletes Galera's write-set cache: such data may be one statement
+ * ahead of its position, so no member may join from it by incremental transfer.
  */
 export const restoreHistory = `if [ ! -e ${data}/${unsecured} ] && ${noHistory}; then
   history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${positionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
@@ -45,22 +48,24 @@ export const restoreHistory = `if [ ! -e ${data}/${unsecured} ] && ${noHistory};
   rm -f ${data}/galera.cache
 fi`;
 
-/** Sets Galera's own flag, without which it begins no cluster from these data. */
+/** A shell command that sets `safe_to_bootstrap`, without which Galera refuses to bootstrap from the data. */
 export const allowBootstrap = `[ ! -s ${data}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${data}/grastate.dat`;
 
-/** Shell commands: remove what a killed bootstrap leaves until the next boot, by which a start would bootstrap again. */
+/**
+ * Shell commands that clear the flags left by a killed bootstrap. Until a reboot, they make a start bootstrap again.
+ */
 export const forgetBootstrap = "rm -f /run/mariadb-wsrep-new-cluster; systemctl unset-environment _WSREP_NEW_CLUSTER";
 
 /**
- * Has the systemd that runs start a cluster of one member. A transient unit does it, which a lost connection does not
- * cut. That this start begins a cluster is written nowhere, so no later boot can do it again.
+ * Returns a script that bootstraps a single-member cluster. It runs in a transient unit, which survives a dropped
+ * connection. The bootstrap flag is never persisted, so a later boot cannot bootstrap again.
  */
 const startAlone = (
   guest: Guest,
 ): string => sh`systemctl reset-failed ${vendorOf(guest).unit} ${bootstrapUnit} 2>/dev/null || true
 timeout ${startSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
 
-/** Shell commands: start a member as its boot does. It finds the cluster that the others form, and never begins one. */
+/** Returns a script that starts a member as at boot. The member joins an existing cluster and never bootstraps one. */
 export function startAsAtBoot(guest: Guest): string {
   const { unit } = vendorOf(guest);
   return `${letStart}\n${closePromise}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
@@ -70,17 +75,17 @@ export function startAsAtBoot(guest: Guest): string {
 export const bootstrap: ActionHandler = (cluster, member, step) =>
   startCluster(cluster, member, makeNewData, step?.argument);
 
-/** Starts the cluster again from the member with the newest data, or from the one on which a person has decided. */
+/** Restarts the cluster from the member with the newest data, or from the member that the operator chose. */
 export const recover: ActionHandler = (cluster, member, step) =>
   startCluster(cluster, member, () => refuseWithoutData, step?.argument);
 
-/** Starts a cluster again whose only member was stopped a moment ago. */
+/** Restarts a cluster whose only member was just stopped. */
 export const startOnlyMember = (cluster: Galera, member: Member): Promise<void> =>
   startCluster(cluster, member, () => ":");
 
 /**
- * Starts a cluster of one member, once no member is up. `prepare` are shell commands that see to its data. `decision`
- * names what a person has decided to go on without, as JSON.
+ * Bootstraps the cluster on one member, provided that no member is up. `prepareDataScript` returns the shell commands
+ * that create or check its data. `abandonedJson` lists the data that a forced recovery abandons, by member name.
  */
 async function startCluster(
   cluster: Galera,
@@ -109,24 +114,24 @@ async function startCluster(
   await gate(cluster, [member.name], guest, { seconds: startSeconds });
 }
 
-/** Refuses to begin a cluster while any member is up: a second one beside it would take writes that are lost. */
+/** Refuses to bootstrap while any member is up, because writes accepted by a second cluster would be lost. */
 async function refuseWhileUp(cluster: Galera): Promise<void> {
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name);
     const state = await unitState(guest);
     if (!hasEnded(state))
       throw new Refused(
-        "no cluster is bootstrapped while a member is up",
+        "cannot bootstrap a cluster while a member is up",
         `${vendorOf(guest).title} on ${name} is ${state}`,
-        "run `pulumi up` again: it plans from what it then sees",
+        "run `pulumi up` again to plan from the current state",
       );
   }
 }
 
 /**
- * Writes a person's decision on the volumes, before it counts: a run that is cut then finds what is still to be set
- * aside. Until that is done, no boot starts a member that holds some of it: it would find the cluster, which erases
- * what it holds.
+ * Records a forced recovery in the volume markers before it takes effect, so that an interrupted run can still find the
+ * data to move aside. Until that data is moved, its members do not start at boot, because joining the cluster would
+ * erase it.
  */
 async function writeDown(cluster: Galera, member: Member, decision: string): Promise<void> {
   const { spec, leaving } = cluster;

@@ -9,8 +9,8 @@ import { hasStarted, unitState, wsrep } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
- * Ends a server, also one that tries again and again to start. Whether the others excluded it is written down first, for
- * only a server that runs tells that. The unit does the same, but not one that was written before it could.
+ * Stops a server, even one that is in a restart loop. First records whether the other members evicted it, because only
+ * a running server reports that. The unit records this too, unless an older release of this package wrote it.
  */
 export const stop: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
@@ -28,17 +28,18 @@ export const stop: ActionHandler = async (cluster, { name }) => {
 const toHaveStopped = (guest: Guest, seconds: number): Promise<void> =>
   eventually(`${vendorOf(guest).title} on ${guest.name} to stop`, { seconds, log: guest.log }, async () => {
     const state = await unitState(guest);
-    return hasEnded(state) ? true : `it is ${state}`;
+    return hasEnded(state) ? true : `the server is ${state}`;
   });
 
 /**
- * Kills a server that was told to stop while it started. MariaDB 10.11 may then join the cluster and wait for ever in
- * init_slave, for a thread that has ended. It never served a client, and others have what it applied.
+ * Kills a server that was asked to stop while it was starting. MariaDB 10.11 may then join the cluster and hang in
+ * init_slave, waiting for a thread that has exited. Killing it is safe: it never served a client, and the other members
+ * have every write that it applied.
  */
 async function killUnlessStarted(guest: Guest): Promise<void> {
   if (await hasStarted(guest)) return;
   guest.log(
-    `${vendorOf(guest).title} was told to stop before it had started, and hangs since ${abortSeconds} s: it is killed`,
+    `killing ${vendorOf(guest).title}, because it was asked to stop while starting and has hung for ${abortSeconds} s`,
   );
   await guest.run(`systemctl kill --signal=KILL ${vendorOf(guest).unit}`);
 }

@@ -9,7 +9,7 @@ import { differing, settingsIn, valueIn } from "../settings/settings";
 import { clientOn, query, unitState } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
-/** Settings that name a file, or files by their beginning; and those that name a folder. */
+/** Settings whose value is a file path, or a prefix for file paths. */
 const files = new Set(
   `
   general_log_file log_bin log_bin_index log_error log_slow_query_file relay_log relay_log_index relay_log_info_file
@@ -18,25 +18,26 @@ const files = new Set(
     .trim()
     .split(/\s+/),
 );
+/** Settings whose value is a folder. */
 const folders = new Set("aria_log_dir_path innodb_tmpdir slave_load_tmpdir tmpdir".split(" "));
 
-/** Where a folder is made that is missing: logs lie there, or have the room of the data volume. */
+/** The locations below which a missing folder is created: the system's log folder and the data volume. */
 const ownPlaces = ["/var/log", mountPoint];
-/** Where Debian's unit lets MariaDB write nothing, whoever owns the folder. */
+/** The locations that Debian's unit makes unwritable for MariaDB, whatever their permissions. */
 const closed = ["/boot", "/etc", "/home", "/root", "/run/user", "/usr"];
 
 const isBelow = (places: string[], path: string): boolean => places.some((place) => path.startsWith(`${place}/`));
 
-/** Where the system has its time zones, a file each. */
+/** The folder with the system's time zone files. */
 const zones = "/usr/share/zoneinfo";
 
 /**
- * Settings whose folder a server needs to start. Where that of another setting is missing, the server only writes no such
- * log.
+ * Settings whose folder must exist for the server to start. If the folder of any other setting is missing, the server
+ * only disables that log.
  */
 const needed = new Set("aria_log_dir_path log_bin log_bin_index tmpdir".split(" "));
 
-/** The file and the folder that each setting needs. What lies in the data directory needs none. */
+/** Returns the file and folder that each setting refers to. Paths directly in the data directory are skipped. */
 function placesIn(options: string): { setting: string; file: string; folder: string }[] {
   return [...settingsIn(options).keys()]
     .filter((setting) => files.has(setting) || folders.has(setting))
@@ -50,8 +51,8 @@ function placesIn(options: string): { setting: string; file: string; folder: str
 }
 
 /**
- * Makes the folders that settings name, for MariaDB does not: without one it turns a log off in silence, or does not
- * start. Answers, by setting, what is wrong with a folder that MariaDB cannot write to.
+ * Creates the folders that the settings refer to. MariaDB does not create them: it silently disables the log, or fails
+ * to start. Returns a description of the problem for each setting whose folder MariaDB cannot write to.
  */
 async function makeFolders(guest: Guest, options: string): Promise<Map<string, string>> {
   const wrong = new Map<string, string>();
@@ -64,43 +65,52 @@ elif [ -f "$file" ]; then runuser -u mysql -- test -w "$file" || echo "does not 
 elif ! runuser -u mysql -- test -w "$folder"; then echo "does not let the database write to $folder"
 fi`);
     if (answer !== "") wrong.set(setting, `${guest.name} ${answer.trim()}`);
-    else if (isBelow(closed, `${folder}/`)) wrong.set(setting, `its unit does not let the database write to ${folder}`);
+    else if (isBelow(closed, `${folder}/`))
+      wrong.set(setting, `the systemd unit does not let the database write to ${folder}`);
   }
   return wrong;
 }
 
 /**
- * Has a server that runs know a time zone by its name, and answers what is wrong where it does not know it then. Each
- * member has tables of its own for the names. One that is down with data that lack this one would not start again, unless
- * it `getsData` of another. The system's own files are only needed to fill the tables.
+ * Makes sure that a member knows a named time zone, and returns a description of the problem if that fails. Each member
+ * has its own time zone tables, which are loaded from the system's files if the server is running. A stopped member
+ * whose tables lack the zone would not start again, unless it has no data and will receive it from a donor.
  */
 async function knowZone(guest: Guest, zone: string, getsData: boolean): Promise<string | undefined> {
   const file = posix.join(zones, zone);
   const hasFile = (await guest.probe(sh`[ -e ${file} ] || echo missing`)) === "";
-  const missing = hasFile ? undefined : `${guest.name} knows no time zone ${zone}: there is no such file in ${zones}`;
+  const missing = hasFile
+    ? undefined
+    : `${guest.name} cannot load the time zone ${zone}, because there is no such file in ${zones}`;
   if (isDown(await unitState(guest))) {
     const inData = await zoneInData(guest, zone);
     if (inData === "known" || (inData === "none" && getsData)) return undefined;
     if (inData === "none") return missing ?? zonesByHand(guest);
-    return `${guest.name} is down, and its data do not have the time zone ${zone} yet: bring it in first, without this setting`;
+    return `${guest.name} is down and its data does not have the time zone ${zone} yet. Start the member without this setting first`;
   }
   if (await knowsZone(guest, zone)) return undefined;
   const wrong = missing ?? zonesByHand(guest);
   if (wrong !== undefined) return wrong;
-  guest.log("its tables of time zones are filled");
+  guest.log("loading the time zone tables");
   await guest.run(
     `mariadb-tzinfo-to-sql --skip-write-binlog ${zones} 2>/dev/null | ${clientOn(guest)} --connect-timeout=5 mysql`,
   );
-  return (await knowsZone(guest, zone)) ? undefined : `MariaDB on ${guest.name} knows no time zone ${zone}`;
+  return (await knowsZone(guest, zone)) ? undefined : `MariaDB on ${guest.name} does not know the time zone ${zone}`;
 }
 
-/** Percona's tables of time zones are replicated like a client's: members that filled them side by side would conflict. */
+/**
+ * Returns instructions for loading the time zones manually on Percona, or undefined on MariaDB. Percona replicates its
+ * time zone tables, so members that loaded them in parallel would conflict.
+ */
 const zonesByHand = (guest: Guest): string | undefined =>
   vendorOf(guest).name === "percona"
-    ? `${guest.name} does not know this name of a time zone. Once the cluster runs without this setting, run \`mysql_tzinfo_to_sql ${zones} | sudo mysql mysql\` on one member`
+    ? `${guest.name} does not know this time zone. Start the cluster without this setting, then run \`mysql_tzinfo_to_sql ${zones} | sudo mysql mysql\` on one member`
     : undefined;
 
-/** Looks for a time zone in the data of a member that is down: `known` there, or `none` where it has no data. */
+/**
+ * Searches a stopped member's data for a time zone. Returns `known` if it is there, `none` if the member has no data,
+ * and otherwise an empty string.
+ */
 async function zoneInData(guest: Guest, zone: string): Promise<string> {
   const table = `${dataPath}/${vendorOf(guest).zones.file}`;
   const row = vendorOf(guest).zones.row(zone);
@@ -110,14 +120,17 @@ async function zoneInData(guest: Guest, zone: string): Promise<string> {
   return answer.trim();
 }
 
-/** Whether a server knows a time zone. One that does not answer counts as if: it is told at its next start at the latest. */
+/**
+ * Checks whether a server knows a time zone. Returns true if the server does not respond, because it gets the setting
+ * at its next start at the latest.
+ */
 const knowsZone = (guest: Guest, zone: string): Promise<boolean> =>
   query(guest, `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${zone.replace(/['\\]/g, "")}') IS NOT NULL`).then(
     (answer) => answer.trim() !== "0",
     () => true,
   );
 
-/** Refuses options that only count when data are first made, where a member has data that were made with others. */
+/** Throws if the member has data and an option changes that takes effect only when data is initialized. */
 async function refuseLastingChange(guest: Guest, before: string, options: string): Promise<void> {
   const change = lastingChange(
     (name) => valueIn(before, name),
@@ -128,10 +141,11 @@ async function refuseLastingChange(guest: Guest, before: string, options: string
 }
 
 /**
- * Brings about what settings need beside MariaDB, before it is given them: a server that is started without it does not
- * come back. Refuses by name what cannot be. Two things are only said: what is wrong with settings that the member has
- * already; and that a new disk, where `before` is empty, lacks the folder of a log that the running members write.
- * `others` are the options of these.
+ * Creates the folders and loads the time zone that the settings need, because a server fails to start without them.
+ * Throws an error that names each setting whose needs cannot be met.
+ *
+ * Two problems are only logged: a problem with a setting that the member already has, and a missing log folder on a new
+ * disk (`before` is empty) if the serving members already use that setting. `peerOptions` is their option file.
  */
 export async function provideFor(guest: Guest, before: string, options: string, others = ""): Promise<void> {
   if (before !== "") await refuseLastingChange(guest, before, options);
@@ -148,6 +162,6 @@ export async function provideFor(guest: Guest, before: string, options: string, 
   const refused = [...wrong].filter(([setting]) => isRefused(setting)).map(wordsOf);
   if (refused.length > 0)
     throw new Error(
-      `${refused.join("; ")}. Give another value, or make the folder there: one below ${ownPlaces.join(" or ")} is made by itself, and a time zone is one of ${zones}, which Debian's package tzdata has`,
+      `${refused.join("; ")}. Change the value, or create the folder on the member. Folders below ${ownPlaces.join(" or ")} are created automatically. A time zone must exist in ${zones}, which Debian's tzdata package provides`,
     );
 }

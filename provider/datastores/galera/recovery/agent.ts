@@ -61,14 +61,17 @@ export function agentFiles(guest: Guest, { name }: Pick<Member, "name">): AgentF
   ];
 }
 
-/** The members that must all report before a recovery, and what the marker on this member's volume must say. */
+/**
+ * Returns the agent's membership file. It lists the members that must all report before a recovery, and the identity
+ * that the marker on this member's volume must have.
+ */
 export function membershipText({ owner, members }: ClusterSpec<unknown>, self: Pick<Member, "name">): string {
   const { project, stack, cluster } = owner;
   const volume = { project, stack, cluster, member: self.name };
   return `${JSON.stringify({ members: members.map(({ name, address }) => [name, address]), volume })}\n`;
 }
 
-/** A shell condition: these files have these texts. */
+/** Returns a shell condition that is true if the files on the member have the expected content. */
 function haveTexts(files: AgentFile[]): string {
   const sum = sha256(files.map(({ text }) => text).join(""));
   return sh`[ "$(cat ${files.map(({ path }) => path)} 2>/dev/null | sha256sum)" = "${sum}  -" ]`;
@@ -80,7 +83,10 @@ const isInstalled = (guest: Guest, member: Member): string =>
 const hasMembership = (spec: ClusterSpec<unknown>, member: Member): string =>
   haveTexts([{ path: membershipFile, text: membershipText(spec, member) }]);
 
-/** A shell command: prints `recovery=off` unless the current agent runs, knows these members and is not paused. */
+/**
+ * Returns a script that prints `recovery=off` unless the agent is up to date, is running, has the desired member list
+ * and is not paused.
+ */
 export const tellRecovery = (guest: Guest, spec: ClusterSpec<unknown>, member: Member): string =>
   `${isInstalled(guest, member)} && ${hasMembership(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
 
@@ -94,7 +100,7 @@ export async function noteMembershipChange(guest: Guest, spec: ClusterSpec<unkno
   );
 }
 
-/** Switches automatic recovery on, once the cluster has exactly the wanted members. The database is not restarted. */
+/** Switches automatic recovery on, once the cluster has exactly the desired members. The database is not restarted. */
 export async function enableRecovery(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
   if ((await guest.probe(tellRecovery(guest, spec, member))).trim() !== "recovery=off") return;
   if ((await guest.probe(`${isInstalled(guest, member)} || echo missing`)) !== "") await installAgent(guest, member);
@@ -103,7 +109,7 @@ export async function enableRecovery(guest: Guest, spec: ClusterSpec<unknown>, m
   await guest.run(sh`rm -f ${pauseFile}; sync -f ${agentSettings}`);
 }
 
-/** The agent is stopped first and started last, so an agent that runs has the code that is in its files. */
+/** Installs the agent. It is stopped first and started last, so a running agent always matches its files. */
 async function installAgent(guest: Guest, member: Member): Promise<void> {
   await guest.run(sh`systemctl stop ${agentUnit} 2>/dev/null || true; mkdir -p ${agentFolder}`);
   for (const { path, text, mode } of agentFiles(guest, member)) await guest.write(path, text, { mode });

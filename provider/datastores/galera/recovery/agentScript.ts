@@ -11,18 +11,18 @@ import { allowBootstrap, forgetBootstrap, restoreHistory } from "../actions/star
 import { tablesGuard } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
-/** The members as the last run verified them. It is missing while a change of membership is unfinished. */
+/** The member list that the last run verified. The file is missing while a membership change is unfinished. */
 export const membershipFile = `${agentSettings}/members.json`;
 const stopBeganFile = "/run/datastores/stop-began";
 /**
- * Seconds after which a server is killed that was told to stop before it had started. MariaDB ignores SIGTERM while it
- * waits for a primary component, and has not opened its data by then.
+ * Seconds before the agent kills a server that was asked to stop while starting. MariaDB ignores SIGTERM while it waits
+ * for a primary component, and has not opened its data at that point.
  */
 const abortSeconds = 2;
 
 /**
- * Prints the facts that report.py judges. The promise is read before the unit's state, and that before the data: a
- * server that is down under an open promise cannot start, so the data that follow are final.
+ * Returns a script that prints the facts that report.py evaluates. It reads the promise, then the unit's state, then
+ * the data. A stopped server with an open promise cannot start, so the data that is read afterwards cannot change.
  */
 function look(guest: Guest): string {
   const { unit, daemon, optionsFile, upgradesItself } = vendorOf(guest);
@@ -57,7 +57,7 @@ show position ${positionFile}
 root=${mountPoint}${lookAtData}`;
 }
 
-/** Stops the server without waiting. Called again until it has stopped. */
+/** Returns a script that stops the server without waiting. The agent calls it until the server has stopped. */
 const stop = (unit: string): string => `touch ${parkedFile}; rm -f ${positionFile}
 read -r now _ </proc/uptime; now=\${now%.*}
 if [ "$(systemctl show -P ActiveState ${unit})" != deactivating ] || [ ! -s ${stopBeganFile} ]; then
@@ -71,7 +71,10 @@ fi`;
 const promise = `echo "$2 $3" >${promiseFile}.new; sync ${promiseFile}.new
 mv ${promiseFile}.new ${promiseFile}; sync -f ${mountPoint}`;
 
-/** Closes the round before the start, so that no crash lets the agent bootstrap twice for one round. */
+/**
+ * Returns a script that bootstraps the cluster. It closes the promise first, so that the agent cannot bootstrap twice
+ * in one round, even after a crash.
+ */
 const bootstrap = (unit: string): string => `${closePromise}
 ${restoreHistory}
 ${allowBootstrap}
@@ -92,7 +95,10 @@ read -r round candidate <${promiseFile} || true
 echo "not started: this member promised round $round of a recovery to $candidate. See journalctl -u datastores-recovery"
 exit 1`;
 
-/** The script through which the recovery agent observes and changes its member. The database's unit calls it too. */
+/**
+ * Returns the script through which the recovery agent observes and controls its member. The database's unit calls it
+ * too.
+ */
 export function agentScript(guest: Guest): string {
   const vendor = vendorOf(guest);
   const commands = {

@@ -5,7 +5,7 @@ import { isKnown, type Data } from "../status";
 import { isTransferred } from "../join/transfer";
 import type { Vendor } from "../vendors/vendor";
 
-/** Reads the state of the data from Galera's and InnoDB's files below the volume's root. */
+/** A shell script that prints the state of the data below `$root`, read from Galera's and InnoDB's files. */
 export const lookAtData = `
 data=$root/${dataDirectory}
 [ ! -e "$data/ibdata1" ] || echo tablespace=yes
@@ -16,12 +16,12 @@ ${isTransferred} || echo cut=yes
 [ ! -s "$data/grastate.dat" ] || sed -n 's/^\\(uuid\\|seqno\\|safe_to_bootstrap\\): */\\1=/p' "$data/grastate.dat"`;
 
 export const positionUnit = "datastores-position";
-/** A shell condition: the database is looking for its position. A unit of type oneshot is `activating` meanwhile. */
+/** A shell condition that is true while the position is being recovered. The oneshot unit is `activating` then. */
 export const isReplaying = `[[ $(systemctl is-active ${positionUnit} || true) = activ* ]]`;
 
 /**
- * Shell commands: start a unit in which the database writes the position of its data into the position file. A run and
- * the recovery agent may both ask, and then share one unit.
+ * Returns a script that starts a unit in which the database recovers its position and writes it to the position file.
+ * If a run and the recovery agent both request this, they share one unit.
  */
 export function askPosition({ optionsFile, recover: tell }: Vendor): string {
   const [unit, answer] = [positionUnit, positionFile];
@@ -37,15 +37,15 @@ const unknown = "00000000-0000-0000-0000-000000000000";
 /** The values read from a data directory's files, by name. */
 export type Files = Record<string, string | undefined>;
 
-/** Judges from the files in a data directory what the data are. */
+/** Classifies a data directory as empty, whole, torn or partial from the values read from its files. */
 export function dataOf(files: Files, hasHadData: boolean): Data {
   const { uuid = "", tablespace, transfer, fresh } = files;
-  // Made for a cluster whose bootstrap was cut or failed: nobody has written to it.
+  // The directory was initialized for a bootstrap that was interrupted or failed, so no client has written to it.
   const isUnused = fresh && !transfer && !isKnown(uuid) && !hasHadData;
   if ((!tablespace && !transfer) || isUnused) return { is: "none" };
   return {
     is: conditionOf(files),
-    // A state transfer that is under way has taken the place of the history that was there.
+    // An unfinished state transfer has overwritten the data, so the saved UUID no longer applies.
     uuid: transfer || uuid === "" ? unknown : uuid,
     seqno: Number(files.seqno ?? -1),
     safeToBootstrap: files.safe_to_bootstrap === "1",

@@ -5,8 +5,9 @@ import { hashOf, holding } from "./evidence";
 import { describeMembers, isKnown, isPrepared, mayStart, tellsPosition, type Status, type Statuses } from "../status";
 
 /**
- * Whole data of a known history: what a server never wrote wholly no person knows the worth of, and without its history
- * a start would begin another one.
+ * Checks whether a forced recovery can start from a member, which needs complete data with a known state UUID. The
+ * operator cannot judge incomplete data, and a start without the UUID would generate a new one. An unprepared member
+ * may still recover its UUID.
  */
 const mayBeChosen = (status: Status): boolean =>
   status.is === "down" && mayStart(status.data) && (isKnown(status.data.uuid) || !isPrepared(status));
@@ -14,56 +15,62 @@ const mayBeChosen = (status: Status): boolean =>
 const positionOf = (status: Status): number =>
   status.is === "down" && status.data.is !== "none" ? status.data.seqno : -1;
 
-/** How to write down who is chosen, of what is seen now; nothing where nobody can be, or while not all are down. */
+/**
+ * Returns the sentences that explain how to force a recovery, including the `recovery` argument for the current state.
+ * If some members are not down, asks to stop them first. Returns an empty string if no member is eligible.
+ */
 function asArgument(statuses: Statuses): string {
   const alive = namesWhere(statuses, ({ is }) => is !== "down");
   if (alive.length > 0)
-    return `. With the database stopped on ${alive.join(", ")} too, it says how to go on without that data`;
+    return `. To see how to continue without that data, also stop the database on ${alive.join(", ")} and try again`;
   const [first, ...others] = statuses
     .filter(([, status]) => mayBeChosen(status))
     .sort(([, a], [, b]) => positionOf(b) - positionOf(a))
     .map(([name]) => name);
   if (first === undefined) return "";
   const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${hashOf(statuses)}" }\``;
-  const alternatives = others.length > 0 ? `, with ${[first, ...others].join(" or ")} as from` : "";
-  return `. Or decide from whose data the cluster goes on: ${argument}${alternatives}; what the others hold beside that is set aside on their volumes, and kept`;
+  const alternatives = others.length > 0 ? ` (\`from\` can be ${[first, ...others].join(" or ")})` : "";
+  return `. Or force a recovery from one member's data with ${argument}${alternatives}. Diverging data on the other members is moved aside and kept on their volumes`;
 }
 
-/** A refusal that a person may override, who knows more of the data than they tell. */
+/** Returns a refusal that the operator can override with the `recovery` argument, including instructions for that. */
 export const orDecide = (rule: string, statuses: Statuses, wayForward: string): Refused =>
   new Refused(rule, describeMembers(statuses), `${wayForward}${asArgument(statuses)}`);
 
 /**
- * Where a person has decided to start a cluster that is down, and what each of the others holds that the cluster goes
- * on without.
+ * The operator's choice for a forced recovery. `on` is the member to start from. `over` identifies the data that is
+ * abandoned on each of the other members.
  */
 export interface Chosen {
   on: string;
   over: Record<string, string>;
 }
 
-/** Undefined as long as servers that were made again have to be prepared to tell what they hold. */
+/**
+ * Validates the `recovery` argument against the observed state and returns the choice. Returns undefined while replaced
+ * servers must still be prepared before they can report their positions.
+ */
 export function chosen({ from, evidence: decided }: Recovery, statuses: Statuses): Chosen | undefined {
   const now = hashOf(statuses);
   const self = statuses.find(([name]) => name === from)?.[1];
   if (!self)
     throw new Refused(
-      "`recovery.from` names a member, wanted or still to leave",
+      "cannot recover, because `recovery.from` must name a current or leaving member",
       describeMembers(statuses),
-      `set it to one of ${statuses.map(([name]) => name).join(", ")}, or leave \`recovery\` out`,
+      `set it to one of ${statuses.map(([name]) => name).join(", ")}, or remove \`recovery\``,
     );
-  // A glance asks MariaDB nothing: what it says of itself is part of what is decided on.
+  // A passive observation does not recover positions, and they are part of the evidence.
   if (statuses.some(([, status]) => status.is === "down" && status.data.is !== "none" && status.data.asked === false))
     throw new Refused(
-      "a decision counts on what is seen now",
+      "cannot force a recovery until the members' positions have been read",
       describeMembers(statuses),
-      "run `pulumi refresh`: it lets the database tell what each member holds",
+      "run `pulumi refresh`, which reads the position of each member's data",
     );
   if (decided !== now)
     throw new Refused(
-      "a decision counts only for what was seen when it was made",
-      `${describeMembers(statuses)}, in short ${now}, and \`recovery.evidence\` is ${JSON.stringify(decided)}`,
-      `leave \`recovery\` out, and see whether it is still needed${asArgument(statuses)}`,
+      "cannot force a recovery, because `recovery.evidence` does not match the current state of the members",
+      `${describeMembers(statuses)}; the current evidence is ${now}, but \`recovery.evidence\` is ${JSON.stringify(decided)}`,
+      `remove \`recovery\` and check whether it is still needed${asArgument(statuses)}`,
     );
   if (
     statuses.some(
@@ -74,9 +81,9 @@ export function chosen({ from, evidence: decided }: Recovery, statuses: Statuses
     return undefined;
   if (!mayBeChosen(self))
     throw new Refused(
-      "`recovery.from` names a member with whole data of a known history",
+      "cannot recover from a member unless it has complete data with a known cluster state UUID",
       describeMembers(statuses),
-      `${from} has none${asArgument(statuses)}`,
+      `${from} has no such data, so it cannot be \`recovery.from\`${asArgument(statuses)}`,
     );
   return {
     on: from,
@@ -89,9 +96,9 @@ export function chosen({ from, evidence: decided }: Recovery, statuses: Statuses
 }
 
 /**
- * Whether a member holds what the one that is chosen does not, or may: another history, later writes, a position that
- * nobody tells, or those of a time when it ran alone, which Galera's flag proves of nobody, but must not be overlooked.
- * Or it held data that have vanished.
+ * Checks whether a member may have data that the chosen member lacks. This is the case with a different state UUID,
+ * newer writes, an unknown position, or data that has disappeared. It is also the case if `safe_to_bootstrap` is set:
+ * the flag is no proof, but the member may have accepted writes while it ran alone.
  */
 function isBeside(chosen: Status, status: Status): boolean {
   if (status.is !== "down") return false;
@@ -109,8 +116,8 @@ function isBeside(chosen: Status, status: Status): boolean {
 }
 
 /**
- * Whether a person has decided that the cluster goes on from `origin` without just what this member holds: a start by
- * that writes it down there, so that a run which was cut is gone on with.
+ * Checks whether a forced recovery abandoned exactly the data that this member has now. The recovery is recorded in the
+ * marker of the member that it started from, which is among `origin`, so an interrupted run can resume.
  */
 export const isGivenUp = (origin: Statuses, name: string, status: Status): boolean =>
   status.is === "down" && origin.some(([, each]) => "installed" in each && each.chosenOver?.[name] === holding(status));

@@ -2,9 +2,9 @@ import { createHash } from "node:crypto";
 import type { Status, Statuses } from "../status";
 
 /**
- * What a member holds while its server is down, as a decision counts on it: which data, of which history, and how far.
- * Not what our own steps change on the way to a start from it: marks, Galera's flag, and whether its file or InnoDB
- * tells the position.
+ * Returns a string that identifies a stopped member's data by its condition, state UUID and sequence number. It leaves
+ * out everything that a run changes on the way to a recovery: the markers, `safe_to_bootstrap`, and whether the
+ * position came from grastate.dat or from InnoDB.
  */
 export function holding(status: Status): string {
   if (status.is !== "down") return status.is;
@@ -13,7 +13,7 @@ export function holding(status: Status): string {
   return `${data.is === "partial" ? "partial " : ""}${data.uuid}:${data.seqno}`;
 }
 
-/** Names what is seen of all members in 12 hex digits, in whichever order they are. */
+/** Returns the value for `recovery.evidence`: 12 hex digits that identify all members' data, in any member order. */
 export function hashOf(statuses: Statuses): string {
   const table = statuses.map(([name, status]) => [name, holding(status)] as const).sort(([a], [b]) => (a < b ? -1 : 1));
   return createHash("sha256").update(JSON.stringify(table)).digest("hex").slice(0, 12);

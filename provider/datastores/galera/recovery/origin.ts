@@ -5,30 +5,34 @@ import { markerFile, setAside } from "../rules";
 import { isKnown, isPrepared, mayStart, tellsPosition, type Data, type Prepared, type Statuses } from "../status";
 
 /**
- * How a cluster that is down begins, and on which member; `over` is what others hold that it goes on without, where a
- * person has decided so.
+ * The action that starts a stopped cluster, and the member to start from. In a forced recovery, `over` identifies the
+ * data that is abandoned on the other members.
  */
 export type Start = { do: "bootstrap" | "recover" } & (Chosen | { on: string; over?: undefined });
 
-/** A member that is down, and what lies on its volume. */
+/** A stopped member that has data, with the state of that data. */
 type Holder = { name: string } & Prepared & Exclude<Data, { is: "none" }>;
 
-/** Says how a cluster begins: data that a verified cluster had are recovered; a create that was cut is gone on with. */
+/**
+ * Returns `recover` if the cluster was ever verified, or `bootstrap` to create it or resume an interrupted creation.
+ */
 export const startOver = (statuses: Statuses): "bootstrap" | "recover" =>
   statuses.some(([, status]) => "hasHadData" in status && status.hasHadData) ? "recover" : "bootstrap";
 
-/** Where a person has decided to start from, if what they decided on is what is seen. */
+/** Returns the start that the operator chose in `recovery`. Throws if the evidence no longer matches. */
 export function startAsDecided(recovery: Recovery, statuses: Statuses): Start | undefined {
   const choice = chosen(recovery, statuses);
   return choice && { do: startOver(statuses), ...choice };
 }
 
 /**
- * Where a cluster that is down is started from. New members: the first. Else the one with the newest data, which all of
- * the evidence must agree on: Galera's own flag proves nothing, for it is set also where there is no history. Undefined
- * when that cannot be known before servers that were made again are prepared, or before the databases are asked for
- * their positions. What it refuses a person may decide: where histories differ, positions conflict or are unknown, or
- * the newest data are of one that left, only who knows the data can tell which count.
+ * Chooses the member from which a stopped cluster starts. If no member has data, this is the first member. Otherwise it
+ * is the member with the newest data, and all evidence must agree on that. `safe_to_bootstrap` alone proves nothing,
+ * because Galera also sets it when there is no state UUID.
+ *
+ * Returns undefined if replaced servers must be prepared first, or if positions have not been recovered yet. Refuses if
+ * the state UUIDs differ, positions conflict or are unknown, or the newest data is on a member that left. The operator
+ * can override these refusals, because they need knowledge of the data.
  */
 export function startOf(statuses: Statuses): Start | undefined {
   const holders = statuses.flatMap(([name, status]): Holder[] =>
@@ -39,7 +43,7 @@ export function startOf(statuses: Statuses): Start | undefined {
   if (stayed.length === 0) throw nobodyStayed(holders, statuses);
 
   const unknown = withoutPosition(holders, stayed);
-  // A refresh in maintenance does not ask for positions. The run that ends the maintenance does, and decides then.
+  // A refresh during maintenance does not recover positions. The run that ends the maintenance does, and decides then.
   if (unknown.some((holder) => !isPrepared(holder) || holder.asked === false)) return undefined;
   const refusal = conflictOf(stayed, statuses) ?? positionsAreKnown(unknown, statuses);
   if (refusal) throw refusal;
@@ -54,18 +58,19 @@ export function startOf(statuses: Statuses): Start | undefined {
 
 function nobodyStayed(holders: Holder[], statuses: Statuses): Refused {
   const wayForward =
-    "give a member a volume with whole data, such as one restored from a backup; what you put on one yourself counts as whole after `sudo /usr/local/lib/datastores/settle`, without a grastate.dat too";
-  const anew = `; these were never part of a cluster that was verified: to start with none of it, ${setAside} on each`;
+    "attach a volume with complete data to a member, such as one restored from a backup. If you copy the data there yourself, run `sudo /usr/local/lib/datastores/settle` to mark it as complete, even without a grastate.dat";
+  const anew = `. These members were never part of a verified cluster. To start without their data, do this on each: ${setAside}`;
   return orDecide(
-    "a cluster is started from whole data of a member that did not leave it",
+    "cannot start the cluster, because no remaining member has complete data",
     statuses,
     holders.some(({ hasHadData }) => hasHadData) ? wayForward : wayForward + anew,
   );
 }
 
 /**
- * The members whose position counts and is not known. A client knows of no other than verified members: theirs are the
- * newest writes, if there are such. Whole data that nothing is compared with need no position.
+ * Returns the members whose position matters but is unknown. If any members were verified, only their positions matter,
+ * because clients connect only to verified members. A single copy of whole data needs no position, because there is
+ * nothing to compare it with.
  */
 function withoutPosition(holders: Holder[], stayed: Holder[]): Holder[] {
   const isCompared = holders.length > 1 || stayed[0]!.is === "torn";
@@ -78,19 +83,19 @@ function withoutPosition(holders: Holder[], stayed: Holder[]): Holder[] {
   return [...compared, ...cut].filter(({ seqno }) => seqno < 0);
 }
 
-/** Refuses where members hold data of different clusters, or of different ends of one. */
+/** Refuses if the members have data from different clusters, or if several were marked as the last to stop. */
 function conflictOf(stayed: Holder[], statuses: Statuses): Refused | undefined {
   if (new Set(stayed.map(({ uuid }) => uuid).filter(isKnown)).size > 1)
     return orDecide(
-      "a cluster is not started from one of two histories",
+      "cannot start the cluster, because its members have different cluster state UUIDs",
       statuses,
-      `decide which data is right, and on the members of the other ${setAside}`,
+      `decide which data to keep. On each member with a different UUID, ${setAside}`,
     );
   if (stayed.filter(({ safeToBootstrap }) => safeToBootstrap).length > 1)
     return orDecide(
-      "one member at most was the last to leave",
+      "cannot start the cluster, because more than one member is marked safe to bootstrap",
       statuses,
-      `each of these ran alone: decide which data is right, and on the others ${setAside}`,
+      `each of these members ran alone, so decide which one's data to keep. On each of the others, ${setAside}`,
     );
   return undefined;
 }
@@ -99,13 +104,16 @@ function positionsAreKnown(unknown: Holder[], statuses: Statuses): Refused | und
   if (unknown.length === 0) return undefined;
   const names = unknown.map(({ name }) => name).join(", ");
   return orDecide(
-    "whose data is newest must be known of all",
+    "cannot find the newest data while a member's position is unknown",
     statuses,
-    `read in \`journalctl -u datastores-position\` on ${names} why the database cannot tell its position, and mend it; to go without that data, ${setAside} there`,
+    `run \`journalctl -u datastores-position\` on ${names} to see why the database cannot recover its position, and fix the cause. To continue without that data, do this on ${names}: ${setAside}`,
   );
 }
 
-/** Whether a start is rather from this one: of torn data the others get all anew, so whole data go first; then the flag. */
+/**
+ * Checks whether a member is a better one to start from than `best`. The higher sequence number wins. On a tie, whole
+ * data wins, because torn data forces a full state transfer to every other member. Then `safe_to_bootstrap` decides.
+ */
 function isBetter(holder: Holder, best: Holder): boolean {
   if (holder.seqno !== best.seqno) return holder.seqno > best.seqno;
   if (holder.is !== best.is) return holder.is === "whole";
@@ -115,11 +123,11 @@ function isBetter(holder: Holder, best: Holder): boolean {
 function newestCannotStart(newer: Holder[], statuses: Statuses): Refused {
   const names = newer.map(({ name }) => name).join(", ");
   const although = newer.every(mayStart)
-    ? `to start from it though it left, write false for left into ${markerFile} there; `
+    ? `To start from that data although its member left, set left to false in ${markerFile} on that member. `
     : "";
   return orDecide(
-    "the newest data must be whole, and of a member that did not leave",
+    "cannot start the cluster, because the newest data is incomplete or is on a member that left",
     statuses,
-    `see why ${names} holds more than the others; ${although}to go without that data, ${setAside} there`,
+    `find out why the data on ${names} is newer. ${although}To continue without that data, do this on ${names}: ${setAside}`,
   );
 }

@@ -2,9 +2,9 @@ import { sh } from "../../../guest/shell";
 import type { RunContext } from "../../../member/runContext";
 import type { Member } from "../../../planning/spec";
 
-/** The recovery agent's settings. They are on the root disk, so they do not depend on a mounted volume. */
+/** The folder with the recovery agent's settings. It is on the root disk, so it does not need a mounted volume. */
 export const agentSettings = "/etc/datastores/galera";
-/** While any member has this file, no member's recovery agent stops or starts a server. */
+/** The file that pauses automatic recovery. While any member has it, no recovery agent stops or starts a server. */
 export const pauseFile = `${agentSettings}/paused`;
 
 /** Switches automatic recovery off for the whole cluster, until the `verify` step of a later run removes the marker. */

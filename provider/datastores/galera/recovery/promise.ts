@@ -3,19 +3,22 @@ import { mountPoint } from "../../../guest/volume";
 import { allMemberNames, type RunContext } from "../../../member/runContext";
 import { dataPath } from "../settings/configuration";
 
-/** The open promise of the member's recovery agent, as `ROUND CANDIDATE`. The unit does not start while it exists. */
+/**
+ * The file with the recovery agent's open promise, as `ROUND CANDIDATE`: its vote for the member that will bootstrap in
+ * that recovery round. The database's unit does not start while the file exists.
+ */
 export const promiseFile = `${mountPoint}/.promise`;
 /** The last promise that was closed. It keeps the agent from promising the same round twice. */
 export const lastPromiseFile = `${mountPoint}/.last-promise`;
-/** Exists while the server is down for a recovery, and not because a person stopped it. */
+/** A file that exists while the server is stopped for a recovery, as opposed to stopped by an operator. */
 export const parkedFile = "/run/datastores/parked";
 /** Galera's saved view of the last primary component, from which `pc.recovery` restores that component. */
 export const viewFile = `${dataPath}/gvwstate.dat`;
 export const bootstrapUnit = "datastores-bootstrap";
 
 /**
- * Shell commands: close the member's promise, if it has an open one. The saved view is deleted first. With it, the
- * member could restore the former primary component beside the one that the candidate has bootstrapped.
+ * A shell script that closes the member's open promise, if any. It deletes the saved view first. Otherwise the member
+ * could restore the previous primary component alongside the one that the candidate has bootstrapped.
  */
 export const closePromise = sh`if [ -e ${promiseFile} ]; then
   mkdir -p /run/datastores; touch ${parkedFile}
@@ -26,9 +29,9 @@ fi`;
 const refuseDuringBootstrap = sh`! systemctl is-active --quiet ${bootstrapUnit} || { echo "cannot bootstrap the cluster, because a bootstrap is already under way on this member. Run pulumi up again" >&2; exit 1; }`;
 
 /**
- * Closes the promises of all members before a run bootstraps the cluster. The candidate's promise is among them, so its
- * agent can no longer bootstrap. A new round needs an action on every member, and the agent ends a run's expired lease
- * before it acts, so the run's own bootstrap is refused if the agents have gone on without it.
+ * Closes the promises of all members before a run bootstraps the cluster. This includes the candidate's promise, so its
+ * agent can no longer bootstrap. A new round needs an action on every member, and an agent revokes a run's expired
+ * lease before it acts. So if the agents have continued without the run, the run's own bootstrap is refused.
  */
 export async function takeOverRecovery(cluster: RunContext): Promise<void> {
   for (const name of allMemberNames(cluster))
