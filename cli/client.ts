@@ -8,13 +8,16 @@ import { clusterOf, reached } from "./stack";
 
 type Say = (line: string) => void;
 
-/** Asks the database of a member as its administrator. */
+/** Runs a command in a member's database as the administrator, and returns its output. */
 export const client = (clusters: Outputs[], member: string, words: string[], log: Say): Promise<string> =>
   alone(clusters, member, log, ({ cluster }, guest) =>
     byName(clusterOf(clusters, member).datastore).cli.command(cluster, guest, words),
   );
 
-/** Has the database of a member do what comes from a stream of any length, and writes what it answers to another. */
+/** Example commands for the datastores whose clients cannot read statements from standard input. */
+const exampleCommands: Record<string, string> = { redis: "CLUSTER NODES", mongodb: "'db.hello()'" };
+
+/** Streams statements of any length, such as a dump, into a member's database, and writes its output to `to`. */
 export async function load(
   clusters: Outputs[],
   member: string,
@@ -25,24 +28,24 @@ export async function load(
   const { stdinCommand: reads } = byName(datastore).cli;
   if (reads === undefined)
     throw new Refused(
-      `${datastore} is told commands by words, not by standard input`,
-      `no words after ${member}`,
-      `say one, as in \`client ${member} CLUSTER NODES\``,
+      `cannot read ${datastore} commands from standard input`,
+      `no command follows ${member}`,
+      `pass the command as arguments, for example \`client ${member} ${exampleCommands[datastore] ?? "COMMAND"}\``,
     );
   await alone(clusters, member, log, async ({ cluster, guests }, guest) => {
     const { command, before = "" } = await reads(cluster, guest);
-    const input = counted(from, (taken) => log(`${member} has taken ${taken}`));
+    const input = counted(from, (taken) => log(`sent ${taken} to ${member}`));
     await guests.feed(member, command, Readable.from(after(before, input)), to);
   });
 }
 
-/** What comes once a text was given. */
+/** Yields `text`, followed by the input. */
 async function* after(text: string, input: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
   if (text !== "") yield Buffer.from(text);
   yield* input;
 }
 
-/** Does something on a member while no run changes it. */
+/** Runs an action while holding a member's lease, so that no run changes the member in the meantime. */
 async function alone<Answer>(
   clusters: Outputs[],
   member: string,
@@ -64,7 +67,7 @@ async function alone<Answer>(
   }
 }
 
-/** Milliseconds between two lines on how much of a long input was taken. */
+/** The interval between progress lines for a long input, in milliseconds. */
 const every = 10_000;
 
 async function* counted(from: Readable, tell: (taken: string) => void): AsyncGenerator<Buffer> {

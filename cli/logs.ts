@@ -5,14 +5,14 @@ import type { Outputs } from "../provider/document/inputs";
 import { clusterOf, reached } from "./stack";
 
 export interface Journal {
-  /** How many of the last lines are written. */
+  /** The number of most recent lines to print. */
   lines: number;
-  /** Whether new lines are written, too, until Ctrl-C. */
+  /** Whether to keep printing new lines until Ctrl-C. */
   follow?: boolean;
   to: Writable;
 }
 
-/** Writes the journal of a member's database. Returns whether Ctrl-C ended that. */
+/** Prints the systemd journal of a member's database. Returns whether Ctrl-C interrupted it. */
 export async function logs(
   clusters: Outputs[],
   member: string,

@@ -9,9 +9,9 @@ import { statusOf } from "./status";
 import { text } from "./text";
 import { unlock } from "./unlock";
 
-/** Where it prints: what was asked for, and what is said beside it. */
+/** The program's standard streams. Results go to `out`; progress and errors go to `error`. */
 export interface Terminal {
-  /** What a person gives; `isTTY` where that would be typed. */
+  /** Standard input. `isTTY` is true if it is an interactive terminal. */
   input: Readable & { isTTY?: boolean };
   out: Writable;
   error: Writable;
@@ -19,37 +19,37 @@ export interface Terminal {
 }
 
 const name = "pulumi-openstack-datastores";
-/** As a shell tells of a program that Ctrl-C ended. */
+/** The conventional exit code of a program that Ctrl-C interrupted. */
 const interrupted = 130;
 
-/** What commands have in common. */
+/** The streams and helpers that all subcommands share. */
 interface Shell extends Terminal {
-  /** Makes a command that knows where the stack is. */
+  /** Adds a subcommand that has the `--cwd` and `--stack` options. */
   command(usage: string, description: string): Command;
   print(lines: string): void;
   log(line: string): void;
-  /** The program's exit code, once the command has ended. */
+  /** The program's exit code, which the subcommand sets. */
   code: number;
 }
 
-/** Runs one command, and answers its exit code: 2 for what could not be done at all. */
+/** Runs one subcommand and returns its exit code. Code 2 means that the command itself failed. */
 export async function run(args: string[], terminal: Terminal): Promise<number> {
   const { out, error } = terminal;
   const log = (line: string) => void error.write(`${line}\n`);
   const program = new Command(name)
     .description(
-      "Looks at the database clusters of a Pulumi stack, and changes nothing, but for `unlock --force` and what `client` is told. It reads what it needs from the stack: nothing is to be set up.",
+      "Inspect the database clusters of a Pulumi stack. Addresses and keys are read from the stack, so no setup is needed. Only `unlock --force` and the statements that you pass to `client` change anything.",
     )
     .version(version())
     .configureOutput({ writeOut: (help) => out.write(help), writeErr: (help) => error.write(help) })
-    .showHelpAfterError("--help tells more")
+    .showHelpAfterError("Run with --help for usage.")
     .exitOverride();
   const command = (usage: string, description: string) =>
     program
       .command(usage)
       .description(description)
-      .option("--cwd <folder>", "folder of the Pulumi program (default: this one)")
-      .option("--stack <name>", "name of the stack (default: the one that is selected)");
+      .option("--cwd <folder>", "folder of the Pulumi program (default: the current folder)")
+      .option("--stack <name>", "name of the stack (default: the selected stack)");
 
   const shell: Shell = { ...terminal, command, print: (lines) => out.write(`${lines}\n`), log, code: 0 };
   for (const add of [addStatus, addLogs, addClient, addUnlock]) add(shell);
@@ -65,10 +65,10 @@ export async function run(args: string[], terminal: Terminal): Promise<number> {
 
 function addStatus(shell: Shell): void {
   const { command, print, log, colours } = shell;
-  command("status", "how each cluster of the stack and its members are just now")
-    .argument("[cluster]", "only this one, such as orders")
-    .option("--cluster <name>", "the same")
-    .option("--json", "for machines")
+  command("status", "show the current health of each cluster and its members")
+    .argument("[cluster]", "show only this cluster, such as orders")
+    .option("--cluster <name>", "same as the [cluster] argument")
+    .option("--json", "print the result as JSON")
     .addHelpText("after", statusHelp)
     .action(
       async (only: string | undefined, { cluster, json, ...where }: Where & { cluster?: string; json?: boolean }) => {
@@ -82,11 +82,11 @@ function addStatus(shell: Shell): void {
 
 function addLogs(shell: Shell): void {
   const { command, log, out } = shell;
-  command("logs", "what the database of a member told its journal")
-    .argument("<member>", "such as orders-1")
-    .option("--lines <number>", "how many of the last lines", count, 50)
-    .option("--follow", "go on with each new line until Ctrl-C")
-    .addHelpText("after", "\nExit code: 0 done; 2 could not be done; 130 ended by Ctrl-C.")
+  command("logs", "print the systemd journal of a member's database")
+    .argument("<member>", "name of the member, such as orders-1")
+    .option("--lines <number>", "number of most recent lines to print", count, 50)
+    .option("--follow", "keep printing new lines until Ctrl-C")
+    .addHelpText("after", logsHelp)
     .action(async (member: string, { lines, follow, ...where }: Where & Omit<Journal, "to">) => {
       const states = await clustersOf(where);
       shell.code = (await logs(states, member, { lines, follow, to: out }, log)) ? interrupted : 0;
@@ -94,18 +94,15 @@ function addLogs(shell: Shell): void {
 }
 
 function addClient({ command, print, log, input, out }: Shell): void {
-  command("client", "what the database of a member answers its administrator")
-    .argument("<member>", "such as orders-1")
-    .argument(
-      "[words...]",
-      "a statement of MariaDB in quotes, such as 'SHOW PROCESSLIST'; a command of Redis, such as SLOWLOG GET; after -- where a word begins with a dash",
-    )
+  command("client", "run a statement on a member as the database administrator")
+    .argument("<member>", "name of the member, such as orders-1")
+    .argument("[statement...]", "statement or command to run (default: read standard input)")
     .addHelpText("after", clientHelp)
     .action(async (member: string, words: string[], where: Where, self: Command) => {
       if (words.length > 0) return print(await client(await clustersOf(where), member, words, log));
       if (input.isTTY)
         self.error(
-          `error: say what ${member} is to do: words after its name, or statements by standard input, as in \`client ${member} <dump.sql\``,
+          `error: must give a statement to run on ${member}. Pass it after the member's name, or redirect standard input, as in \`client ${member} <dump.sql\``,
         );
       await load(await clustersOf(where), member, { from: input, to: out }, log);
     });
@@ -113,12 +110,9 @@ function addClient({ command, print, log, input, out }: Shell): void {
 
 function addUnlock(shell: Shell): void {
   const { command, print, log } = shell;
-  command(
-    "unlock",
-    "who keeps a cluster from being changed: the run that holds its lease, or commands of one that still run",
-  )
-    .argument("<cluster>", "such as orders")
-    .option("--force", "remove the lease of each member, and end the commands that still run")
+  command("unlock", "show which run holds a cluster's lock, or release it with --force")
+    .argument("<cluster>", "name of the cluster, such as orders")
+    .option("--force", "remove each member's lease and terminate the commands that a run left running")
     .addHelpText("after", unlockHelp)
     .action(async (cluster: string, { force = false, ...where }: Where & { force?: boolean }) => {
       const [state] = await clustersOf(where, cluster);
@@ -128,40 +122,127 @@ function addUnlock(shell: Shell): void {
     });
 }
 
-/** Of the package, which lies above both the sources and what is compiled. */
+/** Returns the package's version. The path is resolved by package name, so it works from the sources and `dist/`. */
 const version = (): string =>
   (JSON.parse(readFileSync(require.resolve(`${name}/package.json`), "utf8")) as { version: string }).version;
 
 function count(text: string): number {
-  if (!/^\d+$/.test(text)) throw new InvalidArgumentError("Give a whole number.");
+  if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
   return Number(text);
 }
 
-const clientHelp = `
-The words go to the member by standard input, and are shown to nobody there. A run that changes the cluster is waited for, 40 s at most.
-Without words a Galera member does the statements of standard input, such as a dump, until one fails: client orders-1 <dump.sql
+const logsHelp = `
+Exit codes:
+  0    success
+  2    the command failed
+  130  interrupted by Ctrl-C`;
 
-Exit code: 0 done; 2 could not be done.`;
+const clientHelp = `
+Examples:
+  client orders-1 'SHOW PROCESSLIST'        # Galera
+  client sessions-1-2 SLOWLOG GET           # Redis, Valkey
+  client events-1 'DESCRIBE KEYSPACES'      # Cassandra
+  client catalog-router-1 'sh.status()'     # MongoDB
+  client warehouse-1 'SELECT * FROM nodes'  # Vertica
+  client orders-1 <dump.sql                 # statements from a file
+
+Put -- before the statement if one of its arguments begins with a dash.
+
+Without a statement, Galera, Cassandra and Vertica read statements from standard
+input. Galera and Vertica stop at the first one that fails; Cassandra continues.
+Redis, Valkey and MongoDB accept a command only as arguments.
+
+The statement reaches the member on standard input, so it does not appear in the
+member's process list. MongoDB is the exception: mongosh gets it as an argument.
+
+If a run is changing the cluster, this command waits for up to 40 s.
+
+Exit codes:
+  0  success
+  2  the command failed`;
 
 const unlockHelp = `
-Without --force it changes nothing. With it, a run that is alive stops at its next command, and what was under way is gone on with by the next
-\`pulumi up\`. Commands are told to end (TERM), and killed after 10 s; no other process is. Databases are none of them, and go on.
+A cluster is locked while a run holds a lease on its members, or while one of
+that run's commands is still running on a member.
 
-Exit code: 0 nobody keeps it, or none any more; 1 it is kept, or a member could not be asked; 2 could not be done.`;
+Without --force, this command changes nothing. With --force, it removes the
+leases and terminates the run's commands with TERM, then with KILL after 10 s.
+It terminates no other process, so the databases keep running. A run that is
+still active stops at its next command. The next \`pulumi up\` resumes its work.
+
+Exit codes:
+  0  the cluster is not locked, or is now unlocked
+  1  the cluster is still locked, or a member could not be checked
+  2  the command failed`;
 
 const statusHelp = `
-role    of a Galera member: in cluster; donor (gives its data to a joiner or a backup, and is well); joining; starting; stopping;
-        outside (of the majority); silent (its server does not answer); down; of any: unreachable
-state   in the database's own words
-lag     of Galera: writes of others that wait here for a second already (wsrep_local_recv_queue), and for which share of that
-        second flow control paused the cluster's writes (wsrep_flow_control_paused_ns); of MongoDB: seconds behind the primary
-disk    of the data volume; from 90 % on that is wrong
-Below the table stands what is wrong, each with the command to go on with. What there is to do is the next run's own plan.
+Columns:
+  role   the member's role in its cluster (see Roles)
+  state  the member's state, in the database's own terms
+  lag    Galera: writes queued for at least a second (wsrep_local_recv_queue),
+           and the share of that second in which flow control paused the
+           cluster's writes (wsrep_flow_control_paused_ns)
+         Redis, Valkey: bytes that a replica has received but not yet applied
+         MongoDB: seconds that a secondary is behind its primary
+  disk   usage of the data volume; 90% or more is reported as a problem
 
-Exit code: 0 all well; 1 something is wrong with a cluster; 2 it could not be looked at.
+Roles:
+  Galera
+    in cluster             accepts reads and writes
+    donor                  healthy, and sending data to a joiner or a backup
+    joining                receiving data or catching up
+    outside                running outside the primary component
+    locked                 running, but rejects the administrator's login
+    stopping               shutting down
+  Redis, Valkey
+    primary                serves hash slots
+    primary without slots  in the cluster, but serves no hash slots
+    replica                replicates a primary
+  Cassandra
+    rack NAME              in the ring, in that rack
+    out of the ring        running, but not part of the ring
+  MongoDB
+    NAME                   in that replica set, such as catalog-config
+    router                 routes queries to the shards (mongos)
+  Vertica
+    node                   up
+    ephemeral              up, and marked to hand over its rows before it leaves
+  Galera, Redis, Valkey, Cassandra
+    silent                 running, but not responding (MongoDB shows this in
+                           the state column)
+  All datastores
+    starting               the database is starting
+    stopped                the database is kept stopped by state: "stopped"
+    down                   the database is not running
+    unreachable            the member cannot be reached or inspected over SSH
 
---json  {"clusters": [{"name", "datastore", "well": boolean, "underWay": string|null (the run that changes it just now),
-          "members": [{"name", "address", "leaving": boolean, "role", "state", "version": string|null,
-                       "lag": {"words", "waiting", "paused" (share of a second)}|null, "disk": {"used", "size" (bytes)}|null}],
-          "plan": [string], "warnings": [string], "wrong": [{"member": string|null, "what", "next": string|null}]}]}
-        Keys are added, and never changed.`;
+Problems are listed below the table, each with a command that gives details or
+fixes it. If the next run has work to do, its plan is listed as a problem too.
+
+JSON output (later versions may add keys, but will not change these):
+  {"clusters": [{
+    "name", "datastore",
+    "well": boolean,          true if the cluster has no problems
+    "underWay": string|null,  the run that is changing the cluster
+    "members": [{
+      "name", "address", "role", "state",
+      "leaving": boolean,
+      "version": string|null,
+      "lag": {"words", ...}|null,
+      "disk": {"used", "size"}|null  in bytes
+    }],
+    "plan": [string],         the steps that the next run would perform
+    "warnings": [string],
+    "wrong": [{               the problems
+      "member": string|null,  null for a problem of the whole cluster
+      "what",                 a description of the problem
+      "next": string|null     a command that gives details or fixes it
+    }]
+  }]}
+  "lag" has the column's text in "words". Galera adds "waiting" (writes) and
+  "paused" (0 to 1), Redis and Valkey "behind" (bytes), and MongoDB "seconds".
+
+Exit codes:
+  0  all clusters are healthy
+  1  a cluster has a problem
+  2  the command failed`;

@@ -5,13 +5,13 @@ import { afterInterruption, entriesOf, interruptedRuns, journalIdOf, type Journa
 import { reach } from "../provider/run/reach";
 import { leavers, names, type Member } from "../provider/planning/spec";
 
-/** Where the stack is, as it was said: handed on to pulumi. */
+/** The `--cwd` and `--stack` options that select the stack. They are passed on to `pulumi`. */
 export interface Where {
   cwd?: string;
   stack?: string;
 }
 
-/** The flags that name the stack, for another command. */
+/** Returns the flags that select the same stack in another command. */
 export const flags = ({ cwd, stack }: Where): string[] =>
   Object.entries({ "--cwd": cwd, "--stack": stack }).flatMap(([flag, value]) => (value ? [flag, value] : []));
 
@@ -22,30 +22,32 @@ interface Resource {
   type: string;
   id?: string;
   outputs?: Record<string, unknown>;
-  /** It has been replaced, and is still to go. */
+  /** True if the resource has been replaced and is waiting to be deleted. */
   delete?: boolean;
 }
 
-/** The clusters of the stack, as its state has them, of which one may be chosen by name. */
+/** Reads the clusters from the stack's state. Returns only the cluster with the given name, if there is one. */
 export async function clustersOf(where: Where, chosen?: string): Promise<Outputs[]> {
   const all = (await resources(where)).filter((each) => !each.delete && each.outputs);
   const clusters = all.filter((each) => each.type === type);
   const named = clusters.filter(({ id }) => chosen === undefined || id === chosen);
   if (clusters.length === 0)
     throw new Error(
-      "the stack has no cluster of this package; `pulumi up` of a program with one makes it, and --stack names another stack",
+      "cannot find any database cluster in the stack. Select another stack with --stack, or run `pulumi up` to create the cluster",
     );
   if (named.length === 0)
-    throw new Error(`the stack has no cluster ${chosen}; it has ${clusters.map(({ id }) => id).join(", ")}`);
+    throw new Error(
+      `cannot find cluster ${chosen} in the stack. Available clusters: ${clusters.map(({ id }) => id).join(", ")}`,
+    );
   return named.map(({ id, outputs: stored }) => {
-    const mismatch = `the state of ${id} is not as this version of the package writes it: use the version that made it`;
+    const mismatch = `cannot read the state of ${id} with this version of the package. Use the version that wrote the state`;
     const state = parse(outputs, revealed(stored), mismatch);
     const journal = all.find((each) => each.type === journalType && each.id === journalIdOf(state));
     return journal ? withUnfinishedRuns(state, revealed(journal.outputs) as Journal) : state;
   });
 }
 
-/** Adds the members, SSH keys and images of runs that have not returned, because they were killed or are still running. */
+/** Adds the members, SSH keys and images of unfinished runs, which were either killed or are still running. */
 function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
   const runs = interruptedRuns(state, { unfinished: entriesOf(journal) });
   if (runs.length === 0) return state;
@@ -53,23 +55,23 @@ function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
   return { ...afterInterruption(state, runs, []), members: runs.at(-1)!.members, failure };
 }
 
-/** The members of a cluster, and former ones that no run has proven gone. */
+/** Returns a cluster's members, including leaving members whose removal no run has confirmed yet. */
 export const everyone = (state: Outputs): Member[] => [...state.members, ...leavers(state, state.known)];
 
-/** The cluster that has this member. */
+/** Returns the cluster that contains a member. Throws if there is none. */
 export function clusterOf(clusters: Outputs[], member: string): Outputs {
   const found = clusters.find((each) => names({ members: everyone(each) }).includes(member));
   if (!found)
     throw new Error(
-      `the stack has no member ${member}; it has ${names({ members: clusters.flatMap(everyone) }).join(", ")}`,
+      `cannot find member ${member} in the stack. Available members: ${names({ members: clusters.flatMap(everyone) }).join(", ")}`,
     );
   return found;
 }
 
-/** Seconds that a guest gets to let us in. They are few, for a person waits for the answer. */
+/** The SSH connection timeout. It is short, because a user is waiting for the result. */
 const waitOptions = 10;
 
-/** A cluster and its guests, which are reached as the last run has stored it. Close the guests at the end. */
+/** Returns a cluster's run context and SSH connections, based on its stored state. The caller must close `guests`. */
 export const reached = (state: Outputs, log: (line: string) => void): ReturnType<typeof reach> =>
   reach(state, {
     leaving: leavers(state, state.known),
@@ -79,7 +81,7 @@ export const reached = (state: Outputs, log: (line: string) => void): ReturnType
     log,
   });
 
-/** Reads the stack's resources from a pipe: the secrets in them are neither written to a disk nor shown in an error. */
+/** Reads the stack's resources through a pipe, so that their secrets are never written to disk or shown in an error. */
 async function resources(where: Where): Promise<Resource[]> {
   const { stdout } = await promisify(execFile)(
     "pulumi",
@@ -91,26 +93,26 @@ async function resources(where: Where): Promise<Resource[]> {
   return fromJson<{ deployment?: { resources?: Resource[] } }>(stdout).deployment?.resources ?? [];
 }
 
-/** Ways forward that Pulumi's own words leave out. */
+/** Hints to append to Pulumi's error messages, which do not mention this program's options. */
 const waysForward: [says: RegExp, way: string][] = [
   [/no stack selected/, ", or name one with --stack"],
-  [/no stack named/, "; `pulumi stack ls` lists those that there are"],
-  [/no Pulumi\.yaml|^chdir/, "; go to the folder of your Pulumi program, or name it with --cwd"],
+  [/no stack named/, "; `pulumi stack ls` lists the available stacks"],
+  [/no Pulumi\.yaml|^chdir/, "; run this command in the folder of your Pulumi program, or pass that folder with --cwd"],
 ];
 
 function whyNotExported({ code, stderr = "" }: { code?: unknown; stderr?: string }): string {
   if (code === "ENOENT")
-    return "there is no `pulumi` on PATH: install it as https://www.pulumi.com/docs/install/ says, or add its folder to PATH";
+    return "cannot find `pulumi` on PATH. Install it (see https://www.pulumi.com/docs/install/), or add its folder to PATH";
   const errors = stderr.split("\n").flatMap((line) => /^error: (.*\S)/.exec(line)?.[1] ?? []);
-  const why = errors.join("; ") || stderr.trim() || `it ended with ${String(code)} and said nothing`;
+  const why = errors.join("; ") || stderr.trim() || `exited with code ${String(code)} and no error message`;
   const [, way = ""] = waysForward.find(([words]) => words.test(why)) ?? [];
   return `pulumi stack export: ${why}${way}`;
 }
 
-/** The key by which Pulumi marks special objects in its state, and its value for a secret. */
+/** The key that marks special objects in Pulumi's state, and the value of that key for a secret. */
 const [signature, secret] = ["4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270"];
 
-/** A value of the state with its secrets in place, at any depth. */
+/** Returns a state value with every secret, at any depth, replaced by its plaintext. */
 function revealed(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(revealed);
   if (typeof value !== "object" || value === null) return value;
@@ -119,11 +121,11 @@ function revealed(value: unknown): unknown {
   return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, revealed(part)]));
 }
 
-/** Reads JSON. An error of the parser would quote what it read, which may be a secret, so it is replaced. */
+/** Parses JSON. The parser's own error is replaced, because it would quote the input, which may contain a secret. */
 function fromJson<T>(text: string): T {
   try {
     return JSON.parse(text) as T;
   } catch {
-    throw new Error("pulumi stack export printed no state with its secrets that can be read");
+    throw new Error("cannot parse the output of `pulumi stack export --show-secrets` as a state with readable secrets");
   }
 }

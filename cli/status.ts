@@ -14,20 +14,21 @@ import { observe } from "../provider/run/reconcile";
 import { names, type Member } from "../provider/planning/spec";
 import { everyone, flags, reached, type Where } from "./stack";
 
-/** From this share of a volume on, it is time to act. */
+/** The fraction of a volume in use from which `status` reports a problem. */
 const full = 0.9;
 
-/** One cluster at this moment, as `--json` prints it: keys are added, and never changed. */
+/** A cluster's current status, as `--json` prints it. Keys may be added, but existing ones must not change. */
 export interface ClusterStatus {
   name: string;
   datastore: string;
+  /** Whether the cluster is healthy, which means that `wrong` is empty. */
   well: boolean;
-  /** The run that changes it just now, in that run's words. */
+  /** The description of the run that is currently changing the cluster, taken from its lease. */
   underWay: string | null;
   members: MemberStatus[];
-  /** What the next run would do. Unknown, so empty, while a run is under way, and of one that would refuse. */
+  /** The steps that the next run would perform. Empty while a run is in progress, or if the next run would refuse. */
   plan: string[];
-  /** What the cloud has not kept of `locality` and `availabilityZones`, as the last run or refresh saw it. */
+  /** The violations of `locality` and `availabilityZones` that the last run or refresh found. */
   warnings: string[];
   wrong: Wrong[];
 }
@@ -40,42 +41,42 @@ interface Disk {
 export interface MemberStatus {
   name: string;
   address: string;
-  /** The last run did not prove it gone. */
+  /** Whether the member is being removed, and no run has confirmed its removal yet. */
   leaving: boolean;
   role: string;
   state: string;
-  /** In words, and in the datastore's own measures. */
+  /** The replication lag, as text in `words` and as numbers in the datastore's own units. */
   lag: ({ words: string } & Record<string, number | string>) | null;
-  /** Bytes of its data volume. */
+  /** The usage of the data volume, in bytes. */
   disk: Disk | null;
   version: string | null;
 }
 
 export interface Wrong {
-  /** Of the whole cluster when it is nobody's. */
+  /** The affected member, or null if the problem concerns the whole cluster. */
   member: string | null;
   what: string;
-  /** The command that shows more or mends it; null when `what` says the way forward. */
+  /** A command that gives details or fixes the problem. Null if `what` already includes the remedy. */
   next: string | null;
 }
 
 interface Forecast {
   lines: string[];
-  /** Why there are none. */
+  /** The refusal message, if the planner refused to make a plan. */
   refused?: string;
 }
 
-/** Looks at all guests of a cluster, side by side. It changes nothing and takes no lease. */
+/** Inspects all members of a cluster in parallel, and returns its status. Changes nothing and takes no lease. */
 export async function statusOf(state: Outputs, where: Where, log: (line: string) => void): Promise<ClusterStatus> {
   const it = byName(state.datastore);
   const members = everyone(state);
   const { guests, cluster } = reached(state, log);
   try {
-    // The leases are read once all guests are dialled, so that the answer is fresh when the volumes are looked into.
+    // Read the leases only after all connection attempts, so that they are current when the volumes are inspected.
     const dialled = Promise.allSettled(members.map(({ name }) => cluster.guest(name)));
     const holders = dialled.then(() => Promise.all(members.map(({ name }) => holderOf(cluster, name))));
-    // While a run changes the cluster, a forecast would only say what that run does, and look into a volume that is
-    // just being mounted.
+    // Skip the plan while a run is changing the cluster. It would only repeat that run's steps, and might inspect a
+    // volume that is being mounted.
     const foretold = holders.then((held): Promise<Forecast> | Forecast =>
       held.some(Boolean) ? { lines: [] } : forecast(it, { ...cluster, passive: true }, state),
     );
@@ -98,14 +99,14 @@ export async function statusOf(state: Outputs, where: Where, log: (line: string)
   }
 }
 
-/** The run that holds a member's lease, in its own words; empty where none does, or where nobody can tell. */
+/** Returns the description of the run that holds a member's lease. Empty if there is none or it cannot be read. */
 const holderOf = (cluster: RunContext<unknown>, name: string): Promise<string> =>
   cluster
     .guest(name)
     .then(holder)
     .catch(() => "");
 
-/** What is wrong with the cluster as a whole. */
+/** Returns the problems that concern the whole cluster rather than one member. */
 function wrongOfAll(
   { status, failure }: Outputs,
   { lines, refused }: Forecast,
@@ -116,19 +117,19 @@ function wrongOfAll(
   const wrong: Wrong[] = [];
   if (status === "failed" && !isBusy) {
     const why = failure ? `: ${failure.join("; ")}` : "";
-    wrong.push({ member: null, what: `the last \`pulumi up\` did not come to its end${why}`, next: pulumi("up") });
+    wrong.push({ member: null, what: `the last \`pulumi up\` did not finish${why}`, next: pulumi("up") });
   }
   if (refused !== undefined) wrong.push({ member: null, what: refused, next: null });
   if (lines.length > 0)
     wrong.push({
       member: null,
-      what: `as it is now, the next run would do: ${lines.join("; ")}`,
+      what: `the next run would perform these steps: ${lines.join("; ")}`,
       next: `${pulumi("refresh")} && ${pulumi("up")}`,
     });
   return wrong;
 }
 
-/** The planner's own steps from what is seen now, or why it refuses any. */
+/** Returns the steps that the planner would produce from the current state, or its refusal. */
 async function forecast(it: AnyDatastore, cluster: RunContext<unknown>, state: Outputs): Promise<Forecast> {
   const observed = await observe(it, cluster);
   const pending = dueOf(names(state), givenBefore(state.members, state), state.servers);
@@ -147,7 +148,7 @@ interface Looked {
   where: Where;
 }
 
-/** Looks at one member. One that cannot be reached is a finding, not an error. */
+/** Inspects one member. An unreachable member is reported as a problem instead of causing an error. */
 async function look(at: Looked, member: Member): Promise<{ status: MemberStatus; wrong: Wrong[] }> {
   const { it, cluster, state } = at;
   const { name, address, server } = member;
@@ -166,12 +167,12 @@ async function look(at: Looked, member: Member): Promise<{ status: MemberStatus;
     const next = sh`openstack server show ${server}`;
     return {
       status: { ...known, role: "unreachable", state: why, lag: null, disk: null, version: null },
-      wrong: [{ member: name, what: `${name} cannot be looked at: ${reason(error)}`, next }],
+      wrong: [{ member: name, what: `cannot inspect ${name}: ${reason(error)}`, next }],
     };
   }
 }
 
-/** What is wrong with a member that can be looked at, each with the command to go on with. */
+/** Returns the problems of a reachable member, each with a command that gives details. */
 function wrongOfMember({ state, where }: Looked, member: Member, report: Report, disk: Disk | null): Wrong[] {
   const { name, address } = member;
   const onMember = (command: string) => over(state.access, address, command);
@@ -183,12 +184,12 @@ function wrongOfMember({ state, where }: Looked, member: Member, report: Report,
   }
   if (disk && disk.used >= full * disk.size) {
     const next = onMember(`du -xh --max-depth=2 ${mountPoint} | sort -h`);
-    wrong.push({ member: name, what: `the volume of ${name} is filling up: ${fullness(disk)}`, next });
+    wrong.push({ member: name, what: `the volume of ${name} is almost full: ${fullness(disk)}`, next });
   }
   return wrong;
 }
 
-/** A command on a member, as a person who has the key runs it from here. */
+/** Returns the `ssh` command line with which a user who has the key can run a command on a member as root. */
 function over({ user, bastion }: Access, address: string, command: string): string {
   const words = [`${user}@${address}`, user === "root" ? command : `sudo ${command}`];
   if (bastion) words.unshift("-J", `${bastion.user}@${hostOf(bastion)}`);
@@ -199,7 +200,7 @@ const hostOf = ({ host, port }: NonNullable<Access["bastion"]>) => (port === und
 
 const fullness = (disk: Disk): string => `${Math.floor((disk.used / disk.size) * 100)} %, ${gibOf(disk)}`;
 
-/** As in `0.4 of 9.8 GiB` and `96 of 100 GiB`. */
+/** Formats disk usage, for example `0.4 of 9.8 GiB` or `96 of 100 GiB`. */
 export function gibOf({ used, size }: Disk): string {
   const [of, all] = [used, size].map((bytes) => (bytes / 2 ** 30).toFixed(size < 100 * 2 ** 30 ? 1 : 0));
   return `${of} of ${all} GiB`;

@@ -1,7 +1,7 @@
 import { stripVTControlCharacters } from "node:util";
 import Table from "cli-table3";
 
-/** Columns of a terminal, as most open. */
+/** The default width of most terminals, in columns. */
 const room = 80;
 const noLines = Object.fromEntries(
   [
@@ -24,8 +24,8 @@ const noLines = Object.fromEntries(
 );
 
 /**
- * Rows in columns under a head, with blanks between and no lines. Where a terminal has no room for them, the cells of
- * one column, `giving`, go on in the next line, and the columns come nearer to each other.
+ * Formats rows as a borderless table with a header. If the table is wider than the terminal, the cells of the column
+ * named `wrapColumn` wrap onto further lines. If it is still too wide, the gap between columns shrinks.
  */
 export function table(head: string[], rows: string[][], giving?: string): string {
   const cells = [head, ...rows].map((row) => row.map((cell) => stripVTControlCharacters(cell)));

@@ -4,10 +4,10 @@ import { table } from "./table";
 
 type Style = Parameters<typeof styleText>[0];
 
-/** Words of a guest without control characters, which a terminal would obey. */
+/** Replaces control characters in text from a member with spaces, so that the terminal does not interpret them. */
 export const harmless = (words: string): string => words.replace(/\p{Cc}+/gu, " ");
 
-/** A cluster as people read it: one line a member, and under it what is wrong, each with the command to go on with. */
+/** Formats a cluster's status for the terminal: a table of members, then each problem with its suggested command. */
 export function text(
   { name, datastore, well, underWay, members, warnings, wrong }: ClusterStatus,
   colours: boolean,
@@ -16,7 +16,7 @@ export function text(
     colours ? styleText(style, harmless(words), { validateStream: false }) : harmless(words);
   const sick = new Set(wrong.map(({ member }) => member));
   const row = (member: MemberStatus) => [
-    member.leaving ? `${member.name} (leaves)` : member.name,
+    member.leaving ? `${member.name} (leaving)` : member.name,
     paint(sick.has(member.name) ? "red" : "green", member.role),
     harmless(member.state),
     member.lag?.words ?? "",
@@ -27,12 +27,12 @@ export function text(
   const headings = ["member", "role", "state", "lag", "disk", "version", "address"].map((word) => paint("dim", word));
   const count = members.length === 1 ? "1 member" : `${members.length} members`;
   const lines = [paint("bold", `${name} (${datastore}, ${count})`), table(headings, members.map(row), "state"), ""];
-  if (underWay !== null) lines.push(paint("yellow", `a run is changing it: ${underWay}`));
+  if (underWay !== null) lines.push(paint("yellow", `a run is changing this cluster: ${underWay}`));
   for (const warning of warnings) lines.push(`${paint("yellow", "!")} ${harmless(warning)}`);
   for (const { what, next } of wrong) {
     lines.push(`${paint("red", "✗")} ${harmless(what)}`);
     if (next !== null) lines.push(`  ${paint("bold", next)}`);
   }
-  if (well) lines.push(paint("green", "all well"));
+  if (well) lines.push(paint("green", "all healthy"));
   return lines.join("\n");
 }

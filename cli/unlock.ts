@@ -6,13 +6,13 @@ import { everyone, flags, reached, type Where } from "./stack";
 import { harmless } from "./text";
 
 export interface Unlocked {
-  /** One or more a member, and the way forward. */
+  /** The output: at least one line per member, followed by advice if the cluster is locked. */
   lines: string[];
-  /** Nobody keeps any member, or none any more. */
+  /** Whether all members are unlocked. */
   free: boolean;
 }
 
-/** Asks all guests of a cluster, side by side, who keeps them; with `force` it takes them from whoever does. */
+/** Reports the lock holder of each member, querying them in parallel. With `force`, also releases the locks. */
 export async function unlock(
   state: Outputs,
   force: boolean,
@@ -27,7 +27,7 @@ export async function unlock(
         try {
           return wordsOf(await (force ? letGo : gripOf)(await guests.reach(name)), force);
         } catch (error) {
-          return { lines: [`cannot be asked: ${reason(error)}`], free: false };
+          return { lines: [`cannot check the lock: ${reason(error)}`], free: false };
         }
       }),
     );
@@ -44,7 +44,7 @@ export async function unlock(
 
 function wayForward(cluster: string, where: Where): string {
   const command = sh`npx pulumi-openstack-datastores unlock ${[cluster, "--force", ...flags(where)]}`;
-  return `A lease ends by itself 30 s after its run, unless a command of that still runs. To end both, and with them a run that is alive:\n  ${command}`;
+  return `A lease expires 30 s after its run ends, unless one of the run's commands is still running.\nTo remove the leases and terminate those commands now, which also stops an active run:\n  ${command}`;
 }
 
 function wordsOf({ lease, commands }: Grip, force: boolean): Unlocked {
@@ -58,13 +58,14 @@ function wordsOf({ lease, commands }: Grip, force: boolean): Unlocked {
 }
 
 function wordsOfLease({ title, seconds }: NonNullable<Grip["lease"]>, force: boolean): string {
-  if (force) return `its lease is removed: ${title}`;
-  return seconds > 0 ? `held by ${title}; its lease has ${seconds} s left` : `free: the lease has ended of ${title}`;
+  if (force) return `removed the lease of ${title}`;
+  return seconds > 0 ? `held by ${title}; the lease expires in ${seconds} s` : `free; expired lease of ${title}`;
 }
 
 function wordsOfCommand({ pid, elapsed, words, ended }: Command, force: boolean): string {
-  const what = `process ${pid}, for ${elapsed} now: ${words}`;
-  if (!force) return `kept by ${what}`;
-  if (ended === undefined) return `still kept by ${what}. Not even KILL ends it: it waits for a disk, or the like`;
-  return ended === "KILL" ? `ended, only by KILL, ${what}` : `ended ${what}`;
+  const what = `process ${pid} (running for ${elapsed}): ${words}`;
+  if (!force) return `locked by ${what}`;
+  if (ended === undefined)
+    return `still locked by ${what}. The process survived KILL, so it is probably blocked on disk I/O`;
+  return ended === "KILL" ? `terminated with KILL: ${what}` : `terminated ${what}`;
 }

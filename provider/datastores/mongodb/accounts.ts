@@ -6,16 +6,19 @@ import type { ActionHandler } from "./prepare";
 import { roleOf } from "./roles";
 import { asAdministrator, asOwnUser, attempt, letsIn, majority, ownUser, succeeded, tell } from "./shell";
 
-/** The users of the config servers are those of the whole cluster. A shard's count only for who connects to it directly. */
+/**
+ * Returns whether a member is a config server. Users on the config servers are valid across the cluster, whereas a
+ * shard's users apply only to direct connections to that shard.
+ */
 const isOfCluster = ({ name }: Guest): boolean => roleOf(name) === "config";
 
-/** Whether the users of a replica set have the passwords that they are to have. */
+/** Returns whether the users of a replica set accept their desired passwords. */
 export async function isSecured({ passwords }: MongoDb, primary: Guest): Promise<boolean> {
   if (isOfCluster(primary) && !(await letsIn(primary, asOwnUser))) return false;
   return letsIn(primary, asAdministrator(passwords[0]));
 }
 
-/** Makes the users of a replica set, or gives them their passwords. */
+/** Creates the users of a replica set, or updates their passwords if they already exist. */
 export async function makeUsers(cluster: MongoDb, primary: Guest): Promise<void> {
   if (isOfCluster(primary)) await makeUser(primary, ownUser, (await keyOf(cluster)).trim());
   await makeUser(primary, "admin", cluster.passwords[0]);

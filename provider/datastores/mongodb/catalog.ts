@@ -1,16 +1,16 @@
 import { find, type Command, type Found } from "./shell";
 import type { Sharding } from "./status";
 
-/** A document of `config.shards`. */
+/** A document in the `config.shards` collection. */
 export interface ShardEntry {
   _id: string;
   draining?: boolean;
 }
 
-/** The document in the database `admin` which says that a run has stopped the balancer, and is to start it again. */
+/** The document in the `admin` database which records that a run paused the balancer and must resume it. */
 export const pauseNote = { collection: "datastores", document: { _id: "balancer paused" } };
 
-/** What a config server is asked about the whole cluster. */
+/** The queries that read the shard list and the balancer state from a config server. */
 export const aboutCluster: Command[] = [
   find("config.shards"),
   find("config.settings", { _id: "balancer" }),
@@ -22,10 +22,13 @@ export type Catalog = [Found<ShardEntry>, Found<{ stopped?: boolean; mode?: stri
 export const shardsIn = ({ cursor }: Found<ShardEntry>): Sharding["shards"] =>
   Object.fromEntries(cursor!.firstBatch.map(({ _id, draining }) => [_id, draining ? "drains" : "serves"]));
 
-/** What the replies to `aboutCluster` say. Throws if one is missing: no answer does not mean that there is no shard. */
+/**
+ * Parses the replies to `catalogQueries`. Throws if a query failed, because a missing reply must not be mistaken for a
+ * cluster without shards.
+ */
 export function shardingIn(replies: Catalog): Sharding {
   const failed = replies.find(({ cursor }) => !cursor);
-  if (failed) throw new Error(`it does not say which shards there are: ${failed.errmsg}`);
+  if (failed) throw new Error(`cannot read the list of shards from the config server: ${failed.errmsg}`);
   const [shards, settings, notes] = replies;
   const isOff = settings.cursor!.firstBatch.some(({ stopped, mode }) => stopped === true || mode === "off");
   const unpaused = isOff ? "off" : "on";

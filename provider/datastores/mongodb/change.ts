@@ -7,7 +7,7 @@ import type { Status, RunningStatus } from "./status";
 
 const roles: Role[] = ["config", "shard", "router"];
 
-/** What is seen of a member once there are to be other settings, or another password. */
+/** Returns the status that a member would report while it has not yet received new settings or a new password. */
 export function withPendingChange(status: Status, { members, options, passwords }: Change<Options>): Status {
   if (!("configured" in status)) return status;
   const concerned = status.is === "up" ? [roleIn(status)] : roles;
@@ -23,7 +23,7 @@ export function withPendingChange(status: Status, { members, options, passwords 
 
 const isRouter = (status: Status): boolean => status.is === "up" && status.state === "routes";
 
-/** A router's file names the config servers, which may be among the members that change. */
+/** Marks a router as not configured when the members change, because its options file lists the config servers. */
 const namingMembers = (status: Status, haveChanged: boolean): { configured?: false } =>
   haveChanged && isRouter(status) ? { configured: false } : {};
 
@@ -32,7 +32,7 @@ function roleIn({ state, sharding }: RunningStatus): Role {
   return sharding ? "config" : "shard";
 }
 
-/** The settings of a role that are otherwise than they were. */
+/** Returns a description of each setting of a role that has changed. */
 const changes = (role: Role, was: Options, wanted: Options): string[] => [
   ...differing(was.configuration[role], wanted.configuration[role])
     .sort()

@@ -10,41 +10,44 @@ import { groupOf, roleOf } from "./roles";
 
 export type MongoDb = RunContext<Options>;
 
-/** Below the volume's root, beside the marker. */
+/** The name of the data directory, which is in the volume's root next to the marker file. */
 export const dataDirectory = "mongodb";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 export const folder = "/etc/datastores/mongodb";
 export const optionsFile = `${folder}/server.conf`;
 export const authorityFile = `${folder}/ca.pem`;
-/** The member's key and certificate in one file, as MongoDB reads them. */
+/** The file with the member's private key and certificate. MongoDB requires both in one file. */
 export const identityFile = `${folder}/identity.pem`;
-/** The secret by which members log in to each other. */
+/** The file with the shared secret that members use to authenticate to each other. */
 export const keyFile = `${folder}/keyfile`;
-/** The settings that the server was started with. */
+/** A copy of the options file, made when the server started. */
 export const runningFile = "/run/datastores/options";
-/** Keeps a router stopped over boots. Other members have that mark on their volumes. */
+/** The file that keeps a router stopped across reboots. Other members record this in their volume's marker. */
 export const heldFile = `${folder}/held`;
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
-/** What MongoDB calls a member: `address:port`. */
+/** Returns a member's `address:port`, which is how MongoDB identifies it. */
 export const hostOf = ({ name, address }: Pick<Member, "name" | "address">): string =>
   `${address}:${ports[roleOf(name)]}`;
 
-/** The name of the member at a host. A host that is no member stands for itself. */
+/** Returns the name of the member at `address:port`, or the host string itself if it belongs to no member. */
 export const nameOf = ({ spec, leaving }: MongoDb, host: string): string =>
   [...spec.members, ...leaving].find((member) => hostOf(member) === host)?.name ?? host;
 
-/** A replica set as MongoDB's commands and settings take it: `name/host,host`. */
+/** Returns a replica set's seed list in the format that MongoDB's commands and settings expect: `name/host,host`. */
 export const seedListOf = (members: Member[]): string => `${groupOf(members[0]!.name)}/${members.map(hostOf).join()}`;
 
-/** The first line of the options file: a server that was started with another one has to be restarted. */
+/**
+ * Returns the first line of the options file, which holds a hash of the settings. A server that was started with a
+ * different first line needs a restart.
+ */
 export function header({ configuration, restartTrigger = "", upgradeTrigger = "" }: Options, member: string): string {
   const settings = Object.entries(configuration[roleOf(member)]).sort();
   return `# settings ${sha256(JSON.stringify([settings, restartTrigger, upgradeTrigger]))}`;
 }
 
-/** The options file of one member. JSON is YAML too. */
+/** Renders a member's options file. The body is JSON, which is also valid YAML. */
 export function optionsText(
   { members, options }: ClusterSpec<Options>,
   self: Member,
@@ -60,7 +63,7 @@ export function optionsText(
     "net.tls.CAFile": authorityFile,
     "net.tls.allowConnectionsWithoutCertificates": true,
     "security.keyFile": keyFile,
-    // Else any user of the guest could make the first administrator. The provider logs in with the key file.
+    // With the bypass, any local user could create the first administrator. The provider uses the key file instead.
     "setParameter.enableLocalhostAuthBypass": false,
     ...(role === "router"
       ? { "sharding.configDB": seedListOf(members.filter(({ name }) => roleOf(name) === "config")) }
@@ -77,7 +80,7 @@ ${JSON.stringify(nested(settings), undefined, 2)}
 `;
 }
 
-/** Makes `{ net: { port: 1 } }` of `{ "net.port": 1 }`. */
+/** Expands dotted keys into nested objects: `{ "net.port": 1 }` becomes `{ net: { port: 1 } }`. */
 function nested(settings: Record<string, unknown>): object {
   const section = (): Record<string, unknown> => Object.create(null) as Record<string, unknown>;
   const root = section();
@@ -87,7 +90,7 @@ function nested(settings: Record<string, unknown>): object {
     for (const part of parts.slice(0, -1)) {
       parent[part] ??= section();
       if (typeof parent[part] !== "object")
-        throw new Error(`configuration: ${part} has a value, and so cannot have ${key}`);
+        throw new Error(`configuration: cannot set ${key}, because ${part} is already set to a value`);
       parent = parent[part] as Record<string, unknown>;
     }
     parent[parts.at(-1)!] = value;

@@ -6,14 +6,17 @@ import { groupOf } from "./roles";
 import { newest, type ReplicaSet } from "./sets";
 import { describeMembers, serves, runningMembers, type Status, type RunningStatus } from "./status";
 
-/** A replica set without a primary: the member with the newest data, who votes in its set, and who of them is there. */
+/** The votes of a replica set that has no primary. */
 interface Votes {
+  /** The member with the newest data. */
   best: [name: string, view: RunningStatus];
+  /** The voting members, according to that member's replica set configuration. */
   voters: string[];
+  /** The voting members that are running and have a full copy of the data. */
   there: string[];
 }
 
-/** Undefined for a replica set that has a primary, or was never begun. */
+/** Returns the votes of a replica set without a primary. Returns undefined if it has one or was never initiated. */
 export function votesWithoutPrimary({ sights: statuses, primary }: ReplicaSet): Votes | undefined {
   const views = runningMembers(statuses).filter(([, view]) => view.set !== undefined && view.state !== "removed");
   const best = newest(views);
@@ -22,52 +25,62 @@ export function votesWithoutPrimary({ sights: statuses, primary }: ReplicaSet): 
   return { best, voters, there: namesOf(views.filter(([name, view]) => voters.includes(name) && serves(view))) };
 }
 
-/** Whether a replica set can elect no primary any more. */
+/** Returns whether a replica set has too few available voters to elect a primary. */
 export function hasLostMajority(set: ReplicaSet): boolean {
   const votes = votesWithoutPrimary(set);
   return votes !== undefined && votes.there.length <= votes.voters.length / 2;
 }
 
-/** The members that a person may choose: they have all data, and none has newer ones. */
+/** Returns the members that the user may recover from: the available voters that have the newest data. */
 function choicesIn(set: ReplicaSet): string[] {
   const { best, there } = votesWithoutPrimary(set)!;
   return namesOf(set.sights.filter(([name, status]) => there.includes(name) && holding(status) === holding(best[1])));
 }
 
-/** Voters that nobody sees. They may run, be a majority and take writes: a decision would make a second primary. */
+/**
+ * Returns the voters that were not observed. They may still be running, form a majority and accept writes, so a forced
+ * recovery could create a second primary.
+ */
 const unseenIn = (set: ReplicaSet): string[] =>
   votesWithoutPrimary(set)!.voters.filter((name) => !namesOf(set.sights).includes(name));
 
-/** What a person can do about a replica set that has lost most of its votes. */
+/** Returns the user's options for a replica set that has lost its majority, for the "Way forward" of a refusal. */
 export function waysOn(set: ReplicaSet): string {
   const first =
-    "attach the volumes that hold the data of the others. If they are lost, so may be writes that were acknowledged: restore a backup in a new cluster";
+    "attach the volumes that hold the other members' data. If those volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster";
   const [from] = choicesIn(set);
   const unseen = unseenIn(set);
   if (unseen.length > 0)
-    return `${first}. Or delete the servers of ${unseen.join(", ")}, want them as members again, and run \`pulumi refresh\`: then it says how to go on without their data`;
+    return `${first}. To continue without the data of ${unseen.join(", ")} instead, delete their servers, add them back as members, and run \`pulumi refresh\` to see the next step`;
   if (from === undefined) return first;
   if (!set.sights.some(([name, status]) => name === from && status.is === "up" && status.optime))
-    return `${first}. \`pulumi refresh\` shows how far the data of ${from} are, and how to go on with them`;
-  return `${first}. Or go on with what ${from} has, the newest of all: \`recovery: { from: "${from}", evidence: "${hashOf(set)}" }\``;
+    return `${first}. To recover from ${from} instead, run \`pulumi refresh\` to see how recent its data is and what to set`;
+  return `${first}. To recover from ${from} instead, which has the newest data, set \`recovery: { from: "${from}", evidence: "${hashOf(set)}" }\``;
 }
 
-/** The member that a person has chosen to go on from. Undefined unless its replica set has lost most of its votes. */
+/**
+ * Returns the member that the user chose in `recovery.from`, or undefined unless its replica set has lost its majority
+ * and all voters were observed. Throws if the evidence is outdated or the member lacks the newest data.
+ */
 export function chosenBy(recovery: Recovery | undefined, sets: ReplicaSet[]): string | undefined {
   const set = sets.find(({ name }) => recovery !== undefined && name === groupOf(recovery.from));
   if (!recovery || !set || !hasLostMajority(set) || unseenIn(set).length > 0) return undefined;
   if (recovery.evidence !== hashOf(set))
     throw new Refused(
-      "a decision counts only for what was seen when it was made",
-      `${describeMembers(set.sights)}, in short ${hashOf(set)}, and \`recovery.evidence\` is "${recovery.evidence}"`,
+      "cannot recover, because `recovery.evidence` does not match the current state of the members",
+      `${describeMembers(set.sights)}; the current evidence is "${hashOf(set)}", but \`recovery.evidence\` is "${recovery.evidence}"`,
       waysOn(set),
     );
   if (!choicesIn(set).includes(recovery.from))
-    throw new Refused("`recovery.from` names a member with the newest data", describeMembers(set.sights), waysOn(set));
+    throw new Refused(
+      "must set `recovery.from` to a member that has the newest data",
+      describeMembers(set.sights),
+      waysOn(set),
+    );
   return recovery.from;
 }
 
-/** What is seen once a member is the primary of its replica set, and its only voter. */
+/** Returns the expected statuses after the chosen member has become the primary and only voter of its replica set. */
 export function ledBy(chosen: string, observed: Record<string, Status>): Record<string, Status> {
   const self = observed[chosen] as RunningStatus;
   const others = [...self.voters, ...self.others].filter((name) => name !== chosen);

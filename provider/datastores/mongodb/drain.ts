@@ -16,13 +16,16 @@ import { ask, attempt, succeeded, type Reply } from "./shell";
 interface Removal extends Reply {
   state: string;
   remaining?: { chunks: number };
-  /** Databases whose unsharded collections lie on the shard. */
+  /** The databases whose unsharded collections are stored on the shard. */
   dbsToMove?: string[];
-  /** From 8.0 on: such collections, also those that people have moved there. */
+  /** The unsharded collections on the shard, including any that users moved there. Reported since MongoDB 8.0. */
   collectionsToMove?: string[];
 }
 
-/** Moves all data of a shard to the others, and removes it. The balancer goes on with that when a run is cut. */
+/**
+ * Moves all data of a shard to the other shards, then removes it from the cluster. The balancer keeps moving the data
+ * if the run is interrupted.
+ */
 export const drain: ActionHandler = once(async (cluster, members, { argument: shard = "" }) => {
   const router = await routerOf(cluster);
   await refuseJumboChunks(router, shard);
@@ -39,38 +42,41 @@ export const drain: ActionHandler = once(async (cluster, members, { argument: sh
     const command = { removeShard: shard };
     const reply = await attempt<Removal>(router, command);
     if (reply.codeName === "ShardNotFound" || succeeded(router, command, reply).state === "completed") return true;
-    if (!reply.remaining) return "the balancer begins";
+    if (!reply.remaining) return "the balancer is starting to drain the shard";
     chunks.left = reply.remaining.chunks;
     chunks.most = Math.max(chunks.most, chunks.left);
     if (chunks.left === 0) return moveUnsharded(cluster, router, reply);
     await refuseJumboChunks(router, shard);
-    return `${chunks.left} chunks are left`;
+    return `${chunks.left} chunks remain`;
   });
 });
 
-/** Refuses while a shard has chunks that are too large for the balancer: its removal would never end. */
+/** Throws if a shard has chunks that are too large for the balancer to move, because its removal would never finish. */
 async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
   const command = { count: "chunks", $db: "config", query: { shard, jumbo: true } };
   const { n } = succeeded(router, command, (await ask<[Reply & { n: number }]>(router, command))[0]);
   if (n === 0) return;
   throw new Refused(
-    "a shard leaves only while the balancer can move all its chunks",
+    "cannot remove a shard that has chunks too large for the balancer to move",
     `${shard} has ${n} jumbo chunks`,
-    `on a router, find them in config.chunks; split them with \`sh.splitAt\`, or move each with \`moveRange\` and \`forceJumbo: true\`; then run \`pulumi up\` again`,
+    "on a router, find the jumbo chunks in config.chunks. Split them with `sh.splitAt`, or move each one with `moveRange` and `forceJumbo: true`. Then run `pulumi up` again",
   );
 }
 
-/** Moves one database or collection that the balancer does not move. Databases come first: they take collections along. */
+/**
+ * Moves one database or unsharded collection off the draining shard, which the balancer does not do, and returns a
+ * progress message. Databases go first, because their collections move with them.
+ */
 async function moveUnsharded(cluster: MongoDb, router: Guest, removal: Removal): Promise<string> {
   const { dbsToMove: [database] = [], collectionsToMove: [collection] = [] } = removal;
-  if (database === undefined && collection === undefined) return "it drops what it has handed over";
+  if (database === undefined && collection === undefined) return "the shard is deleting the data that has moved";
   const to = await emptiestShard(cluster, router);
   const command = database === undefined ? { moveCollection: collection, toShard: to } : { movePrimary: database, to };
   const answer = await goOnWith(router, command);
-  return answer === true ? `${database ?? collection} is on ${to} now` : answer;
+  return answer === true ? `${database ?? collection} has moved to ${to}` : answer;
 }
 
-/** The shard that stays and holds least. */
+/** Returns the remaining shard that holds the least data. */
 async function emptiestShard(cluster: MongoDb, router: Guest): Promise<string> {
   const shards = await shardsOn(router);
   const staying = names(cluster.spec)

@@ -4,6 +4,7 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { hasEnded, stateOf } from "../../guest/unit";
 import { names } from "../../planning/spec";
+import { summarizeMembers } from "../../member/status";
 import { nameOf, type MongoDb } from "./configuration";
 import {
   hasAllData,
@@ -19,12 +20,12 @@ import {
 import { groupOf, hasVolume } from "./roles";
 import { unitOf } from "./vendor";
 
-/** Seconds for what moves no data. */
+/** The timeout for waits that involve no data transfer. */
 export const gateSeconds = 300;
-/** Seconds in which nothing moves of what may take hours, such as an initial sync. */
+/** The time without progress after which a long operation, such as an initial sync, times out. */
 export const stillSeconds = 1800;
 
-/** What each of these members says of its replica set. One that cannot be reached says nothing. */
+/** Queries the replication state of these members in parallel. An unreachable member gets an undefined `state`. */
 export async function toldByAll(cluster: MongoDb, members: string[]): Promise<Map<string, Told>> {
   const told = async (name: string): Promise<Told> => {
     try {
@@ -45,40 +46,45 @@ export interface Primary {
   told: Told;
 }
 
-/** The primary among those that answered. Who was primary and has not heard of another has an older term. */
+/** Returns the current primary among the replies. A stale primary that has not stepped down yet has an older term. */
 const primaryAmong = (all: Map<string, Told>): [string, Told] | undefined =>
   [...all]
     .filter(([, { state, config }]) => state === "primary" && config)
     .sort(([, a], [, b]) => optimeIn(b)![0] - optimeIn(a)![0])[0];
 
-/** Waits until the replica set of a member has a primary. */
+/** Waits until a member's replica set has a primary, and returns that primary. */
 export async function primaryOf(cluster: MongoDb, member: string): Promise<Primary> {
   const { log } = await cluster.guest(member);
   let found: [string, Told] | undefined;
   await eventually(`${groupOf(member)} to have a primary`, { seconds: gateSeconds, every: 2000, log }, async () => {
     const all = await toldByAll(cluster, setOf(cluster, member));
     found = primaryAmong(all);
-    return found !== undefined || [...all].map(([name, told]) => wordsOf(name, told)).join("; ");
+    return found !== undefined || summarizeReplication(all);
   });
   const [name, told] = found!;
   return { guest: await cluster.guest(name), config: told.config!, told };
 }
 
-export const wordsOf = (name: string, { state, status }: Told): string =>
-  state === undefined ? `${name} does not answer: ${status.errmsg}` : `${name} is ${state}`;
+/** Describes one member's replication state for a message. */
+export const wordsOf = (name: string, told: Told): string => `${name} is ${statePhrase(told)}`;
+
+/** Describes the replication states of several members for a message, grouping the members with the same state. */
+export const summarizeReplication = (all: Map<string, Told>): string => summarizeMembers([...all], statePhrase);
+
+const statePhrase = ({ state, status }: Told): string => state ?? `not responding (${status.errmsg})`;
 
 /**
- * Waits until all voters of a member's replica set say, steadily, that they have all data, that they follow one primary
- * closely, and that they have one configuration.
+ * Waits until a member's replica set is healthy in two consecutive checks: every voter has a full copy of the data,
+ * follows the same primary with little lag, and has the same replica set configuration.
  */
 export async function gate(cluster: MongoDb, member: string): Promise<void> {
   const { log } = await cluster.guest(member);
   const members = setOf(cluster, member);
   const waitOptions = { seconds: gateSeconds, steady: 2, every: 1000, log };
-  await eventually(`${groupOf(member)} to be one replica set`, waitOptions, async () => {
+  await eventually(`${groupOf(member)} to be a healthy replica set`, waitOptions, async () => {
     const all = await toldByAll(cluster, members);
     const primary = [...all.values()].find(({ state, config }) => state === "primary" && config);
-    if (!primary) return `no primary: ${[...all].map(([name, told]) => wordsOf(name, told)).join("; ")}`;
+    if (!primary) return `no primary: ${summarizeReplication(all)}`;
     const voters = primary.config!.members.filter(({ votes }) => votes > 0).map(({ host }) => nameOf(cluster, host));
     const cutOff = voters.map((name) => all.get(name)).find((told) => told?.isCutOff);
     if (cutOff) throw new Error(`${cutOff.status.errmsg}. Run \`pulumi up\` again`);
@@ -87,37 +93,37 @@ export async function gate(cluster: MongoDb, member: string): Promise<void> {
   });
 }
 
-/** What a voter says that is not as it should be. */
+/** Returns the reason why a voter is unhealthy, or an empty array if it is healthy. */
 function wrongWith(name: string, told: Told | undefined, primary: Told): string[] {
-  if (!told) return [`${name} votes, and is no member of this cluster`];
+  if (!told) return [`${name} has a vote but is not a member of this cluster`];
   if (!hasAllData(told)) return [wordsOf(name, told)];
-  if (primaryHostIn(told) !== primaryHostIn(primary)) return [`${name} follows another primary, or none`];
-  if (told.config?.version !== primary.config!.version) return [`${name} has another configuration`];
+  if (primaryHostIn(told) !== primaryHostIn(primary)) return [`${name} does not follow the current primary`];
+  if (told.config?.version !== primary.config!.version) return [`${name} has a different replica set configuration`];
   const lag = lagOf(told, primary);
   return lag > mostLag ? [`${name} is ${lag} s behind`] : [];
 }
 
-/** A router that runs: commands about the whole cluster go there. */
+/** Returns a running router, to which cluster-wide commands can be sent. */
 export async function routerOf(cluster: MongoDb): Promise<Guest> {
   const routers = names(cluster.spec).filter((name) => !hasVolume(name));
   for (const name of routers) {
     const guest = await cluster.guest(name);
     if ((await stateOf(guest, unitOf(name))) === "active") return guest;
   }
-  throw new Error(`none of ${routers.join(", ")} runs: run \`pulumi up\` again, which starts them`);
+  throw new Error(`cannot find a running router among ${routers.join(", ")}. Run \`pulumi up\` again to start them`);
 }
 
-/** Throws once the server of a member has given up, with what it said last. */
+/** Throws if a member's server has exited. The error quotes the last error lines from its journal. */
 export async function refuseFailed(guest: Guest): Promise<void> {
   const unit = unitOf(guest.name);
   if (!hasEnded(await stateOf(guest, unit))) return;
   const grave = '"s":"[EF]"|^[A-Za-z ]*(Error|BadValue|Unrecognized)|not started';
-  // What a server writes while it aborts follows the reason, and does not name it.
+  // An aborting server logs these lines after the real cause, and they do not name it.
   const noise = "Writing fatal message|Fatal assertion|aborting after";
   const log = await guest.probe(
     sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E ${grave} | grep -vE ${noise} | tail -n 2 | cut -c -500 || true`,
   );
   throw new Error(
-    `MongoDB on ${guest.name} has ended: ${log.trim() || "its journal does not say why"}. See \`sudo journalctl -u ${unit}\` there, mend it, and run \`pulumi up\` again`,
+    `MongoDB on ${guest.name} has exited: ${log.trim() || "its journal shows no cause"}. Check \`sudo journalctl -u ${unit}\` on that member, fix the cause, and run \`pulumi up\` again`,
   );
 }

@@ -18,12 +18,12 @@ import { add, commit, pause, resume } from "./sharding";
 import { ask } from "./shell";
 import { hold, start } from "./start";
 
-/** Waits until a router reaches all shards, or until a replica set is whole. Marks the members of that. */
+/** Waits until a router reaches all shards, or until a replica set is healthy. Then updates the members' markers. */
 const verify: ActionHandler = async (cluster, member, { on }) => {
   const guest = await cluster.guest(member.name);
   if (!hasVolume(member.name)) {
     await eventually(`${guest.name} to reach all shards`, { seconds: gateSeconds, log: guest.log }, async () => {
-      // A router remembers a former password for half a minute.
+      // Without the invalidation, a router caches the previous password for 30 seconds.
       const replies = await ask(guest, { invalidateUserCache: 1 }, { listDatabases: 1, maxTimeMS: 30_000 });
       return replies.find(({ ok }) => ok !== 1)?.errmsg ?? true;
     });
@@ -31,13 +31,13 @@ const verify: ActionHandler = async (cluster, member, { on }) => {
     return;
   }
   const set = setOf(cluster, member.name).filter((name) => on.includes(name));
-  // One gate serves all members of a set.
+  // One health check covers the whole replica set, so only its first member runs it.
   if (member.name !== set[0]) return;
   await gate(cluster, member.name);
   for (const each of cluster.spec.members.filter(({ name }) => set.includes(name))) await markAsMember(cluster, each);
 };
 
-/** What is done on a member, by the word that the plan has for it. */
+/** The handler for each action in a plan. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
   mount,

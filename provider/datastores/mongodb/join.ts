@@ -17,11 +17,14 @@ import { startServer } from "./start";
 import { unitOf } from "./vendor";
 import { seat, seatOf } from "./votes";
 
-/** From now on a member starts at boots, and never with an empty data folder. */
+/**
+ * Marks a member's volume as holding cluster data. From then on the server starts at boot, and refuses to start with an
+ * empty data directory.
+ */
 export const markAsMember = async ({ guest, spec }: MongoDb, member: Member): Promise<boolean> =>
   mark(await guest(member.name), spec.owner, member, { hasHadData: true, left: false });
 
-/** Begins a replica set of one member, and makes its administrator. */
+/** Initiates a replica set with a single member, and creates its administrator. */
 export const initiate: ActionHandler = async (cluster, member) => {
   await refuseBesideData(cluster, member);
   await startServer(cluster, member);
@@ -30,7 +33,7 @@ export const initiate: ActionHandler = async (cluster, member) => {
   const command = { replSetInitiate: { ...config, ...(roleOf(member.name) === "config" && { configsvr: true }) } };
   const reply = await attempt(guest, command);
   if (reply.codeName !== "AlreadyInitialized") succeeded(guest, command, reply);
-  await eventually(`${guest.name} to take writes`, { seconds: gateSeconds, log: guest.log }, async () => {
+  await eventually(`${guest.name} to accept writes`, { seconds: gateSeconds, log: guest.log }, async () => {
     const [hello] = await ask<[Reply & { isWritablePrimary?: boolean }]>(guest, { hello: 1 });
     return hello.isWritablePrimary === true || (hello.errmsg ?? "it is not primary yet");
   });
@@ -38,7 +41,7 @@ export const initiate: ActionHandler = async (cluster, member) => {
   await markAsMember(cluster, member);
 };
 
-/** Refuses to begin a replica set while another of its members has data, or is in a set: there would be two. */
+/** Throws if another member of the replica set has data or is already initiated, which would create a second set. */
 async function refuseBesideData(cluster: MongoDb, first: Member): Promise<void> {
   const others = setOf(cluster, first.name).filter((name) => name !== first.name);
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {
@@ -47,16 +50,16 @@ async function refuseBesideData(cluster: MongoDb, first: Member): Promise<void> 
     const isDown = hasEnded(await stateOf(guest, unitOf(other.name)));
     if (!hasHadData && (isDown ? data === "" : (await toldOn(guest)).state === "new")) continue;
     throw new Refused(
-      "no replica set is begun while another of its members has data",
-      `${other.name} has data, or had some`,
-      "run `pulumi up` again: it plans from what it then sees",
+      "cannot initiate a replica set while another of its members has data",
+      `${other.name} has or previously had data`,
+      "run `pulumi up` again to plan from the current state",
     );
   }
 }
 
 /**
- * Brings a member into its replica set. It has no vote while it lacks data: with its vote a member that has missed an
- * acknowledged write could become primary.
+ * Adds a member to its replica set. The member gets no vote until it has synced all data, because its vote could
+ * otherwise elect a primary that is missing an acknowledged write.
  */
 export const join: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -72,16 +75,16 @@ export const join: ActionHandler = async (cluster, member) => {
   await markAsMember(cluster, member);
 };
 
-/** Waits until a member has all data and follows its primary closely, for as long as data move. */
+/** Waits until a member has synced all data and caught up with its primary. Times out only if the transfer stalls. */
 const waitForData = (cluster: MongoDb, guest: Guest): Promise<void> =>
   eventually(
-    `${guest.name} to get all data`,
+    `${guest.name} to sync all data`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => traffic(guest) },
     async () => {
       await refuseFailed(guest);
       const told = await toldOn(guest);
       if (!hasAllData(told)) return wordsOf(guest.name, told);
       const lag = lagOf(told, (await primaryOf(cluster, guest.name)).told);
-      return lag <= mostLag || `it is ${lag} s behind`;
+      return lag <= mostLag || `it is ${lag} s behind the primary`;
     },
   );

@@ -7,8 +7,9 @@ import { keyFile, type MongoDb } from "./configuration";
 const keys = new WeakMap<MongoDb["spec"], Promise<string>>();
 
 /**
- * The secret by which members log in to each other: the one that they have, or a new one where none has any. All members
- * of one run get the same answer. It is kept on the members alone, for no data depend on it.
+ * Returns the shared secret that members use to authenticate to each other: the existing one, or a new one if no member
+ * has a key file. The result is cached, so all members in a run get the same key. It is stored only on the members,
+ * because no data depends on it.
  */
 export function keyOf(cluster: MongoDb): Promise<string> {
   const key = keys.get(cluster.spec) ?? presentOrNew(cluster);
@@ -24,8 +25,8 @@ async function presentOrNew(cluster: MongoDb): Promise<string> {
   if (other === undefined) return key ?? `${randomBytes(48).toString("hex")}\n`;
   const having = (text?: string) => members.filter((_, index) => texts[index] === text).join(", ");
   throw new Refused(
-    "all members have the same key file",
-    `${having(key)} have one, and ${having(other)} another`,
-    `delete ${keyFile} where it was changed, and run \`pulumi up\` again: it copies that of the others`,
+    "cannot continue while the members have different key files",
+    `one key on ${having(key)}, and a different key on ${having(other)}`,
+    `delete ${keyFile} on the members where it was changed. Then run \`pulumi up\` again to copy the key from the other members`,
   );
 }

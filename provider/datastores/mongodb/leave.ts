@@ -9,13 +9,18 @@ import { stop } from "./start";
 import { unitOf } from "./vendor";
 import { seat, stepDown } from "./votes";
 
-/** Takes a member out of its replica set, and stops it for good. A shard that goes as a whole keeps its members. */
+/**
+ * Removes a member from its replica set, then stops and disables its server. When a whole shard is removed, its replica
+ * set configuration is left unchanged.
+ */
 export const leave: ActionHandler = async (cluster, member, { argument: what }) => {
   const guest = await cluster.guest(member.name);
   if (what === "shard") {
     const shard = groupOf(member.name);
     if (shard in (await shardsOn(await routerOf(cluster))))
-      throw new Error(`the cluster still has the shard ${shard}: run \`pulumi up\` again, which moves its data`);
+      throw new Error(
+        `cannot stop ${member.name}, because shard ${shard} is still part of the cluster. Run \`pulumi up\` again to drain the shard`,
+      );
   } else if (hasVolume(member.name)) {
     await gate(cluster, member.name);
     await stepDown(cluster, member);
@@ -26,11 +31,13 @@ export const leave: ActionHandler = async (cluster, member, { argument: what }) 
   await stop(guest);
 };
 
-/** Takes a member that is gone for good out of its replica set. */
+/** Removes a permanently lost member from its replica set's configuration. */
 export const remove: ActionHandler = async (cluster, { name }, { argument: what }) => {
   const gone = cluster.leaving.find((member) => member.name === what)!;
   const { guest, told } = await primaryOf(cluster, name);
   if (told.status.members!.some((each) => each.name === hostOf(gone) && each.health === 1))
-    throw new Error(`${what} answers ${guest.name}: only a member that is down is taken out. Run \`pulumi up\` again`);
+    throw new Error(
+      `cannot remove ${what} as a lost member, because the primary ${guest.name} can still reach it. Run \`pulumi up\` again`,
+    );
   await seat(cluster, gone, "none", name);
 };

@@ -4,19 +4,22 @@ import { groupOf } from "./roles";
 import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
 import { runningMembers, type Sharding, type Statuses } from "./status";
 
-/** Who is in which replica set, which shards the cluster has, and who is wanted. */
+/** The replica sets and shards of the cluster, and its members grouped by whether they stay or leave. */
 interface Membership {
   sets: ReplicaSet[];
-  /** Undefined before there are config servers. */
+  /** Undefined until the config servers are running. */
   sharding?: Sharding;
   staying: Statuses;
   leaving: Statuses;
 }
 
-/** The steps that bring the wanted members into a replica set. */
+/** The actions that give a replica set its desired members. */
 type Filling = "bootstrap" | "initiate" | "remove" | "join";
 
-/** Sets aside what members took along when they left. A shard that was out of the cluster first stops for that. */
+/**
+ * Returns the steps that move aside the old data of members that left and are now being added again. The members of a
+ * removed shard are stopped first.
+ */
 export function cleanReturned(membership: Membership): Step<"leave" | "clean">[] {
   const { sets, sharding, staying } = membership;
   const retired = sets.filter((set) => isRetired(set, sharding)).flatMap((set) => set.staying);
@@ -26,14 +29,18 @@ export function cleanReturned(membership: Membership): Step<"leave" | "clean">[]
   const left = namesWhere([...staying, ...former], (status) => status.is === "down" && status.left);
   return [
     ...together("leave", stopping).map((step) => ({ ...step, argument: "shard" })),
-    ...together("leave", running).map((step) => ({ ...step, argument: "shard", note: "they join anew" })),
+    ...together("leave", running).map((step) => ({
+      ...step,
+      argument: "shard",
+      note: "they will rejoin without their old data",
+    })),
     ...together("clean", [...running, ...stopping, ...left]),
   ];
 }
 
 /**
- * Returns the unwanted members of shards that the cluster has removed and that are now initiated again with fewer
- * members. They must stop and set their data aside first, because no replica set is initiated beside a member with data.
+ * Returns the leaving members of removed shards that are now being initiated again with fewer members. They must stop
+ * and move their data aside first, because a replica set cannot be initiated while another of its members has data.
  */
 function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
   const isRemoved = (set: ReplicaSet) => set.isShard && sharding !== undefined && !(set.name in sharding.shards);
@@ -44,8 +51,8 @@ function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
 }
 
 /**
- * Brings all wanted members into their replica sets: one of each shard at a time, for a set changes one vote at a time,
- * and who gives its data to two has twice the work. The config servers come first.
+ * Returns the steps that add all desired members to their replica sets, config servers first. Each set adds one member
+ * at a time, because MongoDB changes only one vote at a time and two initial syncs would double the load on the source.
  */
 export function fillSets({ sets, sharding }: Membership): Step<Filling>[] {
   const queueOf = (set: ReplicaSet) => fillSet(isRetired(set, sharding) ? { ...set, primary: undefined } : set);
@@ -53,7 +60,7 @@ export function fillSets({ sets, sharding }: Membership): Step<Filling>[] {
   return [config!, shards!].flatMap((queues) => inBatches(queues, Infinity, []));
 }
 
-/** Rounds in which a replica set is begun or mended, and grows. */
+/** Returns the rounds of steps that initiate or repair one replica set and add its missing members. */
 function fillSet(set: ReplicaSet): Step<Filling>[][] {
   const { isShard, primary, sights: statuses, staying } = set;
   const voters = votersIn(set);
@@ -74,9 +81,9 @@ function fillSet(set: ReplicaSet): Step<Filling>[][] {
       do: "remove" as const,
       on: [primary[0]],
       argument: name,
-      note: `${name} is gone for good`,
+      note: `${name} is permanently lost`,
     })),
-    ...oneByOne("join", lost).map((step) => ({ ...step, note: "gets all data from the others" })),
+    ...oneByOne("join", lost).map((step) => ({ ...step, note: "resyncs all data from the other members" })),
     ...oneByOne(
       "join",
       missing.filter((name) => !lost.includes(name)),
@@ -84,7 +91,10 @@ function fillSet(set: ReplicaSet): Step<Filling>[][] {
   ].map((step) => [step]);
 }
 
-/** Adds shards to the cluster, and keeps those that were on their way out of it: no volume says then that it left. */
+/**
+ * Returns the steps that add new shards to the cluster, and that cancel the removal of draining shards that are wanted
+ * again. These steps also clear `left` in the members' volume markers.
+ */
 export const addShards = ({ sets, sharding }: Membership): Step<"add">[] =>
   sets
     .filter(({ name, isShard, staying }) => isShard && staying.length > 0 && sharding?.shards[name] !== "serves")
@@ -92,10 +102,13 @@ export const addShards = ({ sets, sharding }: Membership): Step<"add">[] =>
       do: "add",
       on: staying,
       argument: name,
-      note: sharding?.shards[name] === "drains" ? `shard ${name} stays` : `shard ${name}`,
+      note: sharding?.shards[name] === "drains" ? `cancels the removal of shard ${name}` : `shard ${name}`,
     }));
 
-/** Members that are no longer wanted leave: of a replica set in turn, its primary last; a shard once others have its data. */
+/**
+ * Returns the steps that remove unwanted members. Members of a remaining replica set leave one at a time, the primary
+ * last. A whole shard leaves after its data has moved to the other shards.
+ */
 export function letLeave(membership: Membership): Step<"drain" | "leave">[] {
   const { sets, sharding, leaving } = membership;
   const stopped = namesOf(formerMembers(membership));
@@ -116,7 +129,7 @@ export function letLeave(membership: Membership): Step<"drain" | "leave">[] {
         ...together("drain", drains ? on : []).map((step) => ({
           ...step,
           argument: name,
-          note: "their data go to the other shards",
+          note: "moves their data to the other shards",
         })),
         ...together("leave", on).map((step) => ({ ...step, argument: "shard" })),
       ];

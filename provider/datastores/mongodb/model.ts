@@ -12,14 +12,14 @@ export const model: Model<Status> = {
     ...(last && "installed" in last && lastingOf(last, ["left"])),
   }),
   isServing: serves,
-  // Without a primary the optime stands still, and the user may need it to choose a member to recover from.
+  // Without a primary the optime does not advance, and the user may need it to choose a member to recover from.
   volatileFields: (status) =>
     status.is === "up" && status.hasNoPrimary ? ["away", "space"] : ["away", "optime", "space"],
   settle: agreed,
   afterLoss: (others) => agreed(Object.entries(others)),
 };
 
-/** A member of a cluster of these that lacks nothing. */
+/** Returns the status of a healthy member in a cluster with these members. */
 function well(names: string[], name: string): RunningStatus {
   const view = { is: "up" as const, others: [], secured: true, current: true, ...prepared };
   if (!hasVolume(name)) return { ...view, state: "routes", voters: [] };
@@ -36,7 +36,7 @@ function well(names: string[], name: string): RunningStatus {
   };
 }
 
-/** What is seen once the members of each replica set agree on a primary, and on who does not answer. */
+/** Returns the expected statuses once each replica set has agreed on its primary and on its unreachable members. */
 function agreed(statuses: Statuses): Record<string, Status> {
   const sets = new Map(setsOf([], statuses).map((set) => [set.name, set]));
   return Object.fromEntries(
@@ -47,10 +47,10 @@ function agreed(statuses: Statuses): Record<string, Status> {
   );
 }
 
-/** What a member that serves says of its set then. Without most of the votes nobody is primary. */
+/** Returns a serving member's expected view of its replica set. A set without a majority has no primary. */
 function placeIn({ primary, sights: statuses }: ReplicaSet, name: string): Partial<View> {
   const serving = runningMembers(statuses).filter(([, status]) => serves(status));
-  // Of those that were looked at rather than assumed to be well.
+  // Prefer a member that was really observed over one that is only assumed to be healthy.
   const [leader, teller] = primary ?? serving.find(([, { set }]) => !set?.startsWith("known-")) ?? serving[0]!;
   const voters = [...new Set([...teller.voters, ...namesOf(serving).filter((each) => !teller.others.includes(each))])];
   const away = voters.filter((each) => !namesOf(serving).includes(each));

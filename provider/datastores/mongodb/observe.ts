@@ -47,13 +47,13 @@ import { ask, knock, type Reply } from "./shell";
 import type { Prepared, Status, View } from "./status";
 import { softwareOf, unitOf } from "./vendor";
 
-/** Prints something if there are data below the volume's root. */
+/** A shell snippet that prints "data" if the data directory below `$root` is not empty. */
 export const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}" 2>/dev/null)" ] || echo data`;
 
-/** Seconds for a server that starts to find its primary, before anything else is thought of. */
+/** The time that a starting server gets to find its primary before its status is reported. */
 const settleSeconds = 45;
 
-/** Looks at one member: its packages, its volume and data, its server. Changes nothing. */
+/** Returns a member's current status, covering its packages, volume, data and server. Changes nothing. */
 export async function observe(cluster: MongoDb, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? serverOf(guest) : settled(guest));
@@ -78,12 +78,14 @@ async function volumeOf(guest: Guest, cluster: MongoDb, member: Member, unit: st
   return { marks: { mounted: false, hasHadData: false, left: false, ...(isHeld && { held: true }) }, answer: "" };
 }
 
-/** The state of a member's unit, and what its server answers once it listens. */
+/** The state of a member's systemd unit, and the server's replies if the unit is active. */
 export interface Server {
   unit: string;
+  /** The replication state that the server reports. */
   told?: Told;
+  /** The feature compatibility version. */
   features?: string;
-  /** Of a config server. */
+  /** The shard list and balancer state. Set only for a config server. */
   catalog?: Catalog;
 }
 
@@ -93,7 +95,7 @@ export async function serverOf(guest: Guest): Promise<Server> {
   const unit = await stateOf(guest, unitOf(guest.name));
   if (unit !== "active") return { unit };
   if (!hasVolume(guest.name)) {
-    // A login would need the config servers.
+    // Ping without authenticating, because a login on a router depends on the config servers.
     const status = await knock(guest);
     return { unit, told: { status, state: status.ok === 1 ? "routes" : undefined } };
   }
@@ -109,21 +111,23 @@ export async function serverOf(guest: Guest): Promise<Server> {
   return { unit, told, features: features.featureCompatibilityVersion?.version, ...(isConfig && { catalog }) };
 }
 
-/** What the server says. One that starts, or whose replica set elects a primary, gets time for that. */
+/** Queries the server, first waiting up to `settleSeconds` if it is starting or its replica set has no primary. */
 async function settled(guest: Guest): Promise<Server> {
   let last!: Server;
   const waitOptions = { seconds: settleSeconds, every: 2000, log: guest.log };
-  await eventually("MongoDB to serve, or to be down", waitOptions, async () => {
+  await eventually("MongoDB to be either ready or stopped", waitOptions, async () => {
     last = await serverOf(guest);
-    if (!last.told) return isDown(last.unit) || `it is ${last.unit}`;
-    return last.told.state !== "secondary" || primaryHostIn(last.told) !== undefined || "it has no primary";
+    if (!last.told) return isDown(last.unit) || `its unit is ${last.unit}`;
+    return (
+      last.told.state !== "secondary" || primaryHostIn(last.told) !== undefined || "its replica set has no primary"
+    );
   }).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
   });
   return last;
 }
 
-/** What a member says of itself and of its replica set, with members by their names. */
+/** Returns a member's view of itself and its replica set, with hosts translated to member names. */
 async function viewOf(guest: Guest, cluster: MongoDb, server: Server & { told: Told }): Promise<Omit<View, "current">> {
   const { told, features, catalog } = server;
   return {
@@ -131,13 +135,13 @@ async function viewOf(guest: Guest, cluster: MongoDb, server: Server & { told: T
     ...setIn(cluster, told),
     ...(catalog && { sharding: shardingIn(catalog) }),
     ...(features && { features }),
-    // Secondaries have the accounts of their primary.
+    // Only the primary is checked, because secondaries replicate its accounts.
     secured: told.state !== "primary" || (await isSecured(cluster, guest)),
     ...(hasVolume(guest.name) && { space: await spaceOn(guest, dataPath, ["journal", "diagnostic.data"]) }),
   };
 }
 
-/** Who is in a member's replica set, and how far its data are. */
+/** Returns the members of a server's replica set, and the server's last applied optime. */
 function setIn(
   cluster: MongoDb,
   told: Told,
@@ -157,7 +161,7 @@ function setIn(
   };
 }
 
-/** Looks at a member's packages, settings and certificates. */
+/** Returns the state of a member's packages, settings and certificates. */
 async function installationOf(guest: Guest, cluster: MongoDb, member: Member) {
   const { spec, authority } = cluster;
   const { server, families, packages } = softwareOf(spec.options, member.name);

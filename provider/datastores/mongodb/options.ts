@@ -1,42 +1,42 @@
 import { z } from "zod";
 import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
 
-/** Why the package itself decides a setting of mongod.conf. */
+/** The mongod.conf settings that this package manages, each with the reason why users cannot set it. */
 const ours: [RegExp, string][] = [
   [
     /^net\.(port|bindIp|bindIpAll|ipv6|unixDomainSocket)/,
-    "members, clients and the package itself reach MongoDB there",
+    "members, clients and this package depend on these addresses and ports",
   ],
-  [/^net\.(tls|ssl)/, "the cluster has an authority and certificates of its own"],
-  [/^security\.(authorization|keyFile|clusterAuthMode|transitionToAuth)/, "clients and members log in"],
-  [/^setParameter\.enableLocalhostAuthBypass$/, "nobody gets in without a password"],
-  [/^(replication\.replSetName|sharding\.)/, "members find their cluster by it"],
+  [/^net\.(tls|ssl)/, "this package manages the cluster's CA and certificates"],
+  [
+    /^security\.(authorization|keyFile|clusterAuthMode|transitionToAuth)/,
+    "clients and members must always authenticate",
+  ],
+  [/^setParameter\.enableLocalhostAuthBypass$/, "it would allow access without a password"],
+  [/^(replication\.replSetName|sharding\.)/, "members use it to find their cluster"],
   [
     /^storage\.(dbPath|directoryPerDB|engine|wiredTiger\.engineConfig\.directoryForIndexes)/,
-    "the data lie where the package finds them",
+    "this package depends on the location and layout of the data files",
   ],
-  [/^(processManagement|systemLog\.(destination|path))/, "systemd runs MongoDB, and its journal has what it says"],
+  [/^(processManagement|systemLog\.(destination|path))/, "systemd runs MongoDB and collects its log in the journal"],
 ];
 
-/** Why the package decides a setting; undefined where a user does. */
+/** Returns the reason why this package manages a setting, or undefined if users may set it. */
 export const whyOurs = (key: string): string | undefined => ours.find(([pattern]) => pattern.test(key))?.[1];
 
-/** Settings of the members of one role, by their names in mongod.conf with dots between the parts. */
+/** The schema of one role's settings. Keys are dotted mongod.conf names, such as `net.maxIncomingConnections`. */
 const settings = z
   .record(
     z
       .string()
       .regex(/^[a-z][A-Za-z0-9]*(\.[A-Za-z][A-Za-z0-9]*)+$/, {
-        error: "is not the name of a setting: give one with dots, such as net.maxIncomingConnections",
+        error: "must be a dotted mongod.conf setting name, such as net.maxIncomingConnections",
       })
       .refine((key) => whyOurs(key) === undefined, {
-        error: ({ input }) => `is set by the package itself: leave it out; ${whyOurs(String(input))}`,
+        error: ({ input }) => `cannot be set, because ${whyOurs(String(input))}. Remove it`,
       }),
-    z.union(
-      [z.string(), z.number(), z.boolean()],
-      must("the setting's value, as a string, a number, or true or false"),
-    ),
-    must("an object with the names of settings for keys"),
+    z.union([z.string(), z.number(), z.boolean()], must("a string, a number or a boolean")),
+    must("an object whose keys are setting names"),
   )
   .default({});
 
@@ -49,7 +49,7 @@ export const options = z.strictObject({
   configuration: z
     .strictObject(
       { config: settings, shard: settings, router: settings },
-      must("an object with config, shard and router"),
+      must("an object with the keys config, shard and router"),
     )
     .default({ config: {}, shard: {}, router: {} }),
 });

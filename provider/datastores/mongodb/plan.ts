@@ -28,58 +28,61 @@ export type Action =
   | "install"
   | "mount"
   | "configure"
-  /** Starts a server on what it has. Its volume says no more that it left. */
+  /** Starts a server with its existing data, and clears `left` in its volume marker. */
   | "start"
-  /** On a primary: its set's administrator gets the wanted password. */
+  /** Sets the desired administrator password of a replica set. Runs on the primary. */
   | "secure"
   | "clean"
-  /** Initiates the config servers' replica set, with this member alone, and makes its administrator. */
+  /** Initiates the config server replica set with this member alone, and creates its administrator. */
   | "bootstrap"
-  /** The same for a shard. */
+  /** Initiates a shard's replica set with this member alone, and creates its administrator. */
   | "initiate"
-  /** Makes the member that a person has chosen the only voter of its replica set, by force. */
+  /** Forces a reconfiguration that makes the member chosen by the user the only voter of its replica set. */
   | "recover"
-  /** On a primary: takes the member `what` out of its set. */
+  /** Removes the member named in `argument` from its replica set. Runs on the primary. */
   | "remove"
   /**
-   * Brings a member into its replica set: takes the vote of one that lost its data, starts it empty, adds it without a
-   * vote, and gives it one when it has all data. One change at a time, each once the one before is committed.
+   * Adds a member to its replica set: revokes its vote if it lost its data, starts it empty, adds it as a non-voting
+   * member, and gives it a vote once it has synced. Each change is committed before the next one is made.
    */
   | "join"
-  /** Adds the shard `what` to the cluster, or ends its removal. Its volumes say no more that it left. */
+  /** Adds the shard named in `argument` to the cluster, or cancels its removal. Clears `left` in its volume markers. */
   | "add"
-  /** Stops the balancer, and leaves word in the cluster that this was ours. */
+  /** Stops the balancer, and records in the cluster that a run stopped it. */
   | "pause"
-  /** These three read anew who is primary: it first steps down, and is never forced to. */
+  /** Restart, resize and rebuild each check which member is primary. A primary steps down first, never by force. */
   | "restart"
   | "resize"
   | "rebuild"
   /** Starts the balancer again. */
   | "resume"
   /**
-   * Marks the volumes of the shard `what` as left, has its data and databases go to the others, and removes it. That may
-   * outlast a run: the next one goes on.
+   * Sets `left` in the volume markers of the shard named in `argument`, moves its chunks and databases to the other
+   * shards, and removes it. If the run ends first, the next run resumes the drain.
    */
   | "drain"
-  /** Takes a member out of its set, unless `what` says that its whole shard goes, and stops it. A primary steps down. */
+  /**
+   * Removes a member from its replica set and stops it. A primary steps down first. If `argument` is "shard", the whole
+   * shard is leaving and the member is only stopped.
+   */
   | "leave"
-  /** Raises the feature compatibility version to `what`. */
+  /** Raises the feature compatibility version to the version in `argument`. */
   | "commit"
   | "hold"
   | "verify";
 
-/** What the phases of a plan go by, once nothing forbids one. */
+/** The input of the planning phases, built after the safety checks have passed. */
 interface PlanContext extends OutlookOf<Status> {
   sets: ReplicaSet[];
-  /** Undefined before there are config servers. */
+  /** Undefined until the config servers are running. */
   sharding?: Sharding;
-  /** Members whose guests this plan prepares. */
+  /** The members whose hosts this plan installs and configures. */
   guests: SightsOf<Prepared>;
 }
 
 /**
- * Pure: the steps from what is seen to a cluster of the wanted members. Whoever has data serves them first. Then the
- * config servers come, then shards, then routers; who is no longer wanted leaves last.
+ * Returns the steps from the observed state to the desired cluster. It is a pure function. Members that have data start
+ * first. Then the plan sets up the config servers, the shards and the routers, and finally removes unwanted members.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = withoutVolumes(membershipOf(desired, observed, model.afterServerReplaced));
@@ -99,7 +102,7 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   });
   const returning = [...namesWhere(counted, returns), ...stillNeeded(context)];
   const silent = namesWhere(staying, ({ is }) => is === "silent");
-  // What a replica set has, and who leads it, is told by members that run: all else is planned then.
+  // Only running members report a replica set's configuration and primary, so the rest is planned after they start.
   if (returning.length > 0 || silent.length > 0)
     return [
       ...preparation,
@@ -126,15 +129,15 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   return steps.length > 0 || isUntidy(context) ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
-/** Has a replica set go on from one member. Each other set that has lost its majority needs a decision of its own. */
+/** Plans the forced recovery of one replica set. Every other set without a majority needs its own `recovery` value. */
 function recoverFrom(chosen: string, context: PlanContext): Step<Action>[] {
   const { desired, observed, sets } = context;
   const isLast = sets.filter(hasLostMajority).length === 1;
   const then = isLast ? plan(desired, ledBy(chosen, observed)) : lookAgain(context);
-  return [{ do: "recover", on: [chosen], note: "writes that only the others had are given up" }, ...then];
+  return [{ do: "recover", on: [chosen], note: "discards writes that only the other members had" }, ...then];
 }
 
-/** Takes routers for members whose volume lacks nothing, and has no data: they have none. */
+/** Treats each router as if it had a mounted, empty volume, so that the shared planning code needs no special case. */
 function withoutVolumes(membership: Membership<Status>): Membership<Status> {
   const own = { mounted: true, data: false, hasHadData: false, left: false };
   const asMounted = (statuses: Statuses): Statuses =>
@@ -160,8 +163,8 @@ function withSets(context: OutlookOf<Status>): PlanContext {
 }
 
 /**
- * Members that are down and were to leave with their shard, and that the cluster still has: power was lost before others
- * had all of its data.
+ * Returns the stopped members of a draining shard that must start again, because the cluster still has their shard.
+ * This happens when power is lost before all of the shard's data has moved.
  */
 const stillNeeded = ({ sets, sharding }: PlanContext): string[] =>
   sets
@@ -176,7 +179,9 @@ const stillNeeded = ({ sets, sharding }: PlanContext): string[] =>
 
 const inOrder: Role[] = ["config", "shard", "router"];
 
-/** Without config servers a shard waits, and without shards a router has nothing to serve. */
+/**
+ * Starts members by role, because shards wait for the config servers and routers have nothing to serve without shards.
+ */
 const startInOrder = (names: string[]): Step<"start">[] =>
   inOrder.flatMap((role) =>
     together(
@@ -190,7 +195,10 @@ const hadData = (status: Status): boolean => "hasHadData" in status && status.ha
 const downRouters = ({ staying }: PlanContext): string[] =>
   namesWhere(staying, ({ is }, name) => is === "down" && !hasVolume(name));
 
-/** Routers that can start once all that have data did: not before it is known that the config servers have a majority. */
+/**
+ * Returns the stopped routers if they can start right after the members with data. They cannot until the config servers
+ * are known to have a majority.
+ */
 const routersAfter = (context: PlanContext): string[] =>
   context.staying.every(
     ([name, status]) => roleOf(name) !== "config" || serves(status) || (returns(status) && hadData(status)),
@@ -198,7 +206,10 @@ const routersAfter = (context: PlanContext): string[] =>
     ? downRouters(context)
     : [];
 
-/** In the opposite order, with the balancer first: no data are on their way between shards, and no client writes. */
+/**
+ * Pauses the balancer, then stops routers, shards and config servers in that order. As a result, no chunk is migrating
+ * and no client is writing when the shards stop.
+ */
 function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold">[] {
   const sets = setsOf(members, counted);
   const holds = planShutdown({
@@ -212,12 +223,12 @@ function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold
   return [...balance("pause", routing, holds.length > 0 && shardingOf(sets)?.balancer === "on"), ...holds];
 }
 
-/** Announces a look at the cluster, and what is due after that. */
+/** Returns placeholders for the steps that may follow once the cluster has been observed again. */
 function lookAgain(context: PlanContext): Step<Action>[] {
   const { staying, leaving, pending, upgrades: hop, sharding } = context;
   const isAny = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
   const needed = stillNeeded(context);
-  // Before the config servers run nobody tells whether the cluster still has a shard.
+  // Until the config servers are running, it is unknown whether the cluster still has a given shard.
   const mayBeNeeded = (name: string, status: Status) =>
     needed.includes(name) || (sharding === undefined && status.is === "down" && status.data);
   const isBegun = [...staying, ...leaving].some(([, status]) => hadData(status));
@@ -235,7 +246,7 @@ function lookAgain(context: PlanContext): Step<Action>[] {
 
 const isUnsecured = ([, { secured }]: [string, RunningStatus]): boolean => !secured;
 
-/** Administrators are those of a replica set: its primary changes them for all. */
+/** Returns the step that updates the administrator passwords. It runs on each primary, which replicates the change. */
 const secureSets = ({ sets, counted }: PlanContext): Step<"secure">[] =>
   together(
     "secure",
@@ -245,26 +256,27 @@ const secureSets = ({ sets, counted }: PlanContext): Step<"secure">[] =>
   ).map((step) => ({ ...step, ...noteFor("passwords", counted) }));
 
 /**
- * Whether data do not use the features of a version yet, as a config server says: a new shard has older ones until it is
- * added.
+ * Returns whether a config server's feature compatibility version differs from its server version. Shards are ignored,
+ * because a new shard reports an older feature compatibility version until it is added to the cluster.
  */
 const isBehind = (name: string, { features, version }: Pick<RunningStatus, "features" | "version">): boolean =>
   roleOf(name) === "config" && features !== undefined && version !== undefined && features !== version;
 
 /**
- * Lets data use the features of another major version, once all members have that. It is a step of its own and the last:
- * until then the former version can still open them.
+ * Returns the step that raises the feature compatibility version once all members run the new major version. It is a
+ * separate, final step, because until then the previous version can still open the data.
  */
 function commitVersion({ desired, staying, upgrades: hop }: PlanContext): Step<"commit">[] {
   const running = runningMembers(staying);
   const versions = new Set(running.map(([name, { version }]) => hop[name]?.to ?? version));
   const [version] = versions;
   const late = running.find(([name, { features }]) => isBehind(name, { features, version }));
-  // A preview does not know the features if no config server answered last time. They are old until all are upgraded.
+  // A preview lacks the feature compatibility version if no config server responded last time. Assume the old one,
+  // because it is raised only after all members are upgraded.
   const isKnown = running.some(([name, { features }]) => roleOf(name) === "config" && features !== undefined);
   const former = isKnown ? late?.[1].features : Object.values(hop)[0]?.from;
   if (versions.size !== 1 || former === undefined) return [];
-  const words = `to the features of ${version}: there is no way back to ${former} after this`;
+  const words = `raises the feature compatibility version to ${version}; a downgrade to ${former} is impossible afterwards`;
   return [
     {
       do: "commit",
@@ -275,12 +287,12 @@ function commitVersion({ desired, staying, upgrades: hop }: PlanContext): Step<"
   ];
 }
 
-/** Whether a wanted member's marks are not those of a cluster that runs. */
+/** Returns whether any member has stale markers, which a `verify` step must update. */
 const isUntidy = ({ guests }: PlanContext): boolean =>
   guests.some(([name, { hasHadData, left, held }]) => (hasVolume(name) && !hasHadData) || left || held !== undefined);
 
-/** How many members may be away at a time, and why no more: a set of three has its majority without one of them. */
+/** Returns how many members may be down at once, and why: a replica set of three keeps its majority without one. */
 export const disruptionLimit = (members: string[]): { most: number; because: string } => ({
   most: new Set(members.filter((name) => roleOf(name) === "shard").map(groupOf)).size,
-  because: "one of each shard may be away",
+  because: "only one member of each shard may be down at a time",
 });

@@ -16,7 +16,7 @@ import { tell } from "./shell";
 import { writeUnit } from "./unit";
 import { programOf, softwareOf, vendors } from "./vendor";
 
-/** What is done on one member. */
+/** A function that performs one step on one member. */
 export type ActionHandler = (cluster: MongoDb, member: Member, step: Planned<Action>) => Promise<void>;
 
 export const install: ActionHandler = async (cluster, member) => {
@@ -38,12 +38,15 @@ export const install: ActionHandler = async (cluster, member) => {
   });
 };
 
-/** Gives a member its key, certificates and settings. A running server reads the certificates now, the rest at its next start. */
+/**
+ * Writes a member's key file, certificates and settings. A running server reloads the certificates immediately, and
+ * applies the rest at its next start.
+ */
 export const configure: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { user, unit } = softwareOf(cluster.spec.options, member.name);
   const owner = `${user}:${user}`;
-  // Only the package of `mongod` makes the user: a router has none.
+  // Only the `mongod` package creates the system user, so a router does not have it yet.
   await guest.run(sh`id ${user} >/dev/null 2>&1 || useradd --system --user-group --shell /usr/sbin/nologin ${user}
 mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
   await writeUnit(cluster, guest);
@@ -63,7 +66,10 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
   await noteRead(guest, folder);
 };
 
-/** Has the server's program read options before they are written: with wrong ones it would not come back from a boot. */
+/**
+ * Validates the options with the server binary before they are written. With invalid options, the server would fail to
+ * start after a reboot.
+ */
 async function refuseUnknownOptions(guest: Guest, text: string): Promise<void> {
   const program = programOf(guest.name);
   const said = await guest.probe(
@@ -73,8 +79,8 @@ said=$(${program} --config "$file" --outputConfig 2>&1) || echo "$said"`,
   );
   if (said === "") return;
   throw new Refused(
-    "a member gets only settings that its server reads",
-    `${program} on ${guest.name} says: ${said.split("\n")[0]}`,
-    `mend \`configuration.${roleOf(guest.name)}\``,
+    "cannot apply settings that the server rejects",
+    `${program} on ${guest.name} reports: ${said.split("\n")[0]}`,
+    `correct \`configuration.${roleOf(guest.name)}\``,
   );
 }

@@ -1,14 +1,14 @@
 import { Refused } from "../../errors";
 import { hostOf, nameOf } from "./configuration";
-import { primaryOf, toldByAll, wordsOf } from "./gates";
+import { primaryOf, summarizeReplication, toldByAll } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { hasAllData, optimeIn, setOf } from "./replication";
 import { compareOptimes } from "./sets";
 import { tell } from "./shell";
 
 /**
- * Makes a member the only voter of its replica set, by force. The others get their votes back as they join: with them
- * now, two that are behind could elect one of themselves.
+ * Forces a reconfiguration that makes a member the only voter of its replica set. The other members regain their votes
+ * as they rejoin. If they kept their votes, two outdated members could elect one of themselves.
  */
 export const recover: ActionHandler = async (cluster, member) => {
   const all = await toldByAll(cluster, setOf(cluster, member.name));
@@ -21,9 +21,9 @@ export const recover: ActionHandler = async (cluster, member) => {
     );
     if (!hasAllData(self) || there.length > voters.length / 2 || isOvertaken)
       throw new Refused(
-        "a replica set is forced only without most of its votes, and by the member with its newest data",
-        [...all].map(([name, told]) => wordsOf(name, told)).join("; "),
-        "run `pulumi refresh` and `pulumi up` again: it plans from what it then sees",
+        "cannot force a recovery unless the replica set has lost its majority and the chosen member has the newest data",
+        summarizeReplication(all),
+        "run `pulumi refresh` and `pulumi up` again to plan from the current state",
       );
     const { term: _, ...config } = self.config!;
     const members = config.members.map((entry) => {

@@ -5,7 +5,7 @@ import { groupOf } from "./roles";
 import { ask, type Command, type Reply } from "./shell";
 import type { View } from "./status";
 
-/** A member in the configuration of its replica set. */
+/** One member's entry in a replica set configuration. */
 export interface Entry {
   _id: number;
   host: string;
@@ -20,37 +20,40 @@ export interface Config {
   settings?: { replicaSetId?: { $oid: string } };
 }
 
-/** The place of a write in the oplog. */
+/** The position of a write in the oplog. */
 export interface Optime {
   t: number;
   ts: { $timestamp: { t: number; i: number } };
 }
 
-/** The reply to `replSetGetStatus`. A member's `name` is its host. */
+/** The reply to `replSetGetStatus`. A member's `name` is its `address:port`. */
 export interface ReplSetStatus extends Reply {
   myState?: number;
   optimes?: { appliedOpTime: Optime };
   members?: { name: string; health: number; state: number; stateStr: string; optime?: Optime }[];
 }
 
-/** The reply to `replSetGetConfig`. Only a primary tells whether most members have it, and all writes before it. */
+/**
+ * The reply to `replSetGetConfig`. Only a primary reports `commitmentStatus`: whether a majority has this configuration
+ * and all earlier writes.
+ */
 export interface Configured extends Reply {
   config?: Config;
   commitmentStatus?: boolean;
 }
 
-/** What a server says of its replica set. `state` is undefined if it does not answer. */
+/** A server's replication state, as it reports it. `state` is undefined if the server does not respond. */
 export interface Told {
   state?: View["state"];
   status: ReplSetStatus;
   config?: Config;
-  /** The run has lost its connection to the guest. */
+  /** Set if the run has lost its SSH connection to the member. */
   isCutOff?: true;
 }
 
 export const aboutSet: Command[] = [{ replSetGetStatus: 1 }, { replSetGetConfig: 1 }];
 
-/** MongoDB's numbers for the states of a member. */
+/** MongoDB's numeric codes for the states of a replica set member. */
 export const states = { startup: 0, primary: 1, secondary: 2, initialSync: 5, removed: 10 };
 
 export const toldBy = (status: ReplSetStatus, { config }: Configured): Told => ({
@@ -67,30 +70,30 @@ function stateIn({ ok, codeName, myState }: ReplSetStatus): Told["state"] {
   return myState === states.secondary ? "secondary" : "syncing";
 }
 
-/** What a member says of its replica set. */
+/** Queries a member's replica set status and configuration. */
 export const toldOn = async (guest: Guest): Promise<Told> =>
   toldBy(...(await ask<[ReplSetStatus, Configured]>(guest, ...aboutSet)));
 
-/** Whether a member has all data. */
+/** Returns whether a member has a full copy of the data, which means that it is a primary or a secondary. */
 export const hasAllData = ({ state }: Told): boolean => state === "primary" || state === "secondary";
 
-/** The host that a member takes for its primary. */
+/** Returns the host that a member considers its primary. */
 export const primaryHostIn = ({ status }: Told): string | undefined =>
   status.members?.find(({ state }) => state === states.primary)?.name;
 
-/** How far a member's data are: the term, the second, and the number of the last write in that second. */
+/** Returns a member's last applied optime: the term, the time in seconds, and the write's ordinal in that second. */
 export function optimeIn({ status }: Told): View["optime"] {
   const applied = status.optimes?.appliedOpTime;
   return applied && [applied.t, applied.ts.$timestamp.t, applied.ts.$timestamp.i];
 }
 
-/** Seconds by which a secondary may be behind. An idle primary writes once in ten seconds. */
+/** The maximum lag of a healthy secondary, in seconds. An idle primary writes only once every ten seconds. */
 export const mostLag = 15;
 
-/** Seconds by which a member with all data is behind its primary. */
+/** Returns the number of seconds by which a synced member lags behind its primary. */
 export const lagOf = (told: Told, primary: Told): number => optimeIn(primary)![1] - optimeIn(told)![1];
 
-/** Seconds by which a secondary is behind its primary, as it last heard of that. */
+/** Returns a secondary's lag in seconds, based on the last primary optime that the secondary itself has received. */
 export function ownLagIn(told: Told): number | undefined {
   const primary = told.status.members?.find(({ state }) => state === states.primary)?.optime;
   const [, second] = optimeIn(told) ?? [];
@@ -98,6 +101,6 @@ export function ownLagIn(told: Told): number | undefined {
   return Math.max(0, primary.ts.$timestamp.t - second);
 }
 
-/** The members of the same replica set as this one, itself and those that leave among them. */
+/** Returns the names of all members in this member's replica set, including itself and any leaving members. */
 export const setOf = (cluster: MongoDb, member: string): string[] =>
   allMemberNames(cluster).filter((name) => groupOf(name) === groupOf(member));

@@ -13,7 +13,7 @@ import { logIn } from "./scripts";
 import { asAdministrator, mongosh } from "./shell";
 import { softwareOf } from "./vendor";
 
-/** How one member is at this moment, as it says itself. */
+/** Returns a member's row for the `status` command, based on what the member itself reports. */
 export async function report(cluster: MongoDb, { name }: Member): Promise<Report> {
   const guest = await cluster.guest(name);
   const { unit, told } = await serverOf(guest);
@@ -36,17 +36,17 @@ function lagIn(told: Told): Report["lag"] {
   return seconds === undefined ? undefined : { words: `${seconds} s`, measures: { seconds } };
 }
 
-/** What a member says that is not as it should be. */
+/** Returns a description of a member's problem, or undefined if it is healthy. */
 function wrongIn(cluster: MongoDb, name: string, told: Told): string | undefined {
-  if (told.state === undefined) return `MongoDB on ${name} does not answer: ${told.status.errmsg}`;
+  if (told.state === undefined) return `MongoDB on ${name} is not responding: ${told.status.errmsg}`;
   if (told.state === "routes") return undefined;
-  if (!hasAllData(told)) return `${name} does not serve: it is ${told.state}`;
-  if (primaryHostIn(told) === undefined) return `${name} has no primary`;
+  if (!hasAllData(told)) return `${name} cannot serve data, because its state is ${told.state}`;
+  if (primaryHostIn(told) === undefined) return `${name} sees no primary in its replica set`;
   const away = told.status.members!.filter(({ health }) => health === 0).map((each) => nameOf(cluster, each.name));
-  return away.length > 0 ? `${name} does not reach ${away.join(", ")}` : undefined;
+  return away.length > 0 ? `${name} cannot reach ${away.join(", ")}` : undefined;
 }
 
-/** What the shell prints of an expression, logged in to a member as its administrator. */
+/** Evaluates an expression in mongosh on a member, logged in as the administrator, and returns the output. */
 export function command({ passwords }: MongoDb, guest: Guest, words: string[]): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval 'load("/dev/stdin")' --eval ${words.join(" ")}`;
   return guest.run(`${mongosh} ${shell}`, logIn(guest.name, asAdministrator(passwords[0])));

@@ -2,10 +2,10 @@ import type { Needs } from "../../guest/machine";
 import type { Options } from "./options";
 import { roleOf, type Role } from "./roles";
 
-/** Where clients and members reach a server: MongoDB's own numbers. */
+/** The port on which each role listens. These are MongoDB's defaults. */
 export const ports: Record<Role, number> = { config: 27019, shard: 27018, router: 27017 };
 
-/** What a member needs of its machine: a router keeps no data, so it does with less. */
+/** Returns a member's requirements for its host. A router stores no data, so it needs less memory. */
 export function needs({ vendor }: Pick<Options, "vendor">, member: string): Needs {
   const role = roleOf(member);
   const program = role === "router" ? "mongos" : "mongod";
@@ -13,16 +13,16 @@ export function needs({ vendor }: Pick<Options, "vendor">, member: string): Need
   return {
     server: "MongoDB",
     release: "12",
-    // No package has a unit for routers: a step writes it.
+    // No package ships a unit for routers, so the `install` step writes one.
     unit: `${program}.service`,
     processes: [program],
     packages: [own],
     rivals: vendor === "percona" ? ["mongodb-org*"] : ["percona-server-mongodb*"],
     ports: role === "router" ? { clients: [ports.router], members: [] } : { clients: [], members: [ports[role]] },
-    // An idle 8.0 takes 190 MiB, a router 94; the cache of data is 256 MiB at least.
+    // An idle mongod 8.0 uses 190 MiB and a router 94 MiB. The storage engine's cache takes at least 256 MiB.
     memory:
       role === "router" ? { mib: 256, by: "a router" } : { mib: 768, by: "a cache of 256 MiB and MongoDB itself" },
-    files: { wanted: 64_000, by: "files of collections and connections", packaged: 64_000 },
+    files: { wanted: 64_000, by: "collection files and connections", packaged: 64_000 },
     space: 1024,
   };
 }

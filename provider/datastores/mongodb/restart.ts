@@ -10,7 +10,7 @@ import { start, stop } from "./start";
 import { softwareOf } from "./vendor";
 import { stepDown } from "./votes";
 
-/** Stops a member once its replica set is whole, and another is its primary. */
+/** Stops a member after its replica set is healthy and, if it was the primary, another member has taken over. */
 async function stopInTurn(cluster: MongoDb, member: Member): Promise<void> {
   if (hasVolume(member.name)) {
     await gate(cluster, member.name);
@@ -19,7 +19,7 @@ async function stopInTurn(cluster: MongoDb, member: Member): Promise<void> {
   await stop(await cluster.guest(member.name));
 }
 
-/** Stops a member and starts it again: it then has its new settings, its new flavor or the newest release. */
+/** Restarts a member to apply its new settings, its new flavor or a package upgrade. */
 export const restart: ActionHandler = async (cluster, member, step) => {
   if (step.argument === "silent") return restartIfSilent(cluster, member, step);
   const upgrade = await fetchUpgrade(cluster, member, softwareOf(cluster.spec.options, member.name));
@@ -31,7 +31,7 @@ export const restart: ActionHandler = async (cluster, member, step) => {
   if (failure) throw failure;
 };
 
-/** Restarts a server that still answers nobody, with the wanted settings. It waits for no other member. */
+/** Restarts a server with the desired settings if it is still unresponsive. Does not wait for other members. */
 const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const isRunning = (await stateOf(guest, softwareOf(cluster.spec.options, member.name).unit)) === "active";
@@ -41,11 +41,11 @@ const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   await start(cluster, member, step);
 };
 
-/** Gives a member's server another flavor, in the middle of a restart. One whose database is down is in nobody's way. */
+/** Changes the flavor of a member's server during a restart, or immediately if its database is already down. */
 export const resize: ActionHandler = async (cluster, member, step) =>
   step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
-/** Stops a member, and gives its server a new disk with its image. */
+/** Stops a member and rebuilds its server's root disk from the desired image. */
 export const rebuild: ActionHandler = async (cluster, member, step) => {
   if (step.argument !== "idle") await stopInTurn(cluster, member);
   await cluster.rebuild!(member);

@@ -12,7 +12,7 @@ interface Cluster extends Pick<PlanContext<Status>, "desired" | "staying" | "upg
   sharding?: Sharding;
 }
 
-/** Stops the balancer, or puts it back as it was. */
+/** Returns the step that pauses or resumes the balancer on the first router, or no step if it is not needed. */
 export const balance = <Action extends "pause" | "resume">(
   act: Action,
   members: string[],
@@ -24,8 +24,8 @@ export const balance = <Action extends "pause" | "resume">(
   }));
 
 /**
- * Restarts members that wait for it, or gives their servers what is due: the config servers, then the shards, as many
- * side by side as `most`, then the routers. No data move between shards meanwhile.
+ * Plans a rolling restart of the members with a pending restart, resize or rebuild: first the config servers, then the
+ * shards (up to `maxParallelShards` at once), then the routers. The balancer is paused in the meantime.
  */
 export function changeInTurn(cluster: Cluster, most: number): Step<Act>[] {
   const { desired, staying, pending, sets, sharding } = cluster;
@@ -55,14 +55,14 @@ export function changeInTurn(cluster: Cluster, most: number): Step<Act>[] {
 
 const comesBack = (name: string): Step<"start">[] => [{ do: "start", on: [name] }];
 
-/** Rounds in which the members of a set are restarted: its primary last, once another has taken over from it. */
+/** Returns the rounds of steps that restart a replica set's members. The primary goes last, after it steps down. */
 function roundsOf({ staying, primary }: ReplicaSet, waiting: string[], cluster: Cluster): Step<Act>[][] {
   const isLast = (name: string) => name === primary?.[0];
   const inTurn = staying.filter((name) => waiting.includes(name)).sort((a, b) => Number(isLast(a)) - Number(isLast(b)));
   return restartsOf(inTurn, cluster, comesBack).map((round) =>
     round.map((step) =>
       step.do === "restart" && staying.length > 1 && step.on.some(isLast)
-        ? { ...step, note: "another takes over first" }
+        ? { ...step, note: "steps down as primary first" }
         : step,
     ),
   );

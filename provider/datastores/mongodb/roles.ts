@@ -1,10 +1,10 @@
-/** What a member is for. */
+/** A member's role in a sharded cluster. */
 export type Role = "config" | "shard" | "router";
 
 /**
- * The group of a member: the part of its name before the last number. Members are named `orders-config-1`,
- * `orders-router-1`, and `orders-2-1` where they are of shard 2. The config servers are one replica set and each shard is
- * one: it has the name of its group, here `orders-config` and `orders-2`.
+ * Returns a member's group, which is its name without the final number. Members have names such as `orders-config-1`,
+ * `orders-router-1` and `orders-2-1` (the first member of shard 2). The config servers form one replica set, and so
+ * does each shard. A replica set is named after its group, here `orders-config` and `orders-2`.
  */
 export const groupOf = (member: string): string => member.replace(/-\d+$/, "");
 
@@ -12,5 +12,5 @@ const named: Role[] = ["config", "router"];
 
 export const roleOf = (member: string): Role => named.find((role) => groupOf(member).endsWith(`-${role}`)) ?? "shard";
 
-/** Routers hold no data, and have no volume. */
+/** Returns whether a member has a data volume. Routers store no data, so they have none. */
 export const hasVolume = (member: string): boolean => roleOf(member) !== "router";

@@ -1,18 +1,18 @@
 import { Refused } from "../../errors";
 import type { PlanContext } from "../../member/planContext";
 import { allAreSeen, noDataVanished, noVolumeIsForeign, othersServe } from "../../member/rules";
-import { namesOf, namesWhere } from "../../member/status";
+import { namesOf, namesWhere, summarizeMembers } from "../../member/status";
 import type { Membership as SituationOf } from "../../member/membership";
 import { hasLostMajority, votesWithoutPrimary, waysOn } from "./decision";
 import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
 import { describeMembers, serves, runningMembers, type Sharding, type Status, type Statuses } from "./status";
 
 interface Membership extends SituationOf<Status> {
-  /** Members whose server is about to be made again. */
+  /** The members whose servers are about to be replaced. */
   replaced: string[];
 }
 
-/** The first rule that forbids to touch any member. */
+/** Returns the first refusal that forbids changing any member, if there is one. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const { counted, staying, replaced } = membership;
   const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
@@ -24,17 +24,17 @@ export function checkSafety(membership: Membership): Refused | undefined {
   );
 }
 
-/** A cluster whose members run, as far as they have data. */
+/** The state of a cluster in which every member that has data is running. */
 interface Cluster extends Pick<PlanContext<Status>, "counted" | "forgotten" | "upgrades"> {
   sets: ReplicaSet[];
-  /** Undefined before there are config servers. */
+  /** Undefined until the config servers are running. */
   sharding?: Sharding;
 }
 
-/** The first rule that forbids to change a cluster: they are in order of what a person has to mend first. */
+/** Returns the first refusal that forbids changing a running cluster. The most urgent problems are checked first. */
 export function unsound(cluster: Cluster): Refused | undefined {
   const { sets, sharding } = cluster;
-  // Of a shard that is out of the cluster nobody needs a majority.
+  // A shard that has been removed from the cluster does not need a majority.
   const needed = sets.filter((set) => !isRetired(set, sharding));
   const rules = [
     ...sets.map((set) => () => isOneSet(set, cluster)),
@@ -54,29 +54,28 @@ export function unsound(cluster: Cluster): Refused | undefined {
   return undefined;
 }
 
-/** Refuses while a replica set has a member that is none of ours, or members are in sets that differ. */
+/** Refuses if a replica set contains an unmanaged host, or if its members report different replica set IDs. */
 function isOneSet(set: ReplicaSet, { counted, forgotten }: Cluster): Refused | undefined {
   const known = [...namesOf(counted), ...forgotten];
   const strangers = entriesIn(set).filter((name) => !known.includes(name));
   const ids = new Set(runningMembers(set.sights).flatMap(([, view]) => view.set ?? []));
-  const rule = "the members of a replica set are in one set, with nobody else";
   if (ids.size > 1)
     return new Refused(
-      rule,
-      `${describeMembers(set.sights)}; their sets are ${[...ids].join(" and ")}`,
-      "decide whose data are right, and on the others stop MongoDB and move its data aside",
+      "cannot change a replica set whose members have different replica set IDs",
+      `${describeMembers(set.sights)}; the IDs are ${[...ids].join(" and ")}`,
+      "decide which members have the correct data. On the others, stop MongoDB and move the data aside",
     );
   if (strangers.length === 0) return undefined;
   return new Refused(
-    rule,
+    "cannot change a replica set that contains unmanaged hosts",
     describeMembers(set.sights),
-    `a run that was killed may have let ${strangers.join(", ")} in: set the arguments to what that run wanted, run \`pulumi up\` to its end, and change them then; else take it out with \`rs.remove\` on ${set.primary![0]}`,
+    `an interrupted run may have added ${strangers.join(", ")}. If so, restore that run's arguments and let \`pulumi up\` finish before you change them again. Otherwise, remove each unmanaged host with \`rs.remove\` on ${set.primary![0]}`,
   );
 }
 
 /**
- * Refuses while a replica set has no primary. Where most of its votes are gone, no plan makes one: writes that only the
- * others had would be lost, and only a person may give them up.
+ * Refuses while a replica set has no primary. If it has lost its majority, the planner never forces a primary by
+ * itself, because only the user may decide to discard the writes that only the lost members had.
  */
 function hasPrimary(set: ReplicaSet): Refused | undefined {
   const { name, sights: statuses } = set;
@@ -84,63 +83,63 @@ function hasPrimary(set: ReplicaSet): Refused | undefined {
   if (!votes) return undefined;
   if (!hasLostMajority(set))
     return new Refused(
-      "a replica set is changed only while it has a primary",
+      "cannot change a replica set that has no primary",
       describeMembers(statuses),
-      `run \`pulumi up\` again: an election takes seconds. If ${name} still has none then, let its members reach each other`,
+      `wait a few seconds for the election, then run \`pulumi up\` again. If ${name} still has no primary, check that its members can reach each other`,
     );
   return new Refused(
-    "a replica set that has lost most of its votes goes on only by a person's decision",
-    `${votes.there.length} of ${votes.voters.length} votes of ${name} are there; ${describeMembers(statuses)}`,
+    "cannot automatically recover a replica set that has lost its majority",
+    `${votes.there.length} of ${votes.voters.length} voters of ${name} are available; ${describeMembers(statuses)}`,
     waysOn(set),
   );
 }
 
-/** Refuses to begin a replica set where there was one: the empty one would take the place of its data. */
+/** Refuses to initiate a replica set that existed before, because an empty set would replace its data. */
 function hadNoData(
   { name, isShard, primary, sights: statuses }: ReplicaSet,
   { sets, sharding }: Cluster,
 ): Refused | undefined {
-  // No shard is begun before the config servers are.
+  // Shards are initiated after the config servers, so an initiated shard proves that the config servers existed.
   const others = sets.filter(
     (set) => set.isShard && runningMembers(set.sights).some(([, view]) => view.set !== undefined),
   );
   const hadSome = isShard ? sharding !== undefined && name in sharding.shards : others.length > 0;
   if (primary || !hadSome) return undefined;
   return new Refused(
-    "a replica set is begun only where there was none",
+    "cannot initiate an empty replica set in place of one that had data",
     isShard
       ? `the cluster has shard ${name}; ${describeMembers(statuses)}`
-      : `shards have data: ${others.map((set) => set.name).join(", ")}; ${describeMembers(statuses)}`,
-    `attach the volumes that hold the data of ${namesOf(statuses).join(", ")}. If they are lost, restore a backup in a new cluster`,
+      : `these shards have data: ${others.map((set) => set.name).join(", ")}; ${describeMembers(statuses)}`,
+    `attach the volumes that hold the data of ${namesOf(statuses).join(", ")}. If those volumes are lost, restore a backup into a new cluster`,
   );
 }
 
-/** Refuses to forget a member that its primary still reaches: it has a vote, and may take writes. */
+/** Refuses to forget a member that its primary can still reach, because it still votes and may accept writes. */
 function forgetsOnlyTheDead(set: ReplicaSet, { forgotten }: Cluster): Refused | undefined {
   const away = set.primary?.[1].away ?? [];
   const alive = entriesIn(set).filter((name) => forgotten.includes(name) && !away.includes(name));
   if (alive.length === 0) return undefined;
   return new Refused(
-    "a member is forgotten only once its replica set does not reach it",
-    `${alive.join(", ")} cannot be seen from here, and answers ${set.primary![0]}`,
-    "power it off with `openstack server stop`, then run `pulumi up` again; or mend its network and take it out of `forget`",
+    "cannot forget a member that its replica set can still reach",
+    `this run cannot reach ${alive.join(", ")}, but the primary ${set.primary![0]} can`,
+    "power the member off with `openstack server stop`, then run `pulumi up` again. Alternatively, fix its network and remove it from `forget`",
   );
 }
 
-/** Refuses what MongoDB refuses: an eighth vote. All that come do so before anybody leaves. */
+/** Refuses to exceed MongoDB's limit of seven voters. Leaving members count, because new members join first. */
 function hasSevenVotesAtMost(set: ReplicaSet): Refused | undefined {
   const all = new Set([...votersIn(set), ...set.staying]);
   if (all.size <= 7) return undefined;
   return new Refused(
-    "a replica set has seven votes at most, also while members come and go",
+    "cannot have more than seven voting members in a replica set, even while members are being added and removed",
     `${set.name} would have ${[...all].join(", ")}`,
-    "let members leave first, in a `pulumi up` of its own",
+    "remove the old members first, in a separate `pulumi up`",
   );
 }
 
 /**
- * Refuses another major version while data do not use the features of the present one: the next one does not open what
- * is two behind.
+ * Refuses a major upgrade until the feature compatibility version matches the installed version, because MongoDB cannot
+ * open data that is two major versions behind.
  */
 function useTheirFeatures({ counted, upgrades: hop }: Cluster): Refused | undefined {
   const late = runningMembers(counted).filter(
@@ -149,56 +148,57 @@ function useTheirFeatures({ counted, upgrades: hop }: Cluster): Refused | undefi
   const [first] = late;
   if (!first) return undefined;
   return new Refused(
-    "another major version comes only once data use the features of the present one",
-    late.map(([name, { version, features }]) => `${name} has ${version} with the features of ${features}`).join("; "),
-    `set \`version\` to ${JSON.stringify(hop[first[0]]!.from)} and \`image\` back first: that \`pulumi up\` ends with it`,
+    "cannot upgrade to a new major version until the feature compatibility version matches the installed version",
+    summarizeMembers(late, ({ version, features }) => `on ${version} with feature compatibility version ${features}`),
+    `set \`version\` back to ${JSON.stringify(hop[first[0]]!.from)}, revert \`image\`, and run \`pulumi up\` to raise the feature compatibility version. Then upgrade`,
   );
 }
 
 /**
- * Refuses to change who is in a replica set while members have different major versions, which may judge that
- * differently (MongoDB: Replica Set Configuration).
+ * Refuses to add or remove members during a major upgrade, because different major versions may validate the
+ * configuration differently (see "Replica Set Configuration" in the MongoDB manual).
  */
 function areOfOneVersion({ counted, sets, upgrades: hop }: Cluster): Refused | undefined {
   const versions = new Set(runningMembers(counted).flatMap(([, { version }]) => version ?? []));
-  // One that has lost its data is in its set as before.
+  // A member that lost its data is still in the configuration, so its resync is not a membership change.
   const movers = sets.flatMap((set) => {
     const known = entriesIn(set);
     return [...set.staying, ...known].filter((name) => !set.staying.includes(name) || !known.includes(name));
   });
   if (movers.length === 0 || (Object.keys(hop).length === 0 && versions.size < 2)) return undefined;
-  const to = Object.entries(hop).map(([name, change]) => `${name} would get ${change.to}`);
+  const installed = `the members run ${[...versions].join(" and ")}`;
+  const upgrading = summarizeMembers(Object.entries(hop), ({ to }) => `due for an upgrade to ${to}`);
   return new Refused(
-    "members come and go only while all have one major version",
-    [`there is ${[...versions].join(" and ")}`, ...to, `${movers.join(", ")} would come or go`].join("; "),
+    "cannot add or remove members during a major version upgrade",
+    [installed, upgrading, `${movers.join(", ")} would be added or removed`].filter(Boolean).join("; "),
     versions.size > 1
-      ? "bring all to one version first, with the members that there were"
-      : "let members come and go first, with the `version` and `image` that the others have, and change these in a `pulumi up` of its own",
+      ? "restore the previous list of members, and bring them all to the same version first"
+      : "add or remove the members first, with the current `version` and `image`. Then change those two arguments in a separate `pulumi up`",
   );
 }
 
 const leavingShards = ({ sets, sharding }: Cluster): ReplicaSet[] =>
   sets.filter(({ name, staying }) => staying.length === 0 && sharding !== undefined && name in sharding.shards);
 
-/** Refuses to have a shard leave whose data would stay where they are. */
+/** Refuses to remove a shard whose data cannot move, because no other shard remains or the balancer is off. */
 function dataHaveAWay(cluster: Cluster): Refused | undefined {
   const names = leavingShards(cluster).map(({ name }) => name);
   if (names.length === 0) return undefined;
   if (!cluster.sets.some(({ isShard, staying }) => isShard && staying.length > 0))
     return new Refused(
-      "the last shard does not leave",
-      `${names.join(", ")} would leave, and no other is wanted`,
-      "keep one shard",
+      "cannot remove the last shard",
+      `${names.join(", ")} would be removed, and no other shard would remain`,
+      "keep at least one shard",
     );
   if (cluster.sharding?.balancer !== "off") return undefined;
   return new Refused(
-    "a shard leaves only while the balancer is on, which moves its data",
-    `the balancer is off, and ${names.join(", ")} would leave`,
-    "turn it on with `sh.startBalancer()` on a router, then run `pulumi up` again",
+    "cannot remove a shard while the balancer is off, because the balancer moves the shard's data",
+    `the balancer is off, and ${names.join(", ")} would be removed`,
+    "turn the balancer on with `sh.startBalancer()` on a router, then run `pulumi up` again",
   );
 }
 
-/** Refuses to have a shard leave whose data have no room at the others. They are taken to be dealt evenly. */
+/** Refuses to remove a shard if the remaining shards lack space for its data, assuming an even distribution. */
 function othersHaveRoom(cluster: Cluster): Refused | undefined {
   const spacesOf = (statuses: Statuses) => runningMembers(statuses).flatMap(([, { space }]) => space ?? []);
   const heirs = cluster.sets.filter(({ isShard, staying }) => isShard && staying.length > 0);
@@ -208,13 +208,13 @@ function othersHaveRoom(cluster: Cluster): Refused | undefined {
   const share = leaving.reduce((sum, held) => sum + held, 0) / heirs.length;
   const full = heirs.flatMap(({ name, sights: statuses }) => {
     const free = Math.min(...spacesOf(statuses).map((space) => space.free));
-    return free < share ? [`${name} would get about ${gib(share)}, and has ${gib(free)} free`] : [];
+    return free < share ? [`${name} would receive about ${gib(share)}, but has only ${gib(free)} free`] : [];
   });
   if (full.length === 0) return undefined;
   return new Refused(
-    "a shard leaves only where the others have room for its data",
+    "cannot remove a shard unless the remaining shards have enough free space for its data",
     full.join("; "),
-    "raise `volume.size` first, in a `pulumi up` of its own, or keep more shards",
+    "increase `volume.size` first, in a separate `pulumi up`. Alternatively, keep more shards",
   );
 }
 

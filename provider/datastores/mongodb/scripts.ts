@@ -2,14 +2,14 @@ import { authorityFile, keyFile } from "./configuration";
 import { ports } from "./requirements";
 import { roleOf } from "./roles";
 
-/** Who logs in. Without `password` it is what the key file has. `source` is the database of the user. */
+/** MongoDB credentials. `password` defaults to the key file's content. `source` is the authentication database. */
 export interface Login {
   user: string;
   password?: string;
   source: string;
 }
 
-/** A function for the shell that connects to the server of this guest. */
+/** Returns the source of a mongosh function that connects to the member's local server. */
 const connectOn = (member: string): string => `function connectAs(login, milliseconds) {
   const { user, password = fs.readFileSync("${keyFile}", "utf8").trim(), source } = login ?? { password: "" };
   const [before, after] = login ? [user + ":" + encodeURIComponent(password) + "@", "&authSource=" + source] : ["", ""];
@@ -17,11 +17,11 @@ const connectOn = (member: string): string => `function connectAs(login, millise
   return new Mongo("mongodb://" + before + "127.0.0.1:${ports[roleOf(member)]}/?" + options + milliseconds + after);
 }`;
 
-/** A script that connects the shell's `db`, and waits for answers without end. */
+/** Returns a script that logs in and sets mongosh's `db`, with no socket timeout. */
 export const logIn = (member: string, login: Login): string =>
   `${connectOn(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
 
-/** The body of a function that answers each request with a line of replies. */
+/** The body of a function that reads one request per line from standard input, and prints one line of replies each. */
 const serve = `const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536), open = new Map();
 function nextLine() {
   let line = Buffer.alloc(0);
@@ -59,8 +59,9 @@ for (let line = nextLine(); line; line = nextLine()) {
 }`;
 
 /**
- * A script that answers each request with a line of replies. Where the server cannot be reached, they end with the reason.
- * It is handed to `Function`: the shell rewrites all other code before it runs it, which takes a second for this much.
+ * Returns a mongosh script that answers each request with one line of replies. If the server is unreachable, the last
+ * reply holds the error. The code is passed to `Function`, because mongosh transpiles all other code before running it,
+ * which takes a second for a script of this size.
  */
 export function answering(member: string): string {
   const body = `return (async () => { ${connectOn(member)}\n${serve} })()`;

@@ -4,18 +4,18 @@ import { serves, runningMembers, type Sharding, type Statuses, type RunningStatu
 
 /** A replica set: the config servers, or a shard. */
 export interface ReplicaSet {
-  /** Its name, and that of the shard. */
+  /** The name of the replica set. For a shard, this is also the shard's name. */
   name: string;
   isShard: boolean;
-  /** Its members, also those that are to leave. */
+  /** The statuses of its members, including leaving ones. */
   sights: Statuses;
-  /** Those of them that are wanted: none where the whole shard is to leave. */
+  /** The names of its desired members. Empty if the whole shard is being removed. */
   staying: string[];
-  /** Its primary, which knows who is in it. */
+  /** The primary, whose view of the replica set's membership is authoritative. */
   primary?: [name: string, view: RunningStatus];
 }
 
-/** The replica sets of these members: the config servers first, then the shards by their numbers. */
+/** Groups members into replica sets: the config servers first, then the shards in numeric order. */
 export function setsOf(wanted: string[], statuses: Statuses): ReplicaSet[] {
   const members = statuses.filter(([name]) => hasVolume(name));
   const isShard = (name: string) => roleOf(`${name}-1`) === "shard";
@@ -34,31 +34,31 @@ export function setsOf(wanted: string[], statuses: Statuses): ReplicaSet[] {
   });
 }
 
-/** The member whose data are the newest. Who was primary and does not know yet that another is has an older term. */
+/** Returns the member with the newest data. A stale primary that has not stepped down yet has an older term. */
 export const newest = (views: [name: string, view: RunningStatus][]): [name: string, view: RunningStatus] | undefined =>
   [...views].sort(([, a], [, b]) => compareOptimes(b.optime, a.optime))[0];
 
-/** Positive where `a` is later than `b`. Who tells none has the oldest. */
+/** Returns a positive number if `a` is later than `b`. A missing optime counts as the oldest. */
 export function compareOptimes(a: number[] = [0, 0, 0], b: number[] = [0, 0, 0]): number {
   const index = a.findIndex((part, place) => part !== b[place]);
   return index < 0 ? 0 : a[index]! - b[index]!;
 }
 
-/** Members of a set that have all data and vote. */
+/** Returns the members of a replica set that have a vote and a full copy of the data. */
 export const votersIn = ({ primary, sights: statuses }: ReplicaSet): string[] =>
   namesWhere(statuses, (status, name) => serves(status) && primary !== undefined && primary[1].voters.includes(name));
 
-/** All that a set has, whether they vote or not. */
+/** Returns all members in the primary's replica set configuration, voting or not. */
 export const entriesIn = ({ primary }: ReplicaSet): string[] =>
   primary ? [...primary[1].voters, ...primary[1].others] : [];
 
-/** What the config servers say of the cluster; undefined before there are any. */
+/** Returns the shards and balancer state that the config servers report, or undefined if they have no primary. */
 export const shardingOf = (sets: ReplicaSet[]): Sharding | undefined =>
   sets.find(({ isShard }) => !isShard)?.primary?.[1].sharding;
 
 /**
- * Whether a shard has handed over its data and is out of the cluster, by our word: what it still has is nobody's, and
- * MongoDB does not take it in again with that.
+ * Returns whether a run has drained a shard and removed it from the cluster. Its remaining data is obsolete, and
+ * MongoDB refuses to add the shard again with that data.
  */
 export const isRetired = ({ name, isShard, sights: statuses }: ReplicaSet, sharding: Sharding | undefined): boolean =>
   isShard &&

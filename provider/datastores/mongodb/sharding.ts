@@ -9,27 +9,27 @@ import { ask, attempt, find, majority, succeeded, tell, type Command, type Found
 import { pauseNote, shardsIn, type ShardEntry } from "./catalog";
 import type { Sharding } from "./status";
 
-/** The shards that the cluster has, as a router says. */
+/** Returns the cluster's shards, as a router reports them. */
 export async function shardsOn(router: Guest): Promise<Sharding["shards"]> {
   const command = find("config.shards");
   const [found] = await ask<[Found<ShardEntry>]>(router, { ...command, readConcern: { level: "majority" } });
   return shardsIn(succeeded(router, command, found));
 }
 
-/** Adds a shard to the cluster, or ends its removal. */
+/** Adds a shard to the cluster, or cancels its removal. */
 export const add: ActionHandler = once(async (cluster, members, { argument: shard = "" }) => {
   await gate(cluster, members[0]!.name);
   const router = await routerOf(cluster);
   await defaultToMajority(router);
   const state = (await shardsOn(router))[shard];
-  // Before 8.3 MongoDB has no command that ends a removal.
+  // Before 8.3, MongoDB has no command that cancels a shard removal.
   const stay = { q: { _id: shard }, u: { $unset: { draining: "" } } };
   if (state === "drains") await tell(router, { update: "shards", $db: "config", updates: [stay], ...majority });
   if (state === undefined) await tell(router, { addShard: seedListOf(members), name: shard });
   for (const member of members) await markAsMember(cluster, member);
 });
 
-/** Has clients read and write with majority concern, unless people have chosen another default. */
+/** Sets the default read and write concerns to majority, unless a user has already set a default write concern. */
 async function defaultToMajority(router: Guest): Promise<void> {
   const question = { getDefaultRWConcern: 1 };
   const [now] = await ask<[Reply & { defaultWriteConcernSource?: string }]>(router, question);
@@ -38,13 +38,13 @@ async function defaultToMajority(router: Guest): Promise<void> {
   await tell(router, { setDefaultRWConcern: 1, ...concerns, ...majority });
 }
 
-/** Why a long command has not ended yet. Its server goes on with it. */
+/** The error codes which mean that a long command is still running on the server. */
 const underWay = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy"];
 
-/** Has a router begin or go on with a command that may take long. True once it has ended, else why it has not. */
+/** Starts or resumes a long command on a router. Returns true if it has finished, or else a progress message. */
 export async function goOnWith(router: Guest, command: Command): Promise<true | string> {
   const reply = await attempt(router, { ...command, maxTimeMS: 60_000 });
-  if (underWay.includes(reply.codeName ?? "")) return `${Object.entries(command)[0]!.join(" ")} is under way`;
+  if (underWay.includes(reply.codeName ?? "")) return `${Object.entries(command)[0]!.join(" ")} is in progress`;
   succeeded(router, command, reply);
   return true;
 }
@@ -52,12 +52,12 @@ export async function goOnWith(router: Guest, command: Command): Promise<true | 
 const finish = (router: Guest, what: string, command: Command): Promise<void> =>
   eventually(what, { seconds: stillSeconds, every: 2000, log: router.log }, () => goOnWith(router, command));
 
-/** Stops the balancer. The note comes first: a balancer that is off without it stays off. */
+/** Stops the balancer. The marker is written first, because later runs resume the balancer only if they find it. */
 export const pause: ActionHandler = async (cluster, { name }) => {
   const router = await cluster.guest(name);
   const updates = [{ q: pauseNote.document, u: pauseNote.document, upsert: true }];
   await tell(router, { update: pauseNote.collection, updates, ...majority });
-  await finish(router, "the balancer to end its moves", { balancerStop: 1 });
+  await finish(router, "the balancer to finish its migrations", { balancerStop: 1 });
 };
 
 export const resume: ActionHandler = async (cluster, { name }) => {
@@ -66,9 +66,9 @@ export const resume: ActionHandler = async (cluster, { name }) => {
   await tell(router, { delete: pauseNote.collection, deletes: [{ q: pauseNote.document, limit: 1 }], ...majority });
 };
 
-/** Lets data use the features of a major version. The former version does not open them after that. */
+/** Raises the feature compatibility version. Afterwards, the previous major version cannot open the data. */
 export const commit: ActionHandler = async (cluster, { name }, { argument: what }) =>
-  finish(await cluster.guest(name), `all to use the features of ${what}`, {
+  finish(await cluster.guest(name), `the feature compatibility version to become ${what}`, {
     setFeatureCompatibilityVersion: what,
     confirm: true,
   });

@@ -4,10 +4,10 @@ import { sh } from "../../guest/shell";
 import { hasVolume } from "./roles";
 import { answering, type Login } from "./scripts";
 
-/** A command as MongoDB's manual has it, in extended JSON. `$db` is its database, by default `admin`. */
+/** A MongoDB database command in Extended JSON. `$db` is the database to run it on, and defaults to `admin`. */
 export type Command = Record<string, unknown> & { $db?: string };
 
-/** What every reply has. */
+/** The fields that every command reply has. */
 export interface Reply {
   ok: number;
   codeName?: string;
@@ -19,37 +19,43 @@ export interface Found<Document> extends Reply {
   cursor?: { firstBatch: Document[] };
 }
 
-/** Seconds after which a server that hangs is not waited for. A look at a guest ends after 60. */
+/** The timeouts for a hung server, in seconds. The probe timeout is below the 60 s limit of `Guest.probe`. */
 const waitOptions = { probe: 50, run: 150 };
 
-/** The words before the shell, by which it leaves no log and no history. It opens its input by name, which takes a pipe. */
+/**
+ * The shell prefix for a mongosh command. It sets a temporary home directory, so that mongosh leaves no log or history.
+ * It also turns standard input into a pipe, because mongosh opens it by path.
+ */
 export const mongosh = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
 
-/** Gives the shell a higher CPU priority than the server, so that it starts in time on a busy member. */
+/** A shell prefix that gives mongosh a higher CPU priority than the server, so it starts in time on a busy member. */
 const raisePriority = "renice --priority -10 $$ >/dev/null 2>&1 || true;";
 
-/** The provider's own user on the config servers. */
+/** The name of the user that the provider creates for itself on the config servers. */
 export const ownUser = "datastores";
 export const asOwnUser: Login = { user: ownUser, source: "admin" };
 
-/** The administrator of people. */
+/** Returns the credentials of the `admin` user, which is the account for human administrators. */
 export const asAdministrator = (password: string): Login => ({ user: "admin", password, source: "admin" });
 
 /**
- * Logs in as members do to each other: that works before there is any user, and whatever people did to users. A router
- * lets nobody in that way.
+ * Returns the provider's credentials for a member. On mongod it authenticates as the members do to each other, which
+ * works before any user exists and regardless of changes to users. Routers do not accept that login.
  */
 const asProvider = (member: string): Login => (hasVolume(member) ? { user: "__system", source: "local" } : asOwnUser);
 
-/** A line of input for `answering`. */
+/** One line of input for `requestLoopScript`. */
 export interface Request {
   login?: Login;
   commands: Command[];
-  /** Logs in once more: a connection stays open when its password changes. */
+  /** Forces a new login, because an open connection stays authenticated after its password changes. */
   anew?: true;
 }
 
-/** What the shell prints of a request. A shell needs a second to start, so one is kept for all looks of a run. */
+/**
+ * Sends a request to mongosh and returns the raw output. Starting mongosh takes a second, so all probes in a run share
+ * one process.
+ */
 async function printed(guest: Guest, way: "probe" | "run", request: Request): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval ${answering(guest.name)}`;
   const line = `${JSON.stringify({ ...request, milliseconds: waitOptions[way] * 1000 })}\n`;
@@ -61,7 +67,7 @@ async function printed(guest: Guest, way: "probe" | "run", request: Request): Pr
   });
 }
 
-/** Has the shell log in and send commands. If it cannot log in, each reply says why. */
+/** Logs in with mongosh and sends commands. If the login fails, every reply holds that error. */
 async function send(guest: Guest, way: "probe" | "run", request: Request): Promise<Reply[]> {
   const text = await printed(guest, way, request);
   const lines = text.split("\n").filter(Boolean);
@@ -71,46 +77,49 @@ async function send(guest: Guest, way: "probe" | "run", request: Request): Promi
   return request.commands.map((_, index) => replies[index] ?? unanswered);
 }
 
-/** The replies of a member's server to commands that change nothing. */
+/** Sends read-only commands to a member's server, and returns their replies. */
 export async function ask<Replies extends Reply[]>(guest: Guest, ...commands: Command[]): Promise<Replies> {
   return (await send(guest, "probe", { login: asProvider(guest.name), commands })) as Replies;
 }
 
-/** The reply to a command that changes something, also if the server refuses it. */
+/** Runs a command that changes something, and returns its reply even if the server rejects the command. */
 export async function attempt<Answer extends Reply>(guest: Guest, command: Command): Promise<Answer> {
   return (await send(guest, "run", { login: asProvider(guest.name), commands: [command] }))[0] as Answer;
 }
 
-/** Has a server do a command. Throws if it does not. */
+/** Runs a command that changes something. Throws if it fails. */
 export async function tell(guest: Guest, command: Command): Promise<void> {
   succeeded(guest, command, await attempt(guest, command));
 }
 
-/** The reply to a command that worked. Throws of another, without the command's values: a password may be among them. */
+/**
+ * Returns the reply if its command succeeded, and throws otherwise. The error omits the command's values, because they
+ * may include a password.
+ */
 export function succeeded<Answer extends Reply>(guest: Guest, command: Command, reply: Answer): Answer {
   const { writeErrors = [], writeConcernError } = reply as { writeErrors?: Reply[]; writeConcernError?: Reply };
   const failure = reply.ok === 1 ? (writeErrors[0] ?? writeConcernError) : reply;
   if (!failure) return reply;
   throw new Error(
-    `MongoDB on ${guest.name} answered ${Object.keys(command)[0]} with: ${failure.errmsg}. Run \`pulumi up\` again once that is mended`,
+    `MongoDB command ${Object.keys(command)[0]} failed on ${guest.name}: ${failure.errmsg}. Fix the cause, then run \`pulumi up\` again`,
   );
 }
 
 const ping = { ping: 1 };
 
-/** What a server answers to somebody who does not log in. */
+/** Pings a server without authenticating, and returns its reply. */
 export const knock = async (guest: Guest): Promise<Reply> => (await send(guest, "probe", { commands: [ping] }))[0]!;
 
-/** Whether a server accepts a login. Throws where it does not say. */
+/** Returns whether a server accepts these credentials. Throws on any error other than failed authentication. */
 export async function letsIn(guest: Guest, login: Login): Promise<boolean> {
   const reply = (await send(guest, "probe", { login, commands: [ping], anew: true }))[0]!;
   return !reply.errmsg?.includes("Authentication failed") && succeeded(guest, ping, reply).ok === 1;
 }
 
-/** Has a write wait until most members have it. */
+/** The command option that makes a write wait until a majority of the members has it. */
 export const majority = { writeConcern: { w: "majority", wtimeout: 60_000 } };
 
-/** A command that reads all documents of a small collection which fit a filter, as this server has them. */
+/** Returns a `find` command that reads all matching documents of a small collection from the server's local data. */
 export const find = (namespace: string, filter: object = {}): Command => {
   const [$db, collection] = namespace.split(".");
   return { find: collection, $db, filter, batchSize: 10_000, readConcern: { level: "local" } };

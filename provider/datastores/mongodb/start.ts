@@ -16,10 +16,10 @@ import { hasAllData, optimeIn, primaryHostIn, states, toldOn } from "./replicati
 import { groupOf, hasVolume } from "./roles";
 import { softwareOf, unitOf } from "./vendor";
 
-/** Seconds in which a replica set elects a primary, if most of its voters run. */
+/** The time that a replica set gets to elect a primary when a majority of its voters is running. */
 export const electionSeconds = 60;
 
-/** Has systemd start a member's server, now and at each boot, and waits until it listens. */
+/** Starts a member's server, enables it at boot, and waits until it listens. */
 export async function startServer(cluster: MongoDb, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   const { server, user, unit } = softwareOf(cluster.spec.options, member.name);
@@ -37,11 +37,11 @@ export async function startServer(cluster: MongoDb, member: Member): Promise<voi
   const waitOptions = { seconds, every: 1000, log: guest.log, progress: () => traffic(guest) };
   await eventually(`MongoDB on ${guest.name} to start`, waitOptions, async () => {
     await refuseFailed(guest);
-    return (await stateOf(guest, unit)) === "active" || "it replays its journal, or waits for the config servers";
+    return (await stateOf(guest, unit)) === "active" || "it is replaying its journal or waiting for the config servers";
   });
 }
 
-/** Starts a member on what it has. Whether its replica set has a primary then is for the next plan to judge. */
+/** Starts a member with its existing data. If its replica set elects no primary in time, the next plan handles that. */
 export const start: ActionHandler = async (cluster, member) => {
   if (!hasVolume(member.name)) return startServer(cluster, member);
   const guest = await cluster.guest(member.name);
@@ -57,10 +57,10 @@ export const start: ActionHandler = async (cluster, member) => {
   });
 };
 
-/** Stops a server. It first tells clients to go elsewhere, for 15 seconds. */
+/** Stops a server. MongoDB first spends 15 seconds in quiesce mode, directing clients to other members. */
 export const stop = (guest: Guest): Promise<string> => guest.run(sh`systemctl stop ${unitOf(guest.name)}`);
 
-/** Stops members until their cluster is started again. They are marked first, so that no boot in between starts them. */
+/** Stops members and keeps them stopped. Each is marked before it stops, so that a reboot cannot start it again. */
 export const hold: ActionHandler = once(async (cluster, members) => {
   const sets = new Set(members.filter(({ name }) => hasVolume(name)).map(({ name }) => groupOf(name)));
   const namesIn = (set: string) => members.map(({ name }) => name).filter((name) => groupOf(name) === set);
@@ -74,7 +74,10 @@ export const hold: ActionHandler = once(async (cluster, members) => {
   );
 });
 
-/** Waits until secondaries have all that their primary has now. Any of them may be primary after the next start. */
+/**
+ * Waits until the secondaries have all of the primary's current writes, because any of them may become primary after
+ * the next start.
+ */
 async function catchUp(cluster: MongoDb, set: string[]): Promise<void> {
   const primary = [...(await toldByAll(cluster, set)).values()].find(({ state }) => state === "primary");
   if (!primary) return;
@@ -85,6 +88,6 @@ async function catchUp(cluster: MongoDb, set: string[]): Promise<void> {
       const [, ownSecond = 0, ownWrite = 0] = optimeIn(told) ?? [];
       return told.state === "secondary" && (ownSecond - second || ownWrite - write) < 0;
     });
-    return behind.length === 0 || `${behind.map(([name]) => name).join(", ")} lacks some`;
+    return behind.length === 0 || `writes are still missing on ${behind.map(([name]) => name).join(", ")}`;
   });
 }

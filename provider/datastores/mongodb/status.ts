@@ -11,45 +11,46 @@ export interface Prepared extends PreparedMember {
   held?: true;
 }
 
-/** What the config servers know of the whole cluster. */
+/** The cluster-wide state that the config servers store. */
 export interface Sharding {
-  /** The shards that were added, by the names of their replica sets. One that `drains` is on its way out. */
+  /** The cluster's shards, by replica set name. `drains` means that the shard is being removed. */
   shards: Record<string, "serves" | "drains">;
-  /** Whether data move between shards. `paused`: not for now, by our word; `off`: not, by that of a person. */
+  /** The balancer's state. `paused` means that a run stopped it temporarily, and `off` that a user stopped it. */
   balancer: "on" | "paused" | "off";
 }
 
-/** What a server says of itself and of its replica set. Sets have members by name, and strangers by address. */
+/** A server's view of itself and its replica set. Managed members are listed by name, and other hosts by address. */
 export interface View {
   /**
-   * What it is to its replica set. `new`: it is in none yet. `syncing`: it has not all data yet. `removed`: its set went on
-   * without it. A router is in no set: `routes`.
+   * The server's replication state. `new`: it is not in a replica set yet. `syncing`: it does not have all data yet.
+   * `removed`: it is no longer in its set's configuration. `routes`: it is a router, which belongs to no replica set.
    */
   state: "primary" | "secondary" | "syncing" | "removed" | "new" | "routes";
-  /** MongoDB's own id of the set. It stays with the data. */
+  /** MongoDB's replica set ID, which is stored with the data. */
   set?: string;
-  /** Members of the set that vote, and those that do not, itself among them. */
+  /** The voting members of the replica set. This list or `others` includes the server itself. */
   voters: string[];
+  /** The non-voting members of the replica set. */
   others: string[];
-  /** Of a primary: those of them that do not answer it. */
+  /** The members that this server cannot reach. Set only on a primary. */
   away?: string[];
-  /** How far its data are: the term, the second, and the number of the last write in that second. */
+  /** The last applied write: its term, its time in seconds, and its ordinal in that second. */
   optime?: [term: number, second: number, write: number];
-  /** Of a secondary: it knows no primary, so its data get no further. */
+  /** Set on a secondary that knows of no primary, so its data is not advancing. */
   hasNoPrimary?: true;
-  /** Of a config server. */
+  /** The shards and the balancer state. Set only on a config server. */
   sharding?: Sharding;
-  /** The major version whose features its data may use: the feature compatibility version. */
+  /** The feature compatibility version: the major version whose features the data may use. */
   features?: string;
-  /** The administrator has the password that is wanted. */
+  /** Whether the administrator has the desired password. */
   secured: boolean;
-  /** Runs with all that is wanted: no setting waits for a restart. */
+  /** Whether the server runs with the desired settings, so that no restart is pending. */
   current: boolean;
-  /** Bytes: what it holds, and what is free on its volume. */
+  /** The size of the data (`held`) and the free space on the volume, in bytes. */
   space?: { held: number; free: number };
 }
 
-/** What is seen of a member. A router's data are there once it was verified. */
+/** The observed status of a member. A router has no volume, so it never reports data. */
 export type Status = StatusOf<Prepared, View>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
@@ -58,15 +59,17 @@ export type Statuses = SightsOf<Status>;
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
-/** Has all data, or leads clients to them. */
+/** Returns whether a member is serving clients, as a primary, a secondary or a router. */
 export const serves = (status: Status): boolean =>
   status.is === "up" && ["primary", "secondary", "routes"].includes(status.state);
 
-/** Only has to be started, or is starting: what it has to tell is still to be heard. */
+/**
+ * Returns whether a member is starting, or is stopped with data and only needs a start. Members that left are excluded.
+ */
 export const returns = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 
-/** Says in words what was seen, a clause for each member. */
+/** Summarizes the members' statuses for a message. */
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {

@@ -8,9 +8,11 @@ import { hasVolume, roleOf } from "./roles";
 import { programOf, softwareOf } from "./vendor";
 
 /**
- * The unit that starts a member's server. No package has one for routers, and those of `mongod` do not tell when it is
- * ready. This one is `activating` until the server listens: a router does once it has reached the config servers.
- * It leaves glibc's restartable sequences on: with its own, MongoDB 8 does not start on Linux 6.19 (SERVER-121912).
+ * Renders the systemd unit for a member's server. No package ships a unit for routers, and the packaged `mongod` units
+ * do not signal readiness. This unit stays `activating` until the server listens, which a router does only after it has
+ * reached the config servers.
+ * It leaves glibc's restartable sequences enabled, because MongoDB 8 does not start on Linux 6.19 when it uses its own
+ * (SERVER-121912).
  */
 const unitText = (member: string, user: string, more: string[]): string => `[Unit]
 Description=MongoDB
@@ -35,7 +37,7 @@ WantedBy=multi-user.target
 
 const noteOptions = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}"`;
 
-/** A router has no volume to guard, and nothing to lose by another start. */
+/** Extra unit settings for a router. It has no volume to guard, so restarting it after a failure is safe. */
 const ofRouter = [
   `ExecCondition=+${guard}`,
   `ExecStartPre=+${noteOptions}`,
@@ -50,7 +52,9 @@ refuse() { echo "not started: $1"; exit 1; }
 [ ! -e ${heldFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
 `;
 
-/** Writes the unit, which starts a server only where it may. On one that runs it changes nothing until then. */
+/**
+ * Writes the systemd unit and the guard that prevents unsafe starts. A running server is unaffected until it restarts.
+ */
 export async function writeUnit({ spec }: MongoDb, guest: Guest): Promise<void> {
   const { name } = guest;
   const { server, user, unit } = softwareOf(spec.options, name);

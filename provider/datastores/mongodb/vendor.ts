@@ -3,17 +3,17 @@ import type { ServerPackages } from "../../member/upgrade";
 import type { Options } from "./options";
 import { hasVolume } from "./roles";
 
-/** What the builds of MongoDB call otherwise. */
+/** The names and package sources that differ between MongoDB distributions. */
 interface Vendor {
-  /** The packages of the server, of the router and of the shell. */
+  /** The package names of the server, the router and the shell. */
   mongod: string;
   mongos: string;
   mongosh: string;
-  /** How the names of its packages begin. */
+  /** The common prefix of the vendor's package names. */
   family: string;
-  /** The user that its packages make. */
+  /** The system user that the vendor's packages create. */
   user: string;
-  /** Its own package source for Debian 12. */
+  /** Returns the vendor's apt repository for Debian 12. */
   repository(version: string): Source;
 }
 
@@ -44,12 +44,12 @@ export const vendors: Record<Options["vendor"], Vendor> = {
   },
 };
 
-/** The program that runs on a member. */
+/** Returns the name of the server binary that a member runs. */
 export const programOf = (member: string): "mongod" | "mongos" => (hasVolume(member) ? "mongod" : "mongos");
 
 export const unitOf = (member: string): string => `${programOf(member)}.service`;
 
-/** What a member runs on. */
+/** The packages, systemd unit and system user of a member's server. */
 export interface Software extends ServerPackages {
   packages: string[];
   user: string;

@@ -6,7 +6,7 @@ import { toldOn, type Config, type Configured, type Entry } from "./replication"
 import { groupOf } from "./roles";
 import { ask, attempt, succeeded, type Reply } from "./shell";
 
-/** What a member is in the configuration of its replica set. */
+/** A member's voting status in its replica set configuration. `none` means that it is not in the configuration. */
 export type Seat = "none" | "without a vote" | "with a vote";
 
 export function seatOf({ members }: Config, member: Member): Seat {
@@ -15,7 +15,7 @@ export function seatOf({ members }: Config, member: Member): Seat {
   return entry.votes > 0 ? "with a vote" : "without a vote";
 }
 
-/** The next version of a configuration, in which a member has this seat. All else stays as people have set it. */
+/** Returns the next configuration version, with this voting status for the member. All other settings are kept. */
 function withSeat({ term: _, ...config }: Config, member: Member, seat: Seat): Config {
   const host = hostOf(member);
   const others = config.members.filter((entry) => entry.host !== host);
@@ -28,7 +28,7 @@ function withSeat({ term: _, ...config }: Config, member: Member, seat: Seat): C
   return { ...config, version: config.version + 1, members: seat === "none" ? others : [...others, own] };
 }
 
-/** Why a server refuses a configuration for now. */
+/** The error codes with which a server temporarily rejects a reconfiguration. */
 const passing = [
   "NotWritablePrimary",
   "InterruptedDueToReplStateChange",
@@ -38,13 +38,14 @@ const passing = [
 ];
 
 /**
- * Gives a member a seat in its replica set, never by force. Ends once most voters have the new configuration and all
- * writes that were acknowledged under the former. `by` is a member of the set that can be reached.
+ * Sets a member's voting status in its replica set, without forcing the reconfiguration. Returns once a majority of the
+ * voters has the new configuration and all writes that were acknowledged under the previous one. `viaMember` is a
+ * reachable member of the set.
  */
 export async function seat(cluster: MongoDb, member: Member, wanted: Seat, by = member.name): Promise<void> {
   const { log } = await cluster.guest(by);
-  const what = wanted === "none" ? "without" : `with ${member.name}`;
-  const goal = `${groupOf(by)} to be ${what} ${wanted === "none" ? member.name : wanted}`;
+  const change = wanted === "none" ? `remove ${member.name}` : `include ${member.name} ${wanted}`;
+  const goal = `${groupOf(by)} to ${change}`;
   await eventually(goal, { seconds: gateSeconds, every: 1000, log }, async () => {
     const { guest, config } = await primaryOf(cluster, by);
     if (seatOf(config, member) !== wanted) {
@@ -54,19 +55,26 @@ export async function seat(cluster: MongoDb, member: Member, wanted: Seat, by = 
       succeeded(guest, command, reply);
     }
     const [now] = await ask<[Configured]>(guest, { replSetGetConfig: 1, commitmentStatus: true });
-    return (now.commitmentStatus === true && seatOf(now.config!, member) === wanted) || "it is not committed yet";
+    return (
+      (now.commitmentStatus === true && seatOf(now.config!, member) === wanted) ||
+      "the new configuration is not committed yet"
+    );
   });
 }
 
-/** Has another member take over from this one, if it is primary and not the only voter. It is never forced to. */
+/** Makes a member step down if it is the primary and not the only voter. The step-down is never forced. */
 export async function stepDown(cluster: MongoDb, { name }: Member): Promise<void> {
   const guest = await cluster.guest(name);
-  await eventually(`another to take over from ${name}`, { seconds: gateSeconds, log: guest.log }, async () => {
-    const { state, status, config } = await toldOn(guest);
-    if (state === undefined) return status.errmsg!;
-    if (state !== "primary" || config?.members.filter(({ votes }) => votes > 0).length === 1) return true;
-    const { errmsg } = await attempt<Reply>(guest, { replSetStepDown: 120, secondaryCatchUpPeriodSecs: 10 });
-    return errmsg ?? "it has stepped down";
-  });
+  await eventually(
+    `another member to take over as primary from ${name}`,
+    { seconds: gateSeconds, log: guest.log },
+    async () => {
+      const { state, status, config } = await toldOn(guest);
+      if (state === undefined) return status.errmsg!;
+      if (state !== "primary" || config?.members.filter(({ votes }) => votes > 0).length === 1) return true;
+      const { errmsg } = await attempt<Reply>(guest, { replSetStepDown: 120, secondaryCatchUpPeriodSecs: 10 });
+      return errmsg ?? "it has stepped down";
+    },
+  );
   await primaryOf(cluster, name);
 }
