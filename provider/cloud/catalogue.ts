@@ -15,43 +15,53 @@ export type Catalogue = {
   endpoints: { interface: string; region?: string; region_id?: string; url: string }[];
 }[];
 
-const ended = (url: string): string => (url.endsWith("/") ? url : `${url}/`);
+const withTrailingSlash = (url: string): string => (url.endsWith("/") ? url : `${url}/`);
 
 /**
  * Returns `authUrl` with a trailing slash if it points to Keystone v3, or undefined if the version must be discovered.
  * Throws if it points to v2.0.
  */
 export function versioned(authUrl: string): string | undefined {
-  const url = ended(authUrl);
-  if (url.endsWith("/v2.0/")) throw onlyThird(authUrl);
+  const url = withTrailingSlash(authUrl);
+  if (url.endsWith("/v2.0/")) throw v3RequiredError(authUrl);
   return url.endsWith("/v3/") ? url : undefined;
 }
 
 /** Returns the URL at which Keystone lists its API versions. */
 export function unversioned(authUrl: string): string {
   const url = new URL(authUrl);
-  return ended(`${url.origin}${url.pathname.replace(/v[0-9.]+.*$/, "")}`);
+  return withTrailingSlash(`${url.origin}${url.pathname.replace(/v[0-9.]+.*$/, "")}`);
 }
 
 /** Returns the URL of the v3 API from Keystone's version discovery response. */
 export function thirdOf({ versions }: Versions, authUrl: string): string {
   const usable = (versions?.values ?? []).flatMap(({ id, status, links }) => {
     const href = links.find(({ rel }) => rel === "self")?.href;
-    return id.includes("v3") && href && (/^(current|supported|stable)$/i.test(status) || ended(href) === ended(authUrl))
-      ? [ended(href)]
+    return id.includes("v3") &&
+      href &&
+      (/^(current|supported|stable)$/i.test(status) || withTrailingSlash(href) === withTrailingSlash(authUrl))
+      ? [withTrailingSlash(href)]
       : [];
   });
-  if (usable[0] === undefined) throw onlyThird(authUrl);
+  if (usable[0] === undefined) throw v3RequiredError(authUrl);
   return usable[0];
 }
 
-const onlyThird = (authUrl: string): Error =>
+const v3RequiredError = (authUrl: string): Error =>
   new Error(`cannot find the Keystone v3 API at ${authUrl}: set an auth_url that ends with /v3`);
 
 /** Returns a service's first endpoint with the given interface. If no region is given, any region matches. */
-export const endpointOf = (catalogue: Catalogue, service: string, side: string, region?: string): string | undefined =>
+export const endpointOf = (
+  catalogue: Catalogue,
+  service: string,
+  endpointInterface: string,
+  region?: string,
+): string | undefined =>
   catalogue
     .filter(({ type }) => type === service)
     .flatMap(({ endpoints }) => endpoints)
-    .find((each) => each.interface === side && (region === undefined || [each.region, each.region_id].includes(region)))
-    ?.url;
+    .find(
+      (endpoint) =>
+        endpoint.interface === endpointInterface &&
+        (region === undefined || [endpoint.region, endpoint.region_id].includes(region)),
+    )?.url;

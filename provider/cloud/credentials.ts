@@ -33,29 +33,32 @@ export async function credentials(
   environment: Environment = process.env,
 ): Promise<Credentials | undefined> {
   const cloud = name || textOf(settings.cloud, environment, "OS_CLOUD");
-  refuseWithheld(settings, name, cloud, environment);
+  checkWithheldSettings(settings, name, cloud, environment);
   if (!cloud && !textOf(settings.authUrl, environment, "OS_AUTH_URL")) return undefined;
   const region = textOf(settings.region, environment, "OS_REGION_NAME");
   // The YAML parser is imported lazily, so that a preview without changes does not pay for loading it.
   const entry = cloud ? entryOf(cloud, region, environment, await import("yaml")) : {};
   try {
-    const auth = cloud ? ofCloud(entry.auth ?? {}, environment) : ofSettings(settings, environment);
-    return { ...accessBy(auth, entry, settings, environment), region: region ?? (entry.region_name || undefined) };
+    const auth = cloud ? authFromEntry(entry.auth ?? {}, environment) : authFromSettings(settings, environment);
+    return {
+      ...buildCredentials(auth, entry, settings, environment),
+      region: region ?? (entry.region_name || undefined),
+    };
   } catch (error) {
-    throw new Error(`${sourceOf(cloud)}: ${(error as Error).message}`, { cause: error });
+    throw new Error(`${describeSource(cloud)}: ${(error as Error).message}`, { cause: error });
   }
 }
 
 /** Describes the source of the credentials, for error messages. */
-const sourceOf = (cloud: string | undefined): string =>
+const describeSource = (cloud: string | undefined): string =>
   cloud ? `the cloud ${cloud} in clouds.yaml` : "the credentials from OS_AUTH_URL and related settings";
 
 /**
  * Builds the credentials from the authentication options. `entry` is the clouds.yaml entry, or empty if there is none.
  */
-function accessBy(auth: Auth, entry: Entry, settings: Settings, environment: Environment): Credentials {
+function buildCredentials(auth: Auth, entry: Entry, settings: Settings, environment: Environment): Credentials {
   const authUrl = auth.auth_url ?? fail("auth_url is missing: set it in clouds.yaml or as OS_AUTH_URL");
-  refuseSecond(entry.identity_api_version, environment);
+  requireIdentityV3(entry.identity_api_version, environment);
   const login = loginOf({ ...auth, system_scope: auth.system_scope ?? environment.OS_SYSTEM_SCOPE }, entry.auth_type);
   if (!login.identity && flagOf(settings.allowReauth, environment, "OS_ALLOW_REAUTH") !== false)
     fail("a token must have a scope: set project_name or project_id");
@@ -63,8 +66,8 @@ function accessBy(auth: Auth, entry: Entry, settings: Settings, environment: Env
     authUrl,
     ...login,
     ...(!login.identity && { token: auth.token }),
-    interface: sideOf(textOf(settings.endpointType, environment, "OS_ENDPOINT_TYPE")),
-    endpoints: endpointsOf(settings),
+    interface: parseInterface(textOf(settings.endpointType, environment, "OS_ENDPOINT_TYPE")),
+    endpoints: parseEndpointOverrides(settings),
     tls: tlsOf(
       {
         ca: textOf(settings.cacertFile, environment, "OS_CACERT") ?? entry.cacert,
@@ -75,7 +78,7 @@ function accessBy(auth: Auth, entry: Entry, settings: Settings, environment: Env
       environment,
     ),
     proxy: (address) => proxyOf(address, environment),
-    secrets: [auth.password, auth.token, auth.application_credential_secret].filter((each) => each !== undefined),
+    secrets: [auth.password, auth.token, auth.application_credential_secret].filter((value) => value !== undefined),
   };
 }
 
@@ -83,7 +86,7 @@ function accessBy(auth: Auth, entry: Entry, settings: Settings, environment: Env
  * Returns a clouds.yaml entry's authentication options, with missing ones taken from the environment. If two variables
  * set the same option, the last one wins here, whereas the first one wins without an entry.
  */
-const ofCloud = (auth: Auth, environment: Environment): Auth =>
+const authFromEntry = (auth: Auth, environment: Environment): Auth =>
   Object.fromEntries(
     Object.entries(identitySettings)
       .map(([key, [, ...variables]]) => [
@@ -93,7 +96,7 @@ const ofCloud = (auth: Auth, environment: Environment): Auth =>
       .concat([["system_scope", auth.system_scope]]),
   );
 
-function ofSettings(settings: Settings, environment: Environment): Auth {
+function authFromSettings(settings: Settings, environment: Environment): Auth {
   const auth: Auth = Object.fromEntries(
     Object.entries(identitySettings).map(([key, [setting, ...variables]]) => [
       key,
@@ -112,7 +115,7 @@ function ofSettings(settings: Settings, environment: Environment): Auth {
  * Secret settings that an environment variable may supply instead, because they affect neither the user nor the cloud
  * that is chosen.
  */
-const replaceable: Record<string, string> = {
+const secretVariables: Record<string, string> = {
   password: "OS_PASSWORD",
   token: "OS_TOKEN",
   applicationCredentialSecret: "OS_APPLICATION_CREDENTIAL_SECRET",
@@ -123,33 +126,35 @@ const replaceable: Record<string, string> = {
  * Throws if a needed provider setting was withheld, because continuing without it could contact the wrong cloud. With a
  * clouds.yaml entry, the plugin ignores the identity settings, so those are not needed.
  */
-function refuseWithheld(
+function checkWithheldSettings(
   { withheld = [] }: Settings,
   name: string | undefined,
   cloud: string | undefined,
   environment: Environment,
 ): void {
-  const ofEntry = Object.values(identitySettings).map(([setting]) => setting);
-  for (const each of withheld) {
+  const identityNames = Object.values(identitySettings).map(([setting]) => setting);
+  for (const withheldName of withheld) {
     if (
-      ["provider", "cloud"].includes(each)
+      ["provider", "cloud"].includes(withheldName)
         ? name
-        : (cloud && ofEntry.includes(each)) || environment[replaceable[each] ?? ""]
+        : (cloud && identityNames.includes(withheldName)) || environment[secretVariables[withheldName] ?? ""]
     )
       continue;
-    if (each === "provider")
+    if (withheldName === "provider")
       fail(
         "cannot read the settings of the explicit OpenStack provider: name its clouds.yaml entry in the `cloud` argument",
       );
-    const way = replaceable[each] ? `set ${replaceable[each]} where \`pulumi\` runs` : "set it as plain text";
+    const remedy = secretVariables[withheldName]
+      ? `set ${secretVariables[withheldName]} where \`pulumi\` runs`
+      : "set it as plain text";
     fail(
-      `cannot use the OpenStack provider's ${each}, because it is a secret: ${way}, or name a clouds.yaml entry in the \`cloud\` argument`,
+      `cannot use the OpenStack provider's ${withheldName}, because it is a secret: ${remedy}, or name a clouds.yaml entry in the \`cloud\` argument`,
     );
   }
 }
 
-function refuseSecond(given: string | undefined, environment: Environment): void {
-  const version = environment.OS_IDENTITY_API_VERSION || given;
+function requireIdentityV3(configured: string | undefined, environment: Environment): void {
+  const version = environment.OS_IDENTITY_API_VERSION || configured;
   if (version && version !== "3")
     fail(
       `identity_api_version must be 3, not ${JSON.stringify(version)}: set it to 3, or unset both it and OS_IDENTITY_API_VERSION`,
@@ -157,22 +162,24 @@ function refuseSecond(given: string | undefined, environment: Environment): void
 }
 
 /** Parses an endpoint type as the OpenStack plugin does. The plugin ignores `interface` in clouds.yaml. */
-function sideOf(word = "public"): string {
-  const [, side] = /^(public|internal|admin)(URL)?$/.exec(word) ?? [];
+function parseInterface(endpointType = "public"): string {
+  const [, endpointInterface] = /^(public|internal|admin)(URL)?$/.exec(endpointType) ?? [];
   return (
-    side ??
-    fail(`OS_ENDPOINT_TYPE must be public, internal or admin, not ${JSON.stringify(word)}: correct it, or unset it`)
+    endpointInterface ??
+    fail(
+      `OS_ENDPOINT_TYPE must be public, internal or admin, not ${JSON.stringify(endpointType)}: correct it, or unset it`,
+    )
   );
 }
 
-function endpointsOf({ endpointOverrides: given }: Settings): Record<string, string> | undefined {
+function parseEndpointOverrides({ endpointOverrides: configured }: Settings): Record<string, string> | undefined {
   try {
-    return typeof given === "string" ? (JSON.parse(given || "{}") as Record<string, string>) : given;
+    return typeof configured === "string" ? (JSON.parse(configured || "{}") as Record<string, string>) : configured;
   } catch {
     return fail("the OpenStack provider's endpointOverrides must be a JSON object that maps service names to URLs");
   }
 }
 
-const fail = (why: string): never => {
-  throw new Error(why);
+const fail = (message: string): never => {
+  throw new Error(message);
 };

@@ -12,24 +12,24 @@ export async function refuseSecondCluster(
   { members, known = [] }: { members: Member[]; known?: Member[] },
   cloud: () => Promise<Cloud | undefined>,
 ): Promise<void> {
-  const isKept = (former: Member) =>
+  const isReused = (previous: Member) =>
     members.some(
       ({ server, volume, address }) =>
-        server === former.server || (volume !== "" && volume === former.volume) || address === former.address,
+        server === previous.server || (volume !== "" && volume === previous.volume) || address === previous.address,
     );
-  if (known.length === 0 || known.some(isKept)) return;
-  const found = await Promise.all(known.map((former) => stillThere(former, cloud)));
-  const there = found.filter((each) => each !== undefined);
-  if (there.length === 0) return;
+  if (known.length === 0 || known.some(isReused)) return;
+  const results = await Promise.all(known.map((previous) => checkServerGone(previous, cloud)));
+  const remaining = results.filter((result) => result !== undefined);
+  if (remaining.length === 0) return;
   throw new Refused(
     "cannot bootstrap a cluster on new servers while its previous servers may still exist",
-    there.join("; "),
+    remaining.join("; "),
     "restore the resource's previous name, so that Pulumi keeps its servers. If their data is not needed, delete these servers with `openstack server delete`",
   );
 }
 
 /** Returns the reason why a previous server may still exist, or undefined if Nova confirms that it is gone. */
-async function stillThere(
+async function checkServerGone(
   { name, server }: Member,
   cloud: () => Promise<Cloud | undefined>,
 ): Promise<string | undefined> {

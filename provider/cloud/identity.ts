@@ -8,74 +8,74 @@ export interface Login {
 }
 
 /** Builds the token request that the OpenStack plugin would send. Throws if the options are incomplete or conflict. */
-export function loginOf(given: Auth, type = ""): Login {
-  const auth = withDomains(given);
-  const scope = scopeOf(auth);
-  if (!auth.token && !type.includes("token")) return { identity: identityOf(auth), scope };
+export function loginOf(options: Auth, type = ""): Login {
+  const auth = withDefaultDomains(options);
+  const scope = buildScope(auth);
+  if (!auth.token && !type.includes("token")) return { identity: buildIdentity(auth), scope };
   if (!auth.token) throw new Error("token must be set, because auth_type selects token authentication");
   return { identity: scope && { methods: ["token"], token: { id: auth.token } }, scope };
 }
 
-const byApplication = (auth: Auth): boolean =>
+const usesApplicationCredential = (auth: Auth): boolean =>
   Boolean(auth.application_credential_id || auth.application_credential_name || auth.application_credential_secret);
-const ofProject = (auth: Auth): boolean => Boolean(auth.project_id || auth.project_name);
+const isProjectScoped = (auth: Auth): boolean => Boolean(auth.project_id || auth.project_name);
 
 /**
  * Applies the generic domain as the default for the user's and the project's domain, unless the login is domain-scoped.
  */
-function withDomains(auth: Auth): Auth {
-  if (!byApplication(auth) && !ofProject(auth)) return auth;
-  const whole = { ...auth };
-  for (const whose of ["user", "project"]) {
-    const [id, name] = [`${whose}_domain_id`, `${whose}_domain_name`] as const;
-    whole[id] = auth[id] || auth.domain_id;
-    whole[name] = auth[name] || auth.domain_name;
-    if (!whole[id] && !whole[name]) whole[id] = auth.default_domain;
+function withDefaultDomains(auth: Auth): Auth {
+  if (!usesApplicationCredential(auth) && !isProjectScoped(auth)) return auth;
+  const resolved = { ...auth };
+  for (const prefix of ["user", "project"]) {
+    const [id, name] = [`${prefix}_domain_id`, `${prefix}_domain_name`] as const;
+    resolved[id] = auth[id] || auth.domain_id;
+    resolved[name] = auth[name] || auth.domain_name;
+    if (!resolved[id] && !resolved[name]) resolved[id] = auth.default_domain;
   }
-  return whole;
+  return resolved;
 }
 
-function scopeOf(auth: Auth): object | undefined {
+function buildScope(auth: Auth): object | undefined {
   // An application credential is already scoped to one project.
-  if (byApplication(auth)) return undefined;
+  if (usesApplicationCredential(auth)) return undefined;
   if (auth.project_id) return { project: { id: auth.project_id } };
   if (auth.project_name)
     return {
       project: {
         name: auth.project_name,
         domain:
-          domain(auth.project_domain_id, auth.project_domain_name) ??
-          missing("the project's domain", "project_domain_name"),
+          domainReference(auth.project_domain_id, auth.project_domain_name) ??
+          throwMissing("the project's domain", "project_domain_name"),
       },
     };
   if (auth.system_scope) return { system: { all: true } };
-  const whole = domain(auth.domain_id, auth.domain_name);
-  return whole && { domain: whole };
+  const resolved = domainReference(auth.domain_id, auth.domain_name);
+  return resolved && { domain: resolved };
 }
 
 /** Returns a Keystone domain reference: by ID if there is one, or else by name. */
-function domain(id?: string, name?: string): object | undefined {
+function domainReference(id?: string, name?: string): object | undefined {
   if (id) return { id };
   return name ? { name } : undefined;
 }
 
-function identityOf(auth: Auth): object {
+function buildIdentity(auth: Auth): object {
   if (auth.password) {
     if (auth.username && auth.user_id) throw new Error("cannot use both username and user_id: remove one of them");
-    return { methods: ["password"], password: { user: { ...user(auth), password: auth.password } } };
+    return { methods: ["password"], password: { user: { ...passwordUser(auth), password: auth.password } } };
   }
   if (!auth.application_credential_id && !auth.application_credential_name)
-    return missing("a password, a token or an application credential", "password");
+    return throwMissing("a password, a token or an application credential", "password");
   const secret =
     auth.application_credential_secret ||
-    missing("the application credential's secret", "application_credential_secret");
-  const which = auth.application_credential_id
+    throwMissing("the application credential's secret", "application_credential_secret");
+  const credential = auth.application_credential_id
     ? { id: auth.application_credential_id }
-    : { name: auth.application_credential_name, user: applicant(auth) };
-  return { methods: ["application_credential"], application_credential: { ...which, secret } };
+    : { name: auth.application_credential_name, user: applicationCredentialOwner(auth) };
+  return { methods: ["application_credential"], application_credential: { ...credential, secret } };
 }
 
-function user(auth: Auth): object {
+function passwordUser(auth: Auth): object {
   const [id, name] = [auth.user_domain_id, auth.user_domain_name];
   if (auth.user_id) {
     if (id || name)
@@ -84,20 +84,22 @@ function user(auth: Auth): object {
       );
     return { id: auth.user_id };
   }
-  const username = auth.username || missing("the user", "username");
+  const username = auth.username || throwMissing("the user", "username");
   if (id && name) throw new Error("cannot use both user_domain_id and user_domain_name: remove one of them");
-  return { name: username, domain: domain(id, name) ?? missing("the user's domain", "user_domain_name") };
+  return { name: username, domain: domainReference(id, name) ?? throwMissing("the user's domain", "user_domain_name") };
 }
 
 /** Returns the user who owns an application credential that is given by name. */
-function applicant(auth: Auth): object {
+function applicationCredentialOwner(auth: Auth): object {
   if (auth.user_id) return { id: auth.user_id };
   return {
-    name: auth.username || missing("the user", "username"),
-    domain: domain(auth.user_domain_id, auth.user_domain_name) ?? missing("the user's domain", "user_domain_name"),
+    name: auth.username || throwMissing("the user", "username"),
+    domain:
+      domainReference(auth.user_domain_id, auth.user_domain_name) ??
+      throwMissing("the user's domain", "user_domain_name"),
   };
 }
 
-const missing = (what: string, key: string): never => {
-  throw new Error(`${what} is missing: set ${key} in clouds.yaml, or set OS_${key.toUpperCase()}`);
+const throwMissing = (description: string, key: string): never => {
+  throw new Error(`${description} is missing: set ${key} in clouds.yaml, or set OS_${key.toUpperCase()}`);
 };

@@ -14,9 +14,9 @@ export interface Given {
 }
 
 /** Timeout for a rebuilt server to print its host keys on the console. */
-const keysSeconds = 120;
+const hostKeysTimeoutSeconds = 120;
 
-interface Before {
+interface PreviousState {
   known: Member[];
   servers: Record<string, unknown>;
   flavors?: Record<string, string>;
@@ -27,20 +27,20 @@ interface Before {
  * Returns each server's flavor and image as recorded in the previous state, or else as requested in that state. New and
  * replaced servers are omitted, because they were created with the requested values.
  */
-export function givenBefore(members: Member[], olds?: Before): Given {
-  const same = members.filter(({ name, server }) =>
+export function givenBefore(members: Member[], olds?: PreviousState): Given {
+  const keptMembers = members.filter(({ name, server }) =>
     olds?.known.some((old) => old.name === name && old.server === server),
   );
-  const known = (of: (name: string) => string | undefined) =>
+  const collect = (valueOf: (name: string) => string | undefined) =>
     Object.fromEntries(
-      same.flatMap(({ name }) => {
-        const word = of(name);
-        return word === undefined ? [] : [[name, word]];
+      keptMembers.flatMap(({ name }) => {
+        const value = valueOf(name);
+        return value === undefined ? [] : [[name, value]];
       }),
     );
   return {
-    flavors: known((name) => olds!.flavors?.[name] ?? flavorOf(olds!.servers, name)),
-    images: known((name) => olds!.images?.[name] ?? imageOf(olds!.servers)),
+    flavors: collect((name) => olds!.flavors?.[name] ?? flavorOf(olds!.servers, name)),
+    images: collect((name) => olds!.images?.[name] ?? imageOf(olds!.servers)),
   };
 }
 
@@ -49,11 +49,11 @@ export function givenBefore(members: Member[], olds?: Before): Given {
  * Members without a record are skipped.
  */
 export function dueOf(names: string[], given: Given, servers: Record<string, unknown>): PendingServerChanges {
-  const pending = (given: Record<string, string>, wantedOf: (name: string) => string | undefined) =>
+  const pending = (given: Record<string, string>, desiredOf: (name: string) => string | undefined) =>
     Object.fromEntries(
       names.flatMap((name) => {
-        const wanted = wantedOf(name);
-        return wanted !== undefined && given[name] !== undefined && given[name] !== wanted ? [[name, wanted]] : [];
+        const desired = desiredOf(name);
+        return desired !== undefined && given[name] !== undefined && given[name] !== desired ? [[name, desired]] : [];
       }),
     );
   return {
@@ -67,28 +67,28 @@ export const noCloud =
   "provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument";
 
 /** Checks whether a server has the desired flavor or image. */
-type Comparison = (nova: Cloud, server: string, wanted: string) => Promise<boolean>;
+type Comparison = (nova: Cloud, server: string, desired: string) => Promise<boolean>;
 
 /**
  * Checks whether a server has the desired flavor. Throws if that flavor has a smaller disk, which Nova would reject.
  */
-const hasFlavor: Comparison = async (nova, server, wanted) => {
+const hasFlavor: Comparison = async (nova, server, desired) => {
   const { flavor, disk, status } = await nova.server(server);
-  if (flavor === wanted) return status !== "VERIFY_RESIZE";
-  const room = await nova.diskOf(wanted);
-  if (room < disk)
+  if (flavor === desired) return status !== "VERIFY_RESIZE";
+  const desiredDisk = await nova.diskOf(desired);
+  if (desiredDisk < disk)
     throw new Refused(
       "cannot resize a server to a flavor with a smaller disk",
-      `the current flavor ${flavor} has ${disk} GiB, and ${wanted} has ${room} GiB`,
+      `the current flavor ${flavor} has ${disk} GiB, and ${desired} has ${desiredDisk} GiB`,
       `choose a flavor with a disk of at least ${disk} GiB`,
     );
   return false;
 };
 
 /** Checks whether a server has the desired image. A server that boots from a volume has no image, and always passes. */
-const hasImage: Comparison = async (nova, server, wanted) => {
+const hasImage: Comparison = async (nova, server, desired) => {
   const { image, status } = await nova.server(server);
-  return image === undefined || (image === (await nova.imageId(wanted)) && status !== "REBUILD");
+  return image === undefined || (image === (await nova.imageId(desired)) && status !== "REBUILD");
 };
 
 /** Resizes and rebuilds a cluster's servers, and tracks the flavor and image that were applied to each. */
@@ -117,25 +117,25 @@ export class Machines {
 
   /** Returns the desired flavor or image of each member whose server fails the comparison. */
   private async differences(
-    what: keyof Given,
-    wantedOf: (name: string) => string | undefined,
-    has: Comparison,
+    field: keyof Given,
+    desiredOf: (name: string) => string | undefined,
+    matches: Comparison,
     unrecorded: string[] = [],
   ): Promise<Record<string, string>> {
-    const given = this.given[what];
-    const differenceOf = async ({ name, server }: Member): Promise<[string, string][]> => {
-      const wanted = wantedOf(name);
-      if (wanted === undefined || given[name] === wanted) return [];
+    const given = this.given[field];
+    const findDifference = async ({ name, server }: Member): Promise<[string, string][]> => {
+      const desired = desiredOf(name);
+      if (desired === undefined || given[name] === desired) return [];
       const isSame = await this.nova(name)
-        .then((nova) => has(nova, server, wanted))
+        .then((nova) => matches(nova, server, desired))
         .catch((error) => {
           if (given[name] !== undefined) throw error;
           return undefined;
         });
-      if (isSame && !unrecorded.includes(name)) given[name] = wanted;
-      return isSame === false ? [[name, wanted]] : [];
+      if (isSame && !unrecorded.includes(name)) given[name] = desired;
+      return isSame === false ? [[name, desired]] : [];
     };
-    return Object.fromEntries((await Promise.all(this.members.map(differenceOf))).flat());
+    return Object.fromEntries((await Promise.all(this.members.map(findDifference))).flat());
   }
 
   /** Resizes a server to the desired flavor. */
@@ -161,7 +161,7 @@ export class Machines {
     let keys: string[] = [];
     await eventually(
       "the console log to show the new host keys",
-      { seconds: keysSeconds, every: 1000, log },
+      { seconds: hostKeysTimeoutSeconds, every: 1000, log },
       async () => {
         keys = (await nova.hostKeys(server))?.filter((key) => !before.includes(key)) ?? [];
         return keys.length > 0 || "no new keys yet";
@@ -175,22 +175,28 @@ export class Machines {
    * value is restored only if the server is confirmed to be idle and unchanged.
    */
   private async give(
-    what: keyof Given,
+    field: keyof Given,
     { name, server }: Member,
-    wanted: string,
-    act: (nova: Cloud) => Promise<void>,
+    desired: string,
+    action: (nova: Cloud) => Promise<void>,
   ): Promise<void> {
     const nova = await this.nova(name);
-    const given = this.given[what];
-    const [was, before] = [given[name], await nova.server(server)];
+    const given = this.given[field];
+    const [recorded, before] = [given[name], await nova.server(server)];
     given[name] = unsettled;
-    await act(nova).catch(async (error) => {
-      const now = await nova.server(server).catch(() => undefined);
-      if (was !== undefined && now && isSettled(now) && now.flavor === before.flavor && now.image === before.image)
-        given[name] = was;
+    await action(nova).catch(async (error) => {
+      const current = await nova.server(server).catch(() => undefined);
+      if (
+        recorded !== undefined &&
+        current &&
+        isSettled(current) &&
+        current.flavor === before.flavor &&
+        current.image === before.image
+      )
+        given[name] = recorded;
       throw error;
     });
-    given[name] = wanted;
+    given[name] = desired;
   }
 
   /**

@@ -54,13 +54,13 @@ export interface Cloud {
  * The HTTP status codes with which Nova declines a console log: forbidden, not found, not ready, or unsupported by the
  * hypervisor (Nova: os-getConsoleOutput).
  */
-const noConsole = [403, 404, 409, 501];
+const noConsoleCodes = [403, 404, 409, 501];
 
 /** Timeout for a whole resize or rebuild: stopping the server, migrating or recreating its disk, and starting it. */
-const actSeconds = 3600;
+const operationTimeoutSeconds = 3600;
 
 /** Nova's response to `GET /servers/ID`. */
-interface ServerAnswer {
+interface ServerResponse {
   server: {
     status: string;
     "OS-EXT-STS:task_state": string | null;
@@ -76,16 +76,16 @@ interface ServerAnswer {
 /** Thrown when a name does not identify exactly one image. */
 export class UnknownImage extends Error {}
 
-type Say = (line: string) => void;
+type Log = (line: string) => void;
 
 /** A resize or rebuild to request from Nova. */
-interface Change {
+interface ServerChange {
   /** The description of the wait, for progress lines and timeouts. */
   waitsFor: string;
   /** Returns the ID of the target flavor or image. */
   idOf: () => Promise<string>;
-  isDone: (now: Server, id: string) => boolean;
-  actionOf: (now: Server, id: string) => object;
+  isDone: (server: Server, id: string) => boolean;
+  actionOf: (server: Server, id: string) => object;
   /** The error message for when Nova accepts the request but leaves the server unchanged. */
   gaveUp: string;
 }
@@ -96,7 +96,7 @@ class Nova implements Cloud {
   constructor(private readonly openstack: OpenStack) {}
 
   async server(id: string): Promise<Server> {
-    const { server } = (await this.openstack.ask("compute", `/servers/${id}`)) as ServerAnswer;
+    const { server } = (await this.openstack.ask("compute", `/servers/${id}`)) as ServerResponse;
     return {
       status: server.status,
       task: server["OS-EXT-STS:task_state"] ?? undefined,
@@ -110,22 +110,22 @@ class Nova implements Cloud {
     };
   }
 
-  async resize(id: string, flavor: string, log: Say): Promise<void> {
-    const change: Change = {
+  async resize(id: string, flavor: string, log: Log): Promise<void> {
+    const change: ServerChange = {
       waitsFor: `Nova to resize the server to ${flavor}`,
       idOf: async () => (await this.flavorNamed(flavor)).id,
-      isDone: (now) => now.flavor === flavor,
+      isDone: (server) => server.flavor === flavor,
       actionOf: (_, flavorRef) => ({ resize: { flavorRef } }),
       gaveUp: `Nova failed to resize the server to ${flavor}, probably because no host has enough capacity. See \`openstack server event list ${id}\``,
     };
     await this.change(id, change, log);
   }
 
-  async rebuild(id: string, image: string, log: Say): Promise<void> {
-    const change: Change = {
+  async rebuild(id: string, image: string, log: Log): Promise<void> {
+    const change: ServerChange = {
       waitsFor: `Nova to rebuild the server with ${image}`,
       idOf: () => this.imageId(image),
-      isDone: (now, imageRef) => now.image === imageRef,
+      isDone: (server, imageRef) => server.image === imageRef,
       actionOf: ({ keyPair }, imageRef) => ({
         rebuild: { imageRef, ...(keyPair !== undefined && { key_name: keyPair }) },
       }),
@@ -150,24 +150,24 @@ class Nova implements Cloud {
 
   async giveKey(keyPair: string, publicKey: string): Promise<void> {
     const path = `/os-keypairs/${encodeURIComponent(keyPair)}`;
-    const present = (await this.openstack.ask("compute", path).catch((error) => {
+    const existing = (await this.openstack.ask("compute", path).catch((error) => {
       if (error instanceof CloudFailed && error.code === 404) return undefined;
       throw error;
     })) as { keypair: { public_key: string } } | undefined;
-    if (present && isSameKey(present.keypair.public_key, publicKey)) return;
+    if (existing && isSameKey(existing.keypair.public_key, publicKey)) return;
     // Nova cannot update a key pair, so it is recreated. Existing servers keep the key that they already have.
-    if (present) await this.openstack.drop("compute", path);
+    if (existing) await this.openstack.drop("compute", path);
     await this.openstack.tell("compute", "/os-keypairs", { keypair: { name: keyPair, public_key: publicKey } });
   }
 
   async hostKeys(id: string): Promise<string[] | undefined> {
-    const console = (await this.openstack
+    const response = (await this.openstack
       .tell("compute", `/servers/${id}/action`, { "os-getConsoleOutput": {} })
       .catch((error) => {
-        if (error instanceof CloudFailed && noConsole.includes(error.code)) return undefined;
+        if (error instanceof CloudFailed && noConsoleCodes.includes(error.code)) return undefined;
         throw error;
       })) as { output: string } | undefined;
-    return console && hostKeysIn(console.output);
+    return response && parseHostKeys(response.output);
   }
 
   private async flavorNamed(name: string): Promise<{ id: string; disk: number }> {
@@ -183,18 +183,22 @@ class Nova implements Cloud {
   }
 
   /** Applies a change to a server and waits until it runs again. Resumes where an interrupted run left off. */
-  private async change(id: string, { waitsFor, idOf, isDone, actionOf, gaveUp }: Change, log: Say): Promise<void> {
-    let isAskedFor = false;
-    let wanted: string | undefined;
-    const busyWith = this.settler(id);
-    await outlastOutages(waitsFor, log, async () => {
-      wanted ??= await idOf();
-      const now = await this.server(id);
-      const busy = await busyWith(now);
+  private async change(
+    id: string,
+    { waitsFor, idOf, isDone, actionOf, gaveUp }: ServerChange,
+    log: Log,
+  ): Promise<void> {
+    let isRequested = false;
+    let targetId: string | undefined;
+    const checkBusy = this.settler(id);
+    await pollThroughOutages(waitsFor, log, async () => {
+      targetId ??= await idOf();
+      const server = await this.server(id);
+      const busy = await checkBusy(server);
       if (busy !== undefined) return busy;
-      if (isDone(now, wanted)) return this.start(now, id);
-      if (isAskedFor) throw new Error(gaveUp);
-      isAskedFor = await this.act(id, actionOf(now, wanted));
+      if (isDone(server, targetId)) return this.start(server, id);
+      if (isRequested) throw new Error(gaveUp);
+      isRequested = await this.act(id, actionOf(server, targetId));
       return "the change was requested";
     });
   }
@@ -204,21 +208,21 @@ class Nova implements Cloud {
    * confirms a resize that awaits confirmation. That is safe: the server was shut down cleanly, its data is on its
    * volume, and another resize can undo the change.
    */
-  private settler(id: string): (now: Server) => Promise<string | undefined> {
+  private settler(id: string): (server: Server) => Promise<string | undefined> {
     let isConfirmed = false;
-    return async (now) => {
-      if (now.status === "ERROR")
+    return async (server) => {
+      if (server.status === "ERROR")
         throw new Error(
-          `Nova reports that the server is in ERROR: ${now.fault ?? "no reason given"}. See \`openstack server show ${id}\` and \`openstack server event list ${id}\``,
+          `Nova reports that the server is in ERROR: ${server.fault ?? "no reason given"}. See \`openstack server show ${id}\` and \`openstack server event list ${id}\``,
         );
-      if (now.task !== undefined) return `the server is ${now.status}, ${now.task}`;
-      if (now.status === "VERIFY_RESIZE") {
+      if (server.task !== undefined) return `the server is ${server.status}, ${server.task}`;
+      if (server.status === "VERIFY_RESIZE") {
         // While a confirmation is in progress, Nova still reports VERIFY_RESIZE and rejects a second one with 400.
         isConfirmed ||= await this.act(id, { confirmResize: null }, [400, 409]);
         return "the resize is being confirmed";
       }
       isConfirmed = false;
-      return isSettled(now) ? undefined : `the server is ${now.status}`;
+      return isSettled(server) ? undefined : `the server is ${server.status}`;
     };
   }
 
@@ -226,26 +230,26 @@ class Nova implements Cloud {
    * Requests a server action. Returns false if Nova responds with one of `busyCodes`, which means that another
    * operation is in progress.
    */
-  private async act(id: string, action: object, busy = [409]): Promise<boolean> {
+  private async act(id: string, action: object, busyCodes = [409]): Promise<boolean> {
     try {
       await this.openstack.tell("compute", `/servers/${id}/action`, action);
       return true;
     } catch (error) {
-      if (error instanceof CloudFailed && busy.includes(error.code)) return false;
+      if (error instanceof CloudFailed && busyCodes.includes(error.code)) return false;
       throw error;
     }
   }
 
   /** Starts a server unless it is running. Returns true once it is running, or else a progress message. */
-  private async start(now: Server, id: string): Promise<true | string> {
-    if (now.status === "ACTIVE") return true;
+  private async start(server: Server, id: string): Promise<true | string> {
+    if (server.status === "ACTIVE") return true;
     return (await this.act(id, { "os-start": null })) ? "the server is starting" : "the server cannot be started yet";
   }
 }
 
 /** Polls a Nova operation, and keeps polling through API outages, because the operation may continue meanwhile. */
-const outlastOutages = (what: string, log: Say, check: () => Promise<true | string>): Promise<void> =>
-  eventually(what, { seconds: actSeconds, every: 500, log }, () =>
+const pollThroughOutages = (description: string, log: Log, check: () => Promise<true | string>): Promise<void> =>
+  eventually(description, { seconds: operationTimeoutSeconds, every: 500, log }, () =>
     check().catch((error) => {
       if (isOutage(error)) return reason(error);
       throw error;
@@ -253,7 +257,7 @@ const outlastOutages = (what: string, log: Say, check: () => Promise<true | stri
   );
 
 /** Extracts the public host keys that cloud-init printed in a console log. */
-function hostKeysIn(output: string): string[] {
+function parseHostKeys(output: string): string[] {
   // Every boot prints the keys, so use the last block.
   const [, keys = ""] =
     /^[^]*-----BEGIN SSH HOST KEY KEYS-----([^]*?)-----END SSH HOST KEY KEYS-----/.exec(output) ?? [];

@@ -4,9 +4,9 @@ import type { Credentials } from "./credentials";
 import { reason } from "../errors";
 
 /** Timeout of one request. */
-const requestSeconds = 60;
+const requestTimeoutSeconds = 60;
 /** A token is renewed when it expires within this many milliseconds. */
-const renewBefore = 60_000;
+const renewMarginMs = 60_000;
 
 export type Service = "compute" | "image";
 type Method = "GET" | "POST" | "DELETE";
@@ -15,11 +15,11 @@ type Method = "GET" | "POST" | "DELETE";
 export class CloudFailed extends Error {
   override name = "CloudFailed";
   constructor(
-    what: string,
+    request: string,
     readonly code: number,
-    why: string,
+    details: string,
   ) {
-    super(`the cloud returned HTTP ${code} for ${what}: ${why}`);
+    super(`the cloud returned HTTP ${code} for ${request}: ${details}`);
   }
 }
 
@@ -66,32 +66,33 @@ export class OpenStack {
     service: Service,
     method: Method,
     path: string,
-    { body, isSecond = false }: { body?: object; isSecond?: boolean } = {},
+    { body, isSecond: isRetry = false }: { body?: object; isSecond?: boolean } = {},
   ): Promise<unknown> {
     const { id, endpoints } = await this.authenticated();
     const endpoint = endpoints[service];
     if (endpoint === undefined) {
       const { region } = this.credentials;
-      const where = region === undefined ? "" : ` in the region ${region}`;
-      throw new Error(`the cloud's service catalogue has no ${service} endpoint${where}`);
+      const inRegion = region === undefined ? "" : ` in the region ${region}`;
+      throw new Error(`the cloud's service catalogue has no ${service} endpoint${inRegion}`);
     }
-    const { statusCode, answer } = await this.send(
+    const { statusCode, answer: responseBody } = await this.send(
       `${endpoint}${path}`,
       method,
       { "x-auth-token": id, "openstack-api-version": `${service} ${microversion}` },
       body,
     );
-    if (statusCode === 401 && !isSecond) {
+    if (statusCode === 401 && !isRetry) {
       this.token = undefined;
       return this.call(service, method, path, { body, isSecond: true });
     }
-    if (statusCode >= 400) throw new CloudFailed(`${method} ${service} ${path}`, statusCode, this.why(answer, id));
-    return answer === "" ? undefined : JSON.parse(answer);
+    if (statusCode >= 400)
+      throw new CloudFailed(`${method} ${service} ${path}`, statusCode, this.why(responseBody, id));
+    return responseBody === "" ? undefined : JSON.parse(responseBody);
   }
 
   private authenticated(): Promise<Token> {
     const fresh =
-      this.token?.then((token) => (token.ends - Date.now() > renewBefore ? token : this.authenticate())) ??
+      this.token?.then((token) => (token.ends - Date.now() > renewMarginMs ? token : this.authenticate())) ??
       this.authenticate();
     this.token = fresh;
     fresh.catch(() => {
@@ -101,51 +102,69 @@ export class OpenStack {
   }
 
   private async authenticate(): Promise<Token> {
-    const { identity, scope, token: given, region, interface: side, endpoints: own = {} } = this.credentials;
+    const {
+      identity,
+      scope,
+      token: existingToken,
+      region,
+      interface: endpointInterface,
+      endpoints: overrides = {},
+    } = this.credentials;
     const keystone = await this.keystone();
-    const { statusCode, headers, answer } =
-      given === undefined
-        ? await this.send(`${keystone}auth/tokens`, "POST", {}, { auth: { identity, scope } })
-        : await this.send(`${keystone}auth/tokens`, "GET", { "x-auth-token": given, "x-subject-token": given });
-    if (statusCode >= 400) throw new CloudFailed(`a login at ${keystone}`, statusCode, this.why(answer));
-    const { token } = JSON.parse(answer) as { token: { expires_at: string; catalog: Catalogue } };
-    const told = (service: Service) => endpointOf(token.catalog, service, side, region)?.replace(/\/+$/, "");
-    const endpoints = { compute: told("compute"), image: told("image")?.replace(/(\/v2)?$/, "/v2") };
+    const {
+      statusCode,
+      headers,
+      answer: responseBody,
+    } = existingToken === undefined
+      ? await this.send(`${keystone}auth/tokens`, "POST", {}, { auth: { identity, scope } })
+      : await this.send(`${keystone}auth/tokens`, "GET", {
+          "x-auth-token": existingToken,
+          "x-subject-token": existingToken,
+        });
+    if (statusCode >= 400) throw new CloudFailed(`a login at ${keystone}`, statusCode, this.why(responseBody));
+    const { token } = JSON.parse(responseBody) as { token: { expires_at: string; catalog: Catalogue } };
+    const fromCatalogue = (service: Service) =>
+      endpointOf(token.catalog, service, endpointInterface, region)?.replace(/\/+$/, "");
+    const endpoints = { compute: fromCatalogue("compute"), image: fromCatalogue("image")?.replace(/(\/v2)?$/, "/v2") };
     for (const service of ["compute", "image"] as const)
-      if (own[service]) endpoints[service] = own[service].replace(/\/+$/, "");
+      if (overrides[service]) endpoints[service] = overrides[service].replace(/\/+$/, "");
     return { id: String(headers["x-subject-token"]), ends: Date.parse(token.expires_at), endpoints };
   }
 
   /** Returns the URL of Keystone's v3 API. Uses version discovery if the configured URL has no version. */
   private async keystone(): Promise<string> {
     const { authUrl } = this.credentials;
-    const known = versioned(authUrl);
-    if (known !== undefined) return known;
-    const { statusCode, answer } = await this.send(unversioned(authUrl), "GET", {});
+    const explicitUrl = versioned(authUrl);
+    if (explicitUrl !== undefined) return explicitUrl;
+    const { statusCode, answer: responseBody } = await this.send(unversioned(authUrl), "GET", {});
     if (statusCode >= 400)
-      throw new CloudFailed(`Keystone version discovery at ${unversioned(authUrl)}`, statusCode, this.why(answer));
-    return thirdOf(JSON.parse(answer) as Versions, authUrl);
+      throw new CloudFailed(
+        `Keystone version discovery at ${unversioned(authUrl)}`,
+        statusCode,
+        this.why(responseBody),
+      );
+    return thirdOf(JSON.parse(responseBody) as Versions, authUrl);
   }
 
   /** Returns the error message in a response, with secrets redacted: the cloud or a proxy may echo the request. */
-  private why(answer: string, ...tokens: string[]): string {
-    const withoutSecrets = (text: string) => [...this.credentials.secrets, ...tokens].reduce(without, text);
-    const message = messageIn(answer);
+  private why(responseBody: string, ...tokens: string[]): string {
+    const withoutSecrets = (text: string) => [...this.credentials.secrets, ...tokens].reduce(redact, text);
+    const message = parseErrorMessage(responseBody);
     return message === undefined
-      ? withoutSecrets(answer.trim()).slice(0, 300) || "empty response"
+      ? withoutSecrets(responseBody.trim()).slice(0, 300) || "empty response"
       : withoutSecrets(message);
   }
 
   private async send(url: string, method: Method, headers: Record<string, string>, body?: object) {
     const proxy = this.credentials.proxy?.(url);
     try {
-      const agent = this.agents.get(proxy) ?? agentFor(this.credentials, proxy);
+      const agent = this.agents.get(proxy) ?? createAgent(this.credentials, proxy);
       this.agents.set(proxy, agent);
       const dispatcher = await agent;
       const {
         statusCode,
-        headers: answered,
-        body: answer,
+        headers: responseHeaders,
+        body: responseBody,
       } = await (
         await import("undici")
       ).request(url, {
@@ -154,11 +173,11 @@ export class OpenStack {
         headers: { accept: "application/json", ...(body && { "content-type": "application/json" }), ...headers },
         body: body && JSON.stringify(body),
       });
-      return { statusCode, headers: answered, answer: await answer.text() };
+      return { statusCode, headers: responseHeaders, answer: await responseBody.text() };
     } catch (error) {
       // Name only the proxy's host, because its URL may contain a password.
-      const way = proxy ? ` through the proxy ${new URL(proxy).host}` : "";
-      throw new CloudSilent(`cannot reach the cloud at ${new URL(url).origin}${way}: ${reason(error)}`, {
+      const viaProxy = proxy ? ` through the proxy ${new URL(proxy).host}` : "";
+      throw new CloudSilent(`cannot reach the cloud at ${new URL(url).origin}${viaProxy}: ${reason(error)}`, {
         cause: error,
       });
     }
@@ -166,12 +185,12 @@ export class OpenStack {
 }
 
 /** Creates an HTTP agent. undici is imported lazily, so that a preview without changes does not pay for loading it. */
-async function agentFor({ tls }: Credentials, proxy?: string): Promise<Dispatcher> {
+async function createAgent({ tls }: Credentials, proxy?: string): Promise<Dispatcher> {
   const { Agent, ProxyAgent, interceptors } = await import("undici");
-  const times = { bodyTimeout: requestSeconds * 1000, headersTimeout: requestSeconds * 1000 };
+  const timeouts = { bodyTimeout: requestTimeoutSeconds * 1000, headersTimeout: requestTimeoutSeconds * 1000 };
   const agent = proxy
-    ? new ProxyAgent({ uri: proxy, requestTls: tls, proxyTls: tls, proxyTunnel: false, ...times })
-    : new Agent({ connect: tls, ...times });
+    ? new ProxyAgent({ uri: proxy, requestTls: tls, proxyTls: tls, proxyTunnel: false, ...timeouts })
+    : new Agent({ connect: tls, ...timeouts });
   return agent.compose(interceptors.retry({ maxRetries: 4, methods: ["GET"], throwOnError: false }));
 }
 
@@ -185,9 +204,9 @@ const microversion = "2.54";
  * Returns the message from an error body such as `{"badRequest": {"code": 400, "message": "…"}}`, or undefined for any
  * other body, such as a proxy's.
  */
-function messageIn(answer: string): string | undefined {
+function parseErrorMessage(responseBody: string): string | undefined {
   try {
-    const [{ message }] = Object.values(JSON.parse(answer) as Record<string, { message?: unknown }>) as [
+    const [{ message }] = Object.values(JSON.parse(responseBody) as Record<string, { message?: unknown }>) as [
       { message?: unknown },
     ];
     return typeof message === "string" ? message : undefined;
@@ -197,15 +216,18 @@ function messageIn(answer: string): string | undefined {
 }
 
 /** Secrets shorter than this are redacted only as whole words, because they may occur inside unrelated words. */
-const telling = 8;
+const minDistinctiveLength = 8;
 
 /** Redacts a secret from a string, in both its literal and its JSON-escaped form. */
-function without(text: string, secret: string): string {
-  const written = [secret, JSON.stringify(secret).slice(1, -1)]
-    .map((each) => each.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))
+function redact(text: string, secret: string): string {
+  const pattern = [secret, JSON.stringify(secret).slice(1, -1)]
+    .map((form) => form.replace(/[$()*+.?[\\\]^{|}]/g, "\\$&"))
     .join("|");
   return text.replace(
-    new RegExp(secret.length < telling ? `(?<![\\p{L}\\p{N}])(${written})(?![\\p{L}\\p{N}])` : written, "gu"),
+    new RegExp(
+      secret.length < minDistinctiveLength ? `(?<![\\p{L}\\p{N}])(${pattern})(?![\\p{L}\\p{N}])` : pattern,
+      "gu",
+    ),
     "[secret]",
   );
 }

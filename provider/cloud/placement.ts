@@ -18,54 +18,55 @@ const serverGroupOf = (member: string): string => member.replace(/-\d+$/, "");
  */
 export function broken(
   members: string[],
-  places: Record<string, Place | undefined>,
-  asked: { locality?: unknown; availabilityZones?: unknown },
+  placements: Record<string, Place | undefined>,
+  requested: { locality?: unknown; availabilityZones?: unknown },
 ): string[] {
-  const groups = grouped(members, serverGroupOf);
-  const locality = String(asked.locality ?? "soft-anti-affinity");
-  const apart = groups.flatMap((together) => {
-    const byHost = grouped(together, (member) => places[member]?.host || undefined);
+  const groups = groupBy(members, serverGroupOf);
+  const locality = String(requested.locality ?? "soft-anti-affinity");
+  const localityViolations = groups.flatMap((group) => {
+    const byHost = groupBy(group, (member) => placements[member]?.host || undefined);
     if (locality.endsWith("anti-affinity"))
       return byHost
         .filter(({ length }) => length > 1)
-        .map((on) => `${on.join(", ")} are on one host: it takes all of them along when it fails`);
-    return byHost.length > 1 ? [`${together.join(", ")} are on ${byHost.length} hosts, not on one`] : [];
+        .map((colocated) => `${colocated.join(", ")} are on one host: it takes all of them along when it fails`);
+    return byHost.length > 1 ? [`${group.join(", ")} are on ${byHost.length} hosts, not on one`] : [];
   });
-  const spread = Array.isArray(asked.availabilityZones) && new Set(asked.availabilityZones).size > 1;
-  const zones = spread
-    ? groups.flatMap((together) => {
-        const byZone = grouped(together, (member) => places[member]?.zone || undefined);
-        return byZone.length === 1 && byZone[0]!.length === together.length && together.length > 1
-          ? [`${together.join(", ")} are all in the zone ${places[together[0]!]!.zone}`]
+  const wantsSeveralZones = Array.isArray(requested.availabilityZones) && new Set(requested.availabilityZones).size > 1;
+  const zoneViolations = wantsSeveralZones
+    ? groups.flatMap((group) => {
+        const byZone = groupBy(group, (member) => placements[member]?.zone || undefined);
+        return byZone.length === 1 && byZone[0]!.length === group.length && group.length > 1
+          ? [`${group.join(", ")} are all in the zone ${placements[group[0]!]!.zone}`]
           : [];
       })
     : [];
   return [
-    ...apart.map((what) => `locality ${locality}: ${what}${mended}`),
-    ...zones.map((what) => `availabilityZones: ${what}${mended}`),
+    ...localityViolations.map((violation) => `locality ${locality}: ${violation}${moveRemedy}`),
+    ...zoneViolations.map((violation) => `availabilityZones: ${violation}${moveRemedy}`),
   ];
 }
 
 /** The remedy appended to each warning. It helps only if another host has capacity by now. */
-const mended = ". To have one moved, name it in `replace` and run `pulumi up`: Nova chooses anew where its server is";
+const moveRemedy =
+  ". To have one moved, name it in `replace` and run `pulumi up`: Nova chooses anew where its server is";
 
 /** Groups members by key, and omits those without one. */
-function grouped(members: string[], key: (member: string) => string | undefined): string[][] {
-  const found = new Map<string, string[]>();
+function groupBy(members: string[], key: (member: string) => string | undefined): string[][] {
+  const groups = new Map<string, string[]>();
   for (const member of members) {
-    const word = key(member);
-    if (word !== undefined) found.set(word, [...(found.get(word) ?? []), member]);
+    const groupKey = key(member);
+    if (groupKey !== undefined) groups.set(groupKey, [...(groups.get(groupKey) ?? []), member]);
   }
-  return [...found.values()];
+  return [...groups.values()];
 }
 
 /** Returns the placement of each member's server, or undefined for a server whose lookup fails. */
 export const placesOf = async (
   members: Member[],
-  placeOf: (server: string) => Promise<Place | undefined>,
+  readPlacement: (server: string) => Promise<Place | undefined>,
 ): Promise<Record<string, Place | undefined>> =>
   Object.fromEntries(
     await Promise.all(
-      members.map(async ({ name, server }) => [name, await placeOf(server).catch(() => undefined)] as const),
+      members.map(async ({ name, server }) => [name, await readPlacement(server).catch(() => undefined)] as const),
     ),
   );

@@ -7,41 +7,47 @@ import type { Environment } from "./settings";
  */
 export function proxyOf(address: string, environment: Environment): string | undefined {
   const { protocol, hostname, port } = new URL(address);
-  const kind = protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
-  const given = valueOf(kind, environment);
-  const proxy = given && [given, `http://${given}`].find((each) => /^[^:/]+:\/\/./.test(each) && URL.canParse(each));
+  const variable = protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
+  const configured = readVariable(variable, environment);
+  const proxy =
+    configured &&
+    [configured, `http://${configured}`].find(
+      (candidate) => /^[^:/]+:\/\/./.test(candidate) && URL.canParse(candidate),
+    );
   const host = hostname.replace(/^\[|\]$/g, "");
-  if (!proxy || host === "localhost" || within(["127.0.0.0/8", "::1/128"], host)) return undefined;
-  const rules = valueOf("NO_PROXY", environment)
+  if (!proxy || host === "localhost" || isInNetworks(["127.0.0.0/8", "::1/128"], host)) return undefined;
+  const rules = readVariable("NO_PROXY", environment)
     .toLowerCase()
     .split(",")
     .map((rule) => rule.trim())
     .filter(Boolean);
-  return rules.some((rule) => exempts(rule, host, port || (protocol === "https:" ? "443" : "80"))) ? undefined : proxy;
+  return rules.some((rule) => ruleMatches(rule, host, port || (protocol === "https:" ? "443" : "80")))
+    ? undefined
+    : proxy;
 }
 
-const valueOf = (name: string, environment: Environment): string =>
+const readVariable = (name: string, environment: Environment): string =>
   environment[name] || environment[name.toLowerCase()] || "";
 
 /**
  * Checks whether a NO_PROXY rule matches a host. A rule is `*`, a CIDR network, an address or a domain. The last two
  * may have a port.
  */
-function exempts(rule: string, host: string, port: string): boolean {
-  if (rule === "*" || within([rule], host)) return true;
-  const [, inBrackets, plain, only] = /^(?:\[(.+)\]|([^:]+)):(\d*)$/.exec(rule) ?? [];
+function ruleMatches(rule: string, host: string, port: string): boolean {
+  if (rule === "*" || isInNetworks([rule], host)) return true;
+  const [, inBrackets, plain, rulePort] = /^(?:\[(.+)\]|([^:]+)):(\d*)$/.exec(rule) ?? [];
   const name = inBrackets ?? plain ?? rule;
-  if (only && only !== port) return false;
-  if (isIP(host)) return isIP(name) > 0 && within([`${name}/${isIP(name) === 4 ? 32 : 128}`], host);
-  return isOfDomain(host, name.replace(/^\*(?=\.)/, ""));
+  if (rulePort && rulePort !== port) return false;
+  if (isIP(host)) return isIP(name) > 0 && isInNetworks([`${name}/${isIP(name) === 4 ? 32 : 128}`], host);
+  return isInDomain(host, name.replace(/^\*(?=\.)/, ""));
 }
 
 /** Checks whether a host is a domain or one of its subdomains. A domain with a leading dot matches only subdomains. */
-const isOfDomain = (host: string, domain: string): boolean =>
+const isInDomain = (host: string, domain: string): boolean =>
   domain.startsWith(".") ? host.endsWith(domain) : host === domain || host.endsWith(`.${domain}`);
 
 /** Checks whether a host is an IP address in one of these networks. Host names and invalid networks never match. */
-function within(networks: string[], host: string): boolean {
+function isInNetworks(networks: string[], host: string): boolean {
   const list = new BlockList();
   for (const network of networks) {
     const [, address = "", bits] = /^([^/]+)\/(\d+)$/.exec(network) ?? [];

@@ -35,30 +35,30 @@ export async function keysAfterRebuild(
   const { image } = await nova.server(member.server);
   // A server that boots from a volume is never rebuilt.
   if (image === undefined) return undefined;
-  const has = (name: string | undefined) => isImage(nova, image, name);
-  if (recorded !== unsettled && (await has(recorded))) return undefined;
+  const hasImage = (name: string | undefined) => imageHasId(nova, image, name);
+  if (recorded !== unsettled && (await hasImage(recorded))) return undefined;
   const keys = (await nova.hostKeys(member.server)) ?? [];
   if (keys.length > 0) return keys;
   if (!change) throw new Error("The server's console shows no host keys. Run `pulumi up`, which finishes the rebuild");
-  return (await isRebuilt(member, recorded, change, has)) ? [] : undefined;
+  return (await imageProvesRebuild(member, recorded, change, hasImage)) ? [] : undefined;
 }
 
 /** Checks whether the server's image alone proves that a run rebuilt it. `hasImage` tests that image against a name. */
-async function isRebuilt(
+async function imageProvesRebuild(
   member: Member,
   recorded: string,
   { stored, wanted }: Change,
-  has: (name: string | undefined) => Promise<boolean>,
+  hasImage: (name: string | undefined) => Promise<boolean>,
 ): Promise<boolean> {
-  const before = givenBefore([member], stored).images[member.name];
+  const storedImage = givenBefore([member], stored).images[member.name];
   // A run that failed during a rebuild has stored the image that it requested.
-  if (before === unsettled) return (await has(imageOf(stored.servers))) || has(wanted);
+  if (storedImage === unsettled) return (await hasImage(imageOf(stored.servers))) || hasImage(wanted);
   // A killed run has stored nothing, so any change of image is attributed to it.
-  return recorded === unsettled ? !(await has(before)) : has(wanted);
+  return recorded === unsettled ? !(await hasImage(storedImage)) : hasImage(wanted);
 }
 
 /** Checks whether the image with this name has this ID. A server's previous image may have been deleted since. */
-async function isImage(nova: Cloud, id: string, name: string | undefined): Promise<boolean> {
+async function imageHasId(nova: Cloud, id: string, name: string | undefined): Promise<boolean> {
   try {
     return name !== undefined && (await nova.imageId(name)) === id;
   } catch (error) {

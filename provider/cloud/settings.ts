@@ -60,10 +60,10 @@ export function flagOf(
   environment: Environment,
   variable: string,
 ): boolean | undefined {
-  const word = String(setting ?? environment[variable] ?? "");
-  if (!word) return undefined;
-  if (/^(1|t|T|true|TRUE|True)$/.test(word)) return true;
-  if (/^(0|f|F|false|FALSE|False)$/.test(word)) return false;
+  const value = String(setting ?? environment[variable] ?? "");
+  if (!value) return undefined;
+  if (/^(1|t|T|true|TRUE|True)$/.test(value)) return true;
+  if (/^(0|f|F|false|FALSE|False)$/.test(value)) return false;
   throw new Error(
     `${variable} must be true or false${setting === undefined ? "" : ", and so must the corresponding OpenStack provider setting"}: correct it, or unset it`,
   );

@@ -22,9 +22,9 @@ export function tlsOf(
   { ca, cert, key, insecure }: { ca?: string; cert?: string; key?: string; insecure: boolean },
   environment: Environment,
 ): Tls {
-  const pem = (given: string, what: string, name: string) => pemOf(given, what, name, environment);
+  const pem = (pathOrPem: string, label: string, name: string) => readPem(pathOrPem, label, name, environment);
   return {
-    ca: ca ? pem(ca, "CERTIFICATE", "cacert (OS_CACERT)") : systemAuthorities(environment),
+    ca: ca ? pem(ca, "CERTIFICATE", "cacert (OS_CACERT)") : readSystemCaBundle(environment),
     ...(cert &&
       key && { cert: pem(cert, "CERTIFICATE", "cert (OS_CERT)"), key: pem(key, "PRIVATE KEY", "key (OS_KEY)") }),
     rejectUnauthorized: !insecure,
@@ -33,12 +33,12 @@ export function tlsOf(
 }
 
 /** Returns PEM content, given directly or as a file path. The error does not quote the value, which may be a key. */
-function pemOf(given: string, what: string, name: string, { HOME }: Environment): string {
-  const path = given.replace(/^~(?=\/|$)/, HOME || homedir());
-  const text = existsSync(path) ? readFileSync(path, "utf8") : given;
-  if (!text.includes(`${what}-----`))
+function readPem(pathOrPem: string, label: string, name: string, { HOME }: Environment): string {
+  const path = pathOrPem.replace(/^~(?=\/|$)/, HOME || homedir());
+  const text = existsSync(path) ? readFileSync(path, "utf8") : pathOrPem;
+  if (!text.includes(`${label}-----`))
     throw new Error(
-      `${name} must be a PEM ${what}, or the path of a file that contains one on the machine where \`pulumi\` runs`,
+      `${name} must be a PEM ${label}, or the path of a file that contains one on the machine where \`pulumi\` runs`,
     );
   return text;
 }
@@ -47,7 +47,7 @@ function pemOf(given: string, what: string, name: string, { HOME }: Environment)
  * The locations of the system CA certificates on Linux distributions. The first existing file is used, together with
  * all of the directories.
  */
-const files = [
+const caBundleFiles = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
   "/etc/ssl/ca-bundle.pem",
@@ -55,23 +55,23 @@ const files = [
   "/etc/pki/ca-trust/extracted/pem/tls-ca-bundle.pem",
   "/etc/ssl/cert.pem",
 ];
-const folders = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
+const caDirectories = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
 /**
  * Returns the CA certificates that this machine trusts, because Node's built-in list lacks corporate CAs. Returns
  * undefined on systems other than Linux, which do not keep them in files; Node's list applies there.
  */
-function systemAuthorities({ SSL_CERT_FILE, SSL_CERT_DIR }: Environment): string | undefined {
+function readSystemCaBundle({ SSL_CERT_FILE, SSL_CERT_DIR }: Environment): string | undefined {
   if (process.platform !== "linux") return undefined;
   const isFile = (path: string) => statSync(path, { throwIfNoEntry: false })?.isFile() === true;
-  const file = (SSL_CERT_FILE ? [SSL_CERT_FILE] : files).find(isFile);
-  const others = (SSL_CERT_DIR ? SSL_CERT_DIR.split(":") : folders)
+  const file = (SSL_CERT_FILE ? [SSL_CERT_FILE] : caBundleFiles).find(isFile);
+  const directoryEntries = (SSL_CERT_DIR ? SSL_CERT_DIR.split(":") : caDirectories)
     .filter((folder) => existsSync(folder))
     .flatMap((folder) => readdirSync(folder).map((name) => join(folder, name)));
-  const paths = [file, ...others.filter(isFile)].filter((path) => path !== undefined);
-  const texts = paths.map((path) => readFileSync(path, "utf8"));
-  const found = new Set(
-    texts.flatMap((text) => text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []),
+  const paths = [file, ...directoryEntries.filter(isFile)].filter((path) => path !== undefined);
+  const contents = paths.map((path) => readFileSync(path, "utf8"));
+  const certificates = new Set(
+    contents.flatMap((text) => text.match(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g) ?? []),
   );
-  return found.size > 0 ? [...found].join("\n") : undefined;
+  return certificates.size > 0 ? [...certificates].join("\n") : undefined;
 }

@@ -3,7 +3,7 @@ import { eventually } from "../eventually";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-const unit = "datastores-install";
+const installUnit = "datastores-install";
 
 /** The apt-get command, with the options that every call uses. */
 export const apt = [
@@ -26,7 +26,7 @@ export const apt = [
  * download up to three times if the mirror hangs. Other failures are not retried, because apt has already retried them.
  * Only downloads have a timeout: dpkg must never be interrupted.
  */
-const fetching = `
+const scriptPreamble = `
 ! command -v cloud-init >/dev/null || cloud-init status --wait >/dev/null || true
 fetch() { for try in 1 2 3; do timeout "$@"; ended=$?; [ $ended = 124 ] || return $ended; done; return 1; }`;
 
@@ -36,8 +36,8 @@ fetch() { for try in 1 2 3; do timeout "$@"; ended=$?; [ $ended = 124 ] || retur
  * must not write variables in braces, because systemd would expand them itself.
  */
 export async function runApt(guest: Guest, script: string, seconds: number): Promise<void> {
-  await guest.run(sh`systemctl reset-failed ${unit} 2>/dev/null || true
-systemd-run --quiet --no-block --unit=${unit} --description="Installation of packages" --service-type=oneshot --setenv=DEBIAN_FRONTEND=noninteractive /bin/bash -c ${fetching + script}`);
+  await guest.run(sh`systemctl reset-failed ${installUnit} 2>/dev/null || true
+systemd-run --quiet --no-block --unit=${installUnit} --description="Installation of packages" --service-type=oneshot --setenv=DEBIAN_FRONTEND=noninteractive /bin/bash -c ${scriptPreamble + script}`);
   await ended(guest, seconds);
 }
 
@@ -45,24 +45,24 @@ systemd-run --quiet --no-block --unit=${unit} --description="Installation of pac
 export const ended = (guest: Guest, seconds: number): Promise<void> =>
   eventually("packages to be installed", { seconds, log: guest.log }, async () => {
     if (!(await isAtWork(guest))) return true;
-    return (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${unit}`)).trim() || "started";
+    return (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${installUnit}`)).trim() || "started";
   });
 
 /** Checks whether a package installation script is running. */
 export async function isAtWork(guest: Guest): Promise<boolean> {
-  const state = await guest.probe(sh`systemctl show -P ActiveState ${unit}`);
+  const state = await guest.probe(sh`systemctl show -P ActiveState ${installUnit}`);
   return ["active", "activating", "deactivating"].includes(state.trim());
 }
 
 /** Returns the error for a failed installation or upgrade. It quotes apt and dpkg, and suggests a remedy. */
-export async function failure(guest: Guest, what: "install" | "upgrade", packages: string[]): Promise<Error> {
-  const log = (await guest.probe(sh`journalctl -q -o cat -n 15 -u ${unit}`).catch(reason)).trim();
-  const complaints = log.split("\n").filter((line) => /^(E:|W:|dpkg)/.test(line));
+export async function failure(guest: Guest, operation: "install" | "upgrade", packages: string[]): Promise<Error> {
+  const log = (await guest.probe(sh`journalctl -q -o cat -n 15 -u ${installUnit}`).catch(reason)).trim();
+  const errorLines = log.split("\n").filter((line) => /^(E:|W:|dpkg)/.test(line));
   const hasNoSource = /Unable to locate|Failed to fetch|no installation candidate|Could not resolve/.test(log);
   const wayForward = hasNoSource
     ? `make sure that ${guest.name} can reach a package source that has them (check there with \`sudo apt-get update && apt-cache policy ${packages.join(" ")}\`)`
-    : `find the cause on ${guest.name} with \`sudo journalctl -u ${unit}\` and \`df -h\`, and fix it`;
+    : `find the cause on ${guest.name} with \`sudo journalctl -u ${installUnit}\` and \`df -h\`, and fix it`;
   return new Error(
-    `could not ${what} ${packages.join(", ")}: ${complaints.join(" | ") || log}. Way forward: ${wayForward}, then run \`pulumi up\` again`,
+    `could not ${operation} ${packages.join(", ")}: ${errorLines.join(" | ") || log}. Way forward: ${wayForward}, then run \`pulumi up\` again`,
   );
 }

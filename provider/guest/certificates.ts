@@ -7,10 +7,10 @@ import type { Guest } from "./guest";
 import { sh } from "./shell";
 
 /** Timeout for a server to present a new certificate after a TLS reload. */
-const showSeconds = 60;
+const reloadTimeoutSeconds = 60;
 
 /** The directory and ownership of a member's certificate files. */
-interface Place {
+interface CertificateLocation {
   folder: string;
   /** `user:group` of the private key file. Only this user, which runs the database server, may read the key. */
   owner: string;
@@ -23,16 +23,17 @@ interface Place {
  * reloaded them. The options file alone cannot show a pending reload: after two interrupted runs, it may again match
  * the certificates on disk.
  */
-const unread = (folder: string): string => `${folder}/unread`;
+const reloadPendingFile = (folder: string): string => `${folder}/unread`;
 
 /** Returns a shell condition that is true if the server has loaded the certificates listed in the options file. */
-export const areRead = (folder: string): string => sh`[ ! -e ${unread(folder)} ]`;
+export const areRead = (folder: string): string => sh`[ ! -e ${reloadPendingFile(folder)} ]`;
 
 /** Records that the server has loaded its certificates. Call it only after the options file lists them. */
-export const noteRead = (guest: Guest, folder: string): Promise<string> => guest.run(sh`rm -f ${unread(folder)}`);
+export const noteRead = (guest: Guest, folder: string): Promise<string> =>
+  guest.run(sh`rm -f ${reloadPendingFile(folder)}`);
 
 /** Returns the PEM bundle of the CAs that a member trusts, or an empty string if it has none yet. */
-export const presentBundle = (guest: Guest, { folder }: Pick<Place, "folder">): Promise<string> =>
+export const presentBundle = (guest: Guest, { folder }: Pick<CertificateLocation, "folder">): Promise<string> =>
   guest.probe(sh`cat ${folder}/ca.pem 2>/dev/null || true`);
 
 /**
@@ -46,21 +47,23 @@ export async function writeCertificates(
   guest: Guest,
   member: Member,
   { wanted, step }: { wanted: Authority; step: string | undefined },
-  { folder, owner, shared }: Place,
+  { folder, owner, shared }: CertificateLocation,
 ): Promise<{ authority: Authority; anew: boolean }> {
-  const before = await presentBundle(guest, { folder });
-  const authority = afterStep(step, wanted, before);
-  if (before !== bundle(authority)) await guest.write(unread(folder), "");
+  const currentBundle = await presentBundle(guest, { folder });
+  const authority = afterStep(step, wanted, currentBundle);
+  if (currentBundle !== bundle(authority)) await guest.write(reloadPendingFile(folder), "");
   await guest.write(`${folder}/ca.pem`, bundle(authority), { owner: shared });
-  const present = await guest.probe(sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`);
-  const anew = !(await isLeaf(present, authority, member.name, member.address));
-  if (anew) {
+  const currentCertificate = await guest.probe(
+    sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`,
+  );
+  const needsNewCertificate = !(await isLeaf(currentCertificate, authority, member.name, member.address));
+  if (needsNewCertificate) {
     const leaf = await newLeaf(authority.key === "" ? wanted : authority, member.name, member.address);
     await guest.run(sh`rm -f ${folder}/server.pem`);
     await guest.write(`${folder}/server.key`, leaf.key, { mode: "600", owner });
     await guest.write(`${folder}/server.pem`, leaf.certificate, { owner: shared });
   }
-  return { authority, anew };
+  return { authority, anew: needsNewCertificate };
 }
 
 /**
@@ -70,22 +73,22 @@ export async function writeCertificates(
 export async function showsCertificate(
   guest: Guest,
   authority: Authority,
-  ends: string[],
-  { folder }: Pick<Place, "folder">,
+  endpoints: string[],
+  { folder }: Pick<CertificateLocation, "folder">,
 ): Promise<void> {
   const [signer] = each(authority);
-  for (const end of ends) {
-    const connect = sh`timeout 10 openssl s_client ${end.split(" ")} -cert ${folder}/server.pem -key ${folder}/server.key -verify_return_error -CAfile /dev/stdin 2>&1 || true`;
+  for (const endpoint of endpoints) {
+    const connectCommand = sh`timeout 10 openssl s_client ${endpoint.split(" ")} -cert ${folder}/server.pem -key ${folder}/server.key -verify_return_error -CAfile /dev/stdin 2>&1 || true`;
     await eventually(
-      `${guest.name} to present its new certificate (${end})`,
-      { seconds: showSeconds, every: 1000, log: guest.log },
-      async () => verdictOf(await guest.probe(connect, signer!.certificate)),
+      `${guest.name} to present its new certificate (${endpoint})`,
+      { seconds: reloadTimeoutSeconds, every: 1000, log: guest.log },
+      async () => parseVerification(await guest.probe(connectCommand, signer!.certificate)),
     );
   }
 }
 
 /** Returns true if `openssl s_client` accepted the server's certificate, or else the error that it printed. */
-function verdictOf(answer: string): true | string {
-  if (/^Verif(ication: OK|y return code: 0 )/m.test(answer)) return true;
-  return /(verify error|error|errno).*/i.exec(answer)?.[0] ?? "no certificate";
+function parseVerification(output: string): true | string {
+  if (/^Verif(ication: OK|y return code: 0 )/m.test(output)) return true;
+  return /(verify error|error|errno).*/i.exec(output)?.[0] ?? "no certificate";
 }

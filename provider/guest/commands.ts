@@ -17,10 +17,10 @@ import { sh } from "./shell";
 /**
  * Timeouts of a read-only command and of a mutating one. Longer work runs in a systemd unit, which the provider polls.
  */
-const lookSeconds = 60;
-const runSeconds = 900;
+const probeTimeoutSeconds = 60;
+const runTimeoutSeconds = 900;
 /** Age after which a persistent command is restarted, because its memory use may grow with each request. */
-const keptSeconds = 300;
+const persistentMaxAgeSeconds = 300;
 /** Extra time to wait for a command after its timeout, before the connection to the guest is destroyed. */
 const graceSeconds = 30;
 
@@ -38,7 +38,7 @@ export type Feed = (command: string, from: Readable, to: Writable) => Promise<vo
  * connection looks like a normal end of input, and truncated SQL may still be valid SQL. The input may be secret, so it
  * is buffered in a shell variable instead of a file.
  */
-const onlyWhole = (stdin: string): string =>
+const requireCompleteInputScript = (stdin: string): string =>
   stdin === ""
     ? ""
     : sh`input=$(cat; echo .)
@@ -54,13 +54,14 @@ export const printOver =
   (ssh: NodeSSH, name: string, session: Session) =>
   async (
     command: string,
-    shown: string,
+    displayCommand: string,
     to: Writable,
     { from, until }: { from?: Readable; until?: AbortSignal },
   ): Promise<void> => {
     let code: number | null = null;
     let stderr = "";
-    const failed = (why: string) => new CommandFailed(name, redacted(session, shown), code, redacted(session, why));
+    const commandError = (details: string) =>
+      new CommandFailed(name, redacted(session, displayCommand), code, redacted(session, details));
     const channel = await new Promise<ClientChannel>((resolve, reject) => {
       if (!ssh.connection) throw new Error("not connected");
       ssh.connection.exec(
@@ -71,8 +72,8 @@ export const printOver =
           opened.on("exit", (status: number | null) => {
             code = status;
           });
-          opened.stderr.on("data", (part: Buffer) => {
-            stderr += part.toString();
+          opened.stderr.on("data", (chunk: Buffer) => {
+            stderr += chunk.toString();
           });
           // Ignore write errors: a command that stops reading its input exits and reports its own error.
           if (from)
@@ -85,7 +86,7 @@ export const printOver =
         },
       );
     }).catch((error) => {
-      throw failed(reason(error));
+      throw commandError(reason(error));
     });
     const closed = once(channel, "close");
     closed.catch(() => undefined);
@@ -97,84 +98,96 @@ export const printOver =
     } finally {
       channel.close();
     }
-    if (code !== 0) throw failed(stderr);
+    if (code !== 0) throw commandError(stderr);
   };
 
 /**
  * Returns the command line that runs a script as root with a timeout. `--norc` skips start-up files, which may print.
  */
-const asRoot = (session: Session, seconds: number, script: string): string =>
+const rootCommandLine = (session: Session, seconds: number, script: string): string =>
   sh`${[...become(session), "timeout", String(seconds), "/bin/bash", "--norc", "-euo", "pipefail", "-c", script]}`;
 
 /** Runs a command line and waits for its result. */
 async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: number): Promise<Outcome> {
   // `timeout` on the guest cannot kill a process that is blocked on an unresponsive disk, so a local timer backs it up.
-  let hangs = false;
-  const late = setTimeout(
+  let timedOut = false;
+  const timer = setTimeout(
     () => {
-      hangs = true;
+      timedOut = true;
       abandon(ssh);
     },
     (seconds + graceSeconds) * 1000,
   );
-  const outcome = await ssh
+  const result = await ssh
     .execCommand(line, { stdin, noTrim: true })
     .catch((error) => ({ code: null, stdout: "", stderr: reason(error) }))
-    .finally(() => clearTimeout(late));
-  return hangs ? { ...outcome, stderr: `${outcome.stderr}\n${lateWords(seconds)}` } : outcome;
+    .finally(() => clearTimeout(timer));
+  return timedOut ? { ...result, stderr: `${result.stderr}\n${timeoutMessage(seconds)}` } : result;
 }
 
-const lateWords = (seconds: number): string => `the command did not finish within ${seconds} s`;
+const timeoutMessage = (seconds: number): string => `the command did not finish within ${seconds} s`;
 
 /**
  * Returns a function that sends requests to persistent commands, one at a time. A command that has exited or is too old
  * is restarted.
  */
-function dialoguesOver(ssh: NodeSSH, session: Session): (command: string, line: string) => Promise<Outcome> {
-  const kept = new Map<string, Dialogue>();
-  let last: Promise<unknown> = Promise.resolve();
-  const ask = (command: string, line: string) => {
-    let dialogue = kept.get(command);
-    if (dialogue && Date.now() - dialogue.began > keptSeconds * 1000) dialogue.end();
-    if (!dialogue || dialogue.hasEnded) dialogue = new Dialogue(ssh, asRoot(session, runSeconds, command));
-    kept.set(command, dialogue);
-    return dialogue.ask(line, lookSeconds);
+function createPersistentRunner(ssh: NodeSSH, session: Session): (command: string, line: string) => Promise<Outcome> {
+  const running = new Map<string, Dialogue>();
+  let queue: Promise<unknown> = Promise.resolve();
+  const sendRequest = (command: string, line: string) => {
+    let persistent = running.get(command);
+    if (persistent && Date.now() - persistent.began > persistentMaxAgeSeconds * 1000) persistent.end();
+    if (!persistent || persistent.hasEnded)
+      persistent = new Dialogue(ssh, rootCommandLine(session, runTimeoutSeconds, command));
+    running.set(command, persistent);
+    return persistent.ask(line, probeTimeoutSeconds);
   };
   return (command, line) => {
-    const outcome = last.then(() => ask(command, line));
-    last = outcome;
-    return outcome;
+    const result = queue.then(() => sendRequest(command, line));
+    queue = result;
+    return result;
   };
 }
 
 /** Returns a `Guest` that runs its commands over an SSH connection. */
 export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
   const redact = (text: string) => redacted(session, text);
-  const outputOf = ({ code, stdout, stderr }: Outcome, shown: string, seconds: number) => {
-    const why = code === tooLate ? `${stderr}\n${lateWords(seconds)}` : stderr;
+  const stdoutOrThrow = ({ code, stdout, stderr }: Outcome, displayCommand: string, seconds: number) => {
+    const details = code === tooLate ? `${stderr}\n${timeoutMessage(seconds)}` : stderr;
     if (code === 0) return stdout;
-    const error = new CommandFailed(name, redact(shown), code, redact(why));
+    const error = new CommandFailed(name, redact(displayCommand), code, redact(details));
     if (hasDropped(ssh)) failEnclosingWaits(error);
     throw error;
   };
-  const execute = async (seconds: number, command: string, stdin = "", shown = command) =>
-    outputOf(await runOnce(ssh, asRoot(session, seconds, onlyWhole(stdin) + command), stdin, seconds), shown, seconds);
-  const ask = dialoguesOver(ssh, session);
+  const execute = async (seconds: number, command: string, stdin = "", displayCommand = command) =>
+    stdoutOrThrow(
+      await runOnce(
+        ssh,
+        rootCommandLine(session, seconds, requireCompleteInputScript(stdin) + command),
+        stdin,
+        seconds,
+      ),
+      displayCommand,
+      seconds,
+    );
+  const sendRequest = createPersistentRunner(ssh, session);
   const run = (command: string, stdin?: string) =>
-    execute(runSeconds, `${onlyUnder(session.run)}\n${command}`, stdin, command);
+    execute(runTimeoutSeconds, `${onlyUnder(session.run)}\n${command}`, stdin, command);
   return {
     name,
     probe: async (command, stdin = "", { keep } = { keep: false }) =>
-      keep ? outputOf(await ask(command, stdin), command, lookSeconds) : execute(lookSeconds, command, stdin),
+      keep
+        ? stdoutOrThrow(await sendRequest(command, stdin), command, probeTimeoutSeconds)
+        : execute(probeTimeoutSeconds, command, stdin),
     run,
     async write(path, content, { mode = "0644", owner = "root:root" } = {}) {
       // Sync before renaming, so that a power loss leaves either the old file or the new one, never an empty file.
-      const replace = sh`
+      const replaceScript = sh`
 new=$(mktemp ${path}.XXXXXX); trap 'rm -f "$new"' EXIT
 chmod ${mode} "$new"; cat >"$new"; chown ${owner} "$new"
 if cmp -s "$new" ${path} && [ "$(stat -c %a:%U:%G "$new")" = "$(stat -c %a:%U:%G ${path})" ]; then echo same; exit; fi
 sync "$new"; mv "$new" ${path}; sync -f ${path}; echo changed`;
-      return (await run(replace, content)).trim() === "changed";
+      return (await run(replaceScript, content)).trim() === "changed";
     },
     log: session.log,
   };

@@ -11,15 +11,15 @@ import { sh } from "./shell";
 export function findDevice(volume: string): string {
   // An empty ID would match every device.
   if (volume === "") return "device=\n";
-  const idStart = volume.slice(0, 20);
-  const nameWithId = sh`*${idStart.replaceAll("-", "")}*`;
-  const findsId = sh`grep -qaF ${idStart}`;
+  const idPrefix = volume.slice(0, 20);
+  const namePattern = sh`*${idPrefix.replaceAll("-", "")}*`;
+  const grepForId = sh`grep -qaF ${idPrefix}`;
   return `device=$(shopt -s nullglob
 for path in /dev/disk/by-id/*; do
-  case "\${path//-/}" in *part[0-9]*) ;; ${nameWithId}) echo "$path"; exit;; esac
+  case "\${path//-/}" in *part[0-9]*) ;; ${namePattern}) echo "$path"; exit;; esac
 done
 for file in /sys/block/*/serial /sys/block/*/device/serial /sys/block/*/device/vpd_pg80; do
-  ! ${findsId} "$file" 2>/dev/null || { cut -d / -f 4 <<<"$file" | sed 's|^|/dev/|'; exit; }
+  ! ${grepForId} "$file" 2>/dev/null || { cut -d / -f 4 <<<"$file" | sed 's|^|/dev/|'; exit; }
 done)
 `;
 }

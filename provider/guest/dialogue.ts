@@ -24,7 +24,7 @@ export class Dialogue {
   hasEnded = false;
   private stderr = "";
   private code: number | null = null;
-  private onOutcome: ((outcome: Outcome) => void) | undefined;
+  private onOutcome: ((result: Outcome) => void) | undefined;
   private readonly channel: Promise<ClientChannel | undefined>;
 
   constructor(ssh: NodeSSH, command: string) {
@@ -43,14 +43,14 @@ export class Dialogue {
    * reply is never read.
    */
   ask(line: string, seconds: number): Promise<Outcome> {
-    const late = setTimeout(() => {
+    const timer = setTimeout(() => {
       this.code = tooLate;
       this.end();
     }, seconds * 1000);
     return new Promise<Outcome>((resolve) => {
       this.onOutcome = resolve;
       void this.channel.then((channel) => channel?.write(line));
-    }).finally(() => clearTimeout(late));
+    }).finally(() => clearTimeout(timer));
   }
 
   /** Closes the command's input. A pending request resolves with no output. */
@@ -61,16 +61,16 @@ export class Dialogue {
   }
 
   private listenTo(channel: ClientChannel): ClientChannel {
-    channel.stderr.on("data", (part: Buffer) => (this.stderr += part.toString()));
+    channel.stderr.on("data", (chunk: Buffer) => (this.stderr += chunk.toString()));
     channel.on("exit", (code: number | null) => (this.code = code));
     channel.on("close", () => this.end());
     createInterface({ input: channel })
       .on("error", () => this.end())
       .on("line", (line) => {
-        const waiting = this.onOutcome;
+        const resolvePending = this.onOutcome;
         this.onOutcome = undefined;
         // After an unsolicited line, replies would no longer match their requests.
-        if (waiting) waiting({ code: 0, stdout: `${line}\n`, stderr: "" });
+        if (resolvePending) resolvePending({ code: 0, stdout: `${line}\n`, stderr: "" });
         else this.end();
       });
     return channel;

@@ -1,10 +1,10 @@
 import type { NodeSSH } from "node-ssh";
 
 /** The first recorded reason why each connection ended. */
-const endings = new WeakMap<NodeSSH, "dropped" | "closed">();
+const endReasons = new WeakMap<NodeSSH, "dropped" | "closed">();
 
-function noteEnding(ssh: NodeSSH, ending: "dropped" | "closed"): void {
-  if (!endings.has(ssh)) endings.set(ssh, ending);
+function recordEndReason(ssh: NodeSSH, endReason: "dropped" | "closed"): void {
+  if (!endReasons.has(ssh)) endReasons.set(ssh, endReason);
 }
 
 /**
@@ -12,16 +12,16 @@ function noteEnding(ssh: NodeSSH, ending: "dropped" | "closed"): void {
  * crash the process, and with it the runs of all other clusters.
  */
 export function watchForDrop(ssh: NodeSSH): void {
-  const onDrop = () => noteEnding(ssh, "dropped");
+  const onDrop = () => recordEndReason(ssh, "dropped");
   ssh.connection?.on("error", onDrop).on("end", onDrop).on("close", onDrop);
 }
 
 /** Checks whether the network or the remote host has ended a connection. */
-export const hasDropped = (ssh: NodeSSH): boolean => endings.get(ssh) === "dropped";
+export const hasDropped = (ssh: NodeSSH): boolean => endReasons.get(ssh) === "dropped";
 
 /** Closes a connection that is no longer needed. */
 export function close(ssh: NodeSSH): void {
-  noteEnding(ssh, "closed");
+  recordEndReason(ssh, "closed");
   ssh.dispose();
 }
 
@@ -30,6 +30,6 @@ export function close(ssh: NodeSSH): void {
  * new connection too.
  */
 export function abandon(ssh: NodeSSH): void {
-  noteEnding(ssh, "closed");
+  recordEndReason(ssh, "closed");
   ssh.connection?.destroy();
 }

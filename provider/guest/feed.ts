@@ -6,7 +6,7 @@ import { sh } from "./shell";
  * end of input, and a truncated statement may still be valid. The input is therefore sent in length-prefixed chunks,
  * ending with an empty one, and the command is killed if that last chunk never arrives.
  */
-const program = `import os, signal, subprocess, sys
+const receiverProgram = `import os, signal, subprocess, sys
 command = subprocess.Popen(["/bin/bash", "--norc", "-euo", "pipefail", "-c", sys.argv[1]], stdin=subprocess.PIPE, start_new_session=True)
 whole = False
 try:
@@ -26,13 +26,13 @@ except BrokenPipeError: pass
 sys.exit(command.wait())`;
 
 /** Wraps a command so that it reads length-prefixed input, and is killed if that input is truncated. */
-export const fed = (command: string): string => sh`exec python3 -c ${program} ${command}`;
+export const fed = (command: string): string => sh`exec python3 -c ${receiverProgram} ${command}`;
 
 /** Splits a stream into the length-prefixed chunks that the Python program reads. */
 export async function* pieces(from: Readable): AsyncGenerator<Buffer> {
-  for await (const part of from) {
-    const piece = Buffer.from(part as Buffer);
-    if (piece.length > 0) yield Buffer.concat([Buffer.from(`${piece.length}\n`), piece]);
+  for await (const data of from) {
+    const chunk = Buffer.from(data as Buffer);
+    if (chunk.length > 0) yield Buffer.concat([Buffer.from(`${chunk.length}\n`), chunk]);
   }
   yield Buffer.from("0\n");
 }

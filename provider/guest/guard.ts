@@ -25,16 +25,16 @@ export const take = "/usr/local/lib/datastores/take";
  */
 export const signed = sh`! mountpoint -q ${mountPoint} || [ -s ${mountPoint}/${writtenBy} ] || ${take}`;
 /** The file next to the marker that identifies the last state transfer that was completely flushed to disk. */
-const stamp = ".transferred";
+const stampFile = ".transferred";
 /** Returns a shell command that identifies a state transfer by the inode and birth time of the file that it created. */
-const identity = (transfer: string) => `stat -c %i:%.9W "${transfer}" 2>/dev/null`;
+const printTransferIdScript = (transferFile: string) => `stat -c %i:%.9W "${transferFile}" 2>/dev/null`;
 
 /**
  * Returns a shell condition that is true if the last state transfer was completely flushed to disk before any power
  * loss. `transfer` is a file that each state transfer recreates.
  */
-export const transferred = (transfer: string, root: string): string =>
-  `[ "$(${identity(transfer)})" = "$(cat "${root}/${stamp}" 2>/dev/null)" ]`;
+export const transferred = (transferFile: string, root: string): string =>
+  `[ "$(${printTransferIdScript(transferFile)})" = "$(cat "${root}/${stampFile}" 2>/dev/null)" ]`;
 
 /**
  * Shell command that, until the next boot, allows a member to start although it is unverified or its last state
@@ -74,17 +74,17 @@ export interface Start {
  * Installs the start guard, so that the datastore's unit starts only on its marked volume. A guest that boots without
  * its volume, or with an emptied one, stays down and logs the reason in the unit's journal.
  */
-export async function guardUnit(guest: Guest, service: string, start: Start): Promise<void> {
-  const { transfers } = start;
-  const scripts = guard.replace(/\/[^/]+$/, "");
-  const settings = `/etc/systemd/system/${service}.d`;
-  await guest.run(sh`mkdir -p ${scripts} ${settings}`);
-  await guest.write(take, takeScript(start), { mode: "0755" });
-  if (transfers) await guest.write(settle, settleScript(transfers.file), { mode: "0755" });
-  await guest.write(`${settings}/datastore.conf`, unitSettings(start));
+export async function guardUnit(guest: Guest, service: string, options: Start): Promise<void> {
+  const { transfers } = options;
+  const scriptDirectory = guard.replace(/\/[^/]+$/, "");
+  const dropInDirectory = `/etc/systemd/system/${service}.d`;
+  await guest.run(sh`mkdir -p ${scriptDirectory} ${dropInDirectory}`);
+  await guest.write(take, claimDataScript(options), { mode: "0755" });
+  if (transfers) await guest.write(settle, syncTransferScript(transfers.file), { mode: "0755" });
+  await guest.write(`${dropInDirectory}/datastore.conf`, unitDropIn(options));
   await guest.run("systemctl daemon-reload");
   // Write the guard last: the unit cannot start without it, and its presence implies that the other files exist.
-  await guest.write(guard, guardScript(start), { mode: "0755" });
+  await guest.write(guard, guardScript(options), { mode: "0755" });
 }
 
 /**
@@ -99,7 +99,7 @@ refuse() { echo "not started: $1"; exit 1; }
 ! grep -Eq '"left"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${marker} || refuse "this member left the cluster"
 ! ${isMarkedHeld} || refuse "its cluster was stopped: the pulumi up that starts it again does"
 ${hasMarkedData} || [ -e /run/datastores/let-start ] || refuse "this member was not verified yet: the next pulumi up starts it"
-${transfers ? refusesHalfTransfer(transfers) : ""}version=$(${installedMajor(server)})
+${transfers ? incompleteTransferCheck(transfers) : ""}version=$(${installedMajor(server)})
 written=$(cat ${mountPoint}/${writtenBy} 2>/dev/null)
 [ -z "$written" ] || dpkg --compare-versions "$version" ge "$written" || refuse "its data were opened by version $written, which $version may not read: version and image say which it is to be"
 if ${hasMarkedData} && [ -z "$(ls -A ${mountPoint}/${data} 2>/dev/null)" ]; then
@@ -111,9 +111,9 @@ fi
 /**
  * Returns the guard line that refuses to start after an incomplete state transfer, unless the start requests a new one.
  */
-function refusesHalfTransfer({ file, anew }: NonNullable<Start["transfers"]>): string {
-  const isWhole = transferred(`${mountPoint}/${file}`, mountPoint);
-  return `${isWhole} || ${anew} || [ -e /run/datastores/let-start ] || refuse "its last state transfer was not whole on the disk when it lost power: the next pulumi up starts it"\n`;
+function incompleteTransferCheck({ file, anew: requestsNewTransfer }: NonNullable<Start["transfers"]>): string {
+  const isComplete = transferred(`${mountPoint}/${file}`, mountPoint);
+  return `${isComplete} || ${requestsNewTransfer} || [ -e /run/datastores/let-start ] || refuse "its last state transfer was not whole on the disk when it lost power: the next pulumi up starts it"\n`;
 }
 
 /**
@@ -121,7 +121,7 @@ function refusesHalfTransfer({ file, anew }: NonNullable<Start["transfers"]>): s
  * UID may differ on another image. The top directory is changed last, so that the next run notices an interrupted
  * change.
  */
-function takeScript({ server, user, data }: Start): string {
+function claimDataScript({ server, user, data }: Start): string {
   const path = `${mountPoint}/${data.split("/")[0]!}`;
   return `#!/bin/sh
 set -e
@@ -140,16 +140,16 @@ sync -f ${mountPoint}
  * Returns the script that flushes a state transfer to disk and then writes the stamp file. State transfers do not sync
  * their files, so a power loss right after one leaves some files empty.
  */
-const settleScript = (transfer: string): string => `#!/bin/sh
+const syncTransferScript = (transferFile: string): string => `#!/bin/sh
 set -e
 cd ${mountPoint}
 sync -f .
-! ${transferred(transfer, ".")} || exit 0
-identity=$(${identity(transfer)} || true)
-echo "$identity" >${stamp}.new
-chmod 644 ${stamp}.new
-sync ${stamp}.new
-mv ${stamp}.new ${stamp}
+! ${transferred(transferFile, ".")} || exit 0
+identity=$(${printTransferIdScript(transferFile)} || true)
+echo "$identity" >${stampFile}.new
+chmod 644 ${stampFile}.new
+sync ${stampFile}.new
+mv ${stampFile}.new ${stampFile}
 sync -f .
 `;
 
@@ -157,7 +157,7 @@ sync -f .
  * Returns the systemd drop-in for the datastore's unit. A failed start is tried up to five times, because after a power
  * loss the members find each other only once all of them are back. A stop always finishes, even if the server hangs.
  */
-function unitSettings({ first, before = [], service = [], transfers }: Start): string {
+function unitDropIn({ first, before = [], service = [], transfers }: Start): string {
   const lines = [
     ...before,
     // The "+" prefix runs these with full privileges, even in a unit that may execute only its server.

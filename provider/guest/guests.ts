@@ -6,7 +6,7 @@ import { connect, connectBastion, fingerprintsOf, type Bastion, type Connection 
 import type { Member } from "../planning/spec";
 
 /** Timeout for a running guest to accept an SSH key that was just authorized. */
-const presentSeconds = 20;
+const newKeyTimeoutSeconds = 20;
 
 /**
  * Returns the host keys of a member's new disk, an empty list if the first key is to be trusted, or undefined if the
@@ -55,10 +55,10 @@ export class Guests {
    * `keys` is empty, the first key that it presents is trusted.
    */
   async again(name: string, keys?: string[] | void): Promise<Guest> {
-    const before = await this.connections.get(name);
-    before?.close();
+    const previous = await this.connections.get(name);
+    previous?.close();
     if (keys) this.renew(name, keys);
-    else if (before) this.pins[this.serverOf(name)] = before.fingerprint;
+    else if (previous) this.pins[this.serverOf(name)] = previous.fingerprint;
     this.established.delete(name);
     this.connections.set(name, this.connect(name));
     return this.reach(name);
@@ -80,15 +80,15 @@ export class Guests {
    */
   reconnect(seconds: number, run = this.session.run): string[] {
     this.session = { ...this.session, run };
-    const before = [...this.established];
+    const previous = [...this.established];
     this.established.clear();
-    for (const [name, { close, fingerprint }] of before) {
+    for (const [name, { close, fingerprint }] of previous) {
       close();
       this.pins[this.serverOf(name)] = fingerprint;
       const limit = Math.min(seconds, this.session.seconds(name) ?? seconds);
       this.connections.set(name, this.connect(name, { seconds: limit }));
     }
-    return before.map(([name]) => name).sort();
+    return previous.map(([name]) => name).sort();
   }
 
   /** Discards a rebuilt member's pinned host key. If `keys` is not empty, the member must present one of them. */
@@ -99,7 +99,7 @@ export class Guests {
   }
 
   private memberNamed(name: string): Member {
-    return this.members.find((each) => each.name === name)!;
+    return this.members.find((member) => member.name === name)!;
   }
 
   private serverOf(name: string): string {
@@ -111,12 +111,12 @@ export class Guests {
    * connection replaces the old one.
    */
   async byPresentKey(name: string): Promise<Guest> {
-    const before = await this.dial(name);
-    this.pins[this.serverOf(name)] = before.fingerprint;
-    const now = await this.connect(name, { former: [], seconds: presentSeconds });
-    this.connections.set(name, Promise.resolve(now));
-    before.close();
-    return now.guest;
+    const previous = await this.dial(name);
+    this.pins[this.serverOf(name)] = previous.fingerprint;
+    const connection = await this.connect(name, { former: [], seconds: newKeyTimeoutSeconds });
+    this.connections.set(name, Promise.resolve(connection));
+    previous.close();
+    return connection.guest;
   }
 
   /** Checks whether there is a bastion that accepted only a previous private key. */
@@ -125,13 +125,13 @@ export class Guests {
   }
 
   /** Runs a read-only command on a guest and streams its output. */
-  async follow(name: string, ...what: Parameters<Follow>): Promise<void> {
-    await (await this.dial(name)).follow(...what);
+  async follow(name: string, ...args: Parameters<Follow>): Promise<void> {
+    await (await this.dial(name)).follow(...args);
   }
 
   /** Runs a command on a guest and streams input of any length to it. */
-  async feed(name: string, ...what: Parameters<Feed>): Promise<void> {
-    await (await this.dial(name)).feed(...what);
+  async feed(name: string, ...args: Parameters<Feed>): Promise<void> {
+    await (await this.dial(name)).feed(...args);
   }
 
   private dial(name: string): Promise<Connection> {
@@ -164,17 +164,17 @@ export class Guests {
     return connection;
   }
 
-  private async connect(name: string, otherwise: Partial<Session> = {}): Promise<Connection> {
-    const given = this.told.get(name) ?? this.session.access.hostKeys?.[name];
-    return this.open(name, this.accepted(given, `access.hostKeys.${name}`, this.serverOf(name)), otherwise);
+  private async connect(name: string, overrides: Partial<Session> = {}): Promise<Connection> {
+    const givenKeys = this.told.get(name) ?? this.session.access.hostKeys?.[name];
+    return this.open(name, this.accepted(givenKeys, `access.hostKeys.${name}`, this.serverOf(name)), overrides);
   }
 
-  private async open(name: string, pins: string[] | undefined, otherwise: Partial<Session> = {}): Promise<Connection> {
+  private async open(name: string, pins: string[] | undefined, overrides: Partial<Session> = {}): Promise<Connection> {
     const { address } = this.memberNamed(name);
-    const session = { ...this.as(name), ...otherwise };
+    const session = { ...this.as(name), ...overrides };
     // The bastion is looked up for each tunnel, because its connection can drop while a member boots.
-    const tunnel = async (to: string) => (await this.dialBastion(otherwise.seconds))!.tunnel(to);
-    const bastion = await this.dialBastion(otherwise.seconds);
+    const tunnel = async (to: string) => (await this.dialBastion(overrides.seconds))!.tunnel(to);
+    const bastion = await this.dialBastion(overrides.seconds);
     const connection = await connect({ name, address, pins }, session, bastion && { tunnel });
     this.established.set(name, connection);
     return connection;
@@ -190,14 +190,14 @@ export class Guests {
     if (!bastion) return Promise.resolve(undefined);
     const argument = "access.bastion.hostKey";
     const dial = (): Promise<Bastion> => {
-      const pins = this.accepted(bastion.hostKey, argument, placeOf(bastion));
+      const pins = this.accepted(bastion.hostKey, argument, bastionPinKey(bastion));
       const target = { name: "bastion", address: bastion.host, argument, pins };
       return connectBastion(target, { ...this.as("bastion"), seconds }, bastion);
     };
     const replaceIfDropped = (connection: Bastion): Bastion | Promise<Bastion> => {
       if (!connection.dropped) return connection;
       connection.close();
-      this.pins[placeOf(bastion)] = connection.fingerprint;
+      this.pins[bastionPinKey(bastion)] = connection.fingerprint;
       return dial();
     };
     this.bastion = this.bastion?.then(replaceIfDropped) ?? dial();
@@ -205,9 +205,9 @@ export class Guests {
   }
 
   /** Returns the fingerprints to accept from a host: those of the given keys, or else the pinned one. */
-  private accepted(given: string | undefined, argument: string, pin: string): string[] | undefined {
-    if (given !== undefined) return fingerprintsOf(given, argument);
-    const pinned = this.pins[pin];
+  private accepted(givenKeys: string | undefined, argument: string, pinKey: string): string[] | undefined {
+    if (givenKeys !== undefined) return fingerprintsOf(givenKeys, argument);
+    const pinned = this.pins[pinKey];
     return pinned === undefined ? undefined : [pinned];
   }
 
@@ -221,16 +221,16 @@ export class Guests {
   async shown(members: Member[]): Promise<Record<string, string>> {
     const { bastion } = this.session.access;
     const pins: Record<string, string> = {};
-    const remember = async (pin: string, connection?: Promise<{ fingerprint: string }>) => {
-      const shown =
+    const addPin = async (pinKey: string, connection?: Promise<{ fingerprint: string }>) => {
+      const hostKey =
         (await connection?.then(
           ({ fingerprint }) => fingerprint,
           () => undefined,
-        )) ?? this.pins[pin];
-      if (shown) pins[pin] = shown;
+        )) ?? this.pins[pinKey];
+      if (hostKey) pins[pinKey] = hostKey;
     };
-    for (const { name, server } of members) await remember(server, this.connections.get(name));
-    if (bastion) await remember(placeOf(bastion), this.bastion);
+    for (const { name, server } of members) await addPin(server, this.connections.get(name));
+    if (bastion) await addPin(bastionPinKey(bastion), this.bastion);
     return pins;
   }
 
@@ -244,4 +244,4 @@ export class Guests {
 }
 
 /** Returns the key under which the bastion's pin is stored. It cannot collide with a server ID, which has no colon. */
-const placeOf = ({ host, port = 22 }: NonNullable<Session["access"]["bastion"]>): string => `${host}:${port}`;
+const bastionPinKey = ({ host, port = 22 }: NonNullable<Session["access"]["bastion"]>): string => `${host}:${port}`;

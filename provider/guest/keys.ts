@@ -3,7 +3,7 @@ import type { Guest } from "./guest";
 import { sh } from "./shell";
 
 /** Reads a user's `authorized_keys` file from its default location on Debian. */
-async function authorized(guest: Guest, user: string): Promise<{ path: string; owner: string; text: string }> {
+async function readAuthorizedKeys(guest: Guest, user: string): Promise<{ path: string; owner: string; text: string }> {
   const [home = "", group = "", ...lines] = (
     await guest.probe(sh`
 home=$(getent passwd ${user} | cut -d : -f 6); echo "$home"; id -gn ${user}
@@ -14,18 +14,18 @@ home=$(getent passwd ${user} | cut -d : -f 6); echo "$home"; id -gn ${user}
 
 /** Adds a public key to the login user's `authorized_keys`, and keeps the existing keys. */
 export async function admit(guest: Guest, user: string, key: string): Promise<void> {
-  const { path, owner, text } = await authorized(guest, user);
-  const wanted = admitting(text, key);
-  if (wanted === text) return;
+  const { path, owner, text } = await readAuthorizedKeys(guest, user);
+  const updated = admitting(text, key);
+  if (updated === text) return;
   await guest.run(
     sh`home=$(getent passwd ${user} | cut -d : -f 6); [ -d "$home/.ssh" ] || install -d -m 700 -o ${user} -g ${owner.split(":")[1]!} "$home/.ssh"`,
   );
-  await guest.write(path, wanted, { mode: "600", owner });
+  await guest.write(path, updated, { mode: "600", owner });
 }
 
 /** Removes previous public keys from `authorized_keys`. The connection must already use the current key. */
-export async function dismiss(guest: Guest, user: string, former: string[], present: string): Promise<void> {
-  const { path, owner, text } = await authorized(guest, user);
-  const wanted = dismissing(text, former, present);
-  if (wanted !== text) await guest.write(path, wanted, { mode: "600", owner });
+export async function dismiss(guest: Guest, user: string, previousKeys: string[], currentKey: string): Promise<void> {
+  const { path, owner, text } = await readAuthorizedKeys(guest, user);
+  const updated = dismissing(text, previousKeys, currentKey);
+  if (updated !== text) await guest.write(path, updated, { mode: "600", owner });
 }

@@ -7,10 +7,10 @@ import { sh } from "./shell";
 
 export const folder = "/run/datastores";
 /** Time without renewal after which a lease expires. It is measured by the guest's uptime, because clocks can jump. */
-const lifetime = 30;
-const held = 75;
+const leaseTtlSeconds = 30;
+const leaseLostExitCode = 75;
 /** Time to wait for a command whose connection dropped: a little more than the command timeout. */
-const commandSeconds = 930;
+const commandWaitSeconds = 930;
 
 /**
  * Returns a shell preamble that aborts the command unless this run holds the guest's lease. A command can outlive its
@@ -18,15 +18,15 @@ const commandSeconds = 930;
  */
 export const onlyUnder = (run: string): string =>
   sh`mkdir -p ${folder}; exec 8>${folder}/busy; flock -s 8
-[ "$(head -n 1 ${folder}/lease 2>/dev/null)" = ${run} ] || { echo "this run no longer holds the lease of this guest" >&2; exit ${held}; }`;
+[ "$(head -n 1 ${folder}/lease 2>/dev/null)" = ${run} ] || { echo "this run no longer holds the lease of this guest" >&2; exit ${leaseLostExitCode}; }`;
 
 /** Returns a script without its lease check preamble. */
-export const commandOf = (script: string): string => script.split(`exit ${held}; }\n`).at(-1)!;
+export const commandOf = (script: string): string => script.split(`exit ${leaseLostExitCode}; }\n`).at(-1)!;
 
 /**
  * Returns a script that acquires or renews the lease. If another run holds it, prints the seconds left and the holder.
  */
-const take = (run: string, title: string) =>
+const acquireLeaseScript = (run: string, title: string) =>
   sh`
 mkdir -p ${folder}; exec 9>${folder}/lock; flock 9
 read -r uptime _ </proc/uptime; now=\${uptime%.*}
@@ -35,13 +35,13 @@ if [ -s ${folder}/lease ]; then
   if [ "$owner" != ${run} ] && [ "$now" -lt "$until" ]; then echo "$((until - now)) $what"; exit 0; fi
   if [ "$owner" != ${run} ]; then exec 8>${folder}/busy; flock -x -n 8 || { echo "1 $what (a command of it still runs)"; exit 0; }; fi
 fi
-` + write(run, title);
+` + writeLeaseScript(run, title);
 
 /** Returns shell commands that write the lease. The calling script must hold `lock` and have set `now`. */
-const write = (
+const writeLeaseScript = (
   run: string,
   title: string,
-) => sh`printf '%s\\n' ${run} "$((now + ${lifetime}))" ${title} >${folder}/lease.new
+) => sh`printf '%s\\n' ${run} "$((now + ${leaseTtlSeconds}))" ${title} >${folder}/lease.new
 mv ${folder}/lease.new ${folder}/lease`;
 
 /** Script that prints `busy` if a mutating command is running on the guest. */
@@ -52,7 +52,7 @@ const printBusy = sh`exec 8>${folder}/busy; flock -x -n 8 || echo busy`;
  * `printBusy`. Otherwise the script prints what happened to the lease. A run's IDs are `NAME` and `NAME.NUMBER`. Only a
  * reboot removes the file `lock`.
  */
-const transfer = (run: string, id: string, title: string) =>
+const transferLeaseScript = (run: string, id: string, title: string) =>
   sh`
 [ -e ${folder}/lock ] || { echo rebooted; exit 0; }
 exec 9>${folder}/lock; flock 9
@@ -60,7 +60,7 @@ exec 9>${folder}/lock; flock 9
 { read -r owner; read -r _; read -r what; } <${folder}/lease
 [ "\${owner%%.*}" = ${run} ] || { echo "held $what"; exit 0; }
 read -r uptime _ </proc/uptime; now=\${uptime%.*}
-` + `${write(id, title)}\n${printBusy}`;
+` + `${writeLeaseScript(id, title)}\n${printBusy}`;
 
 /** Returns the description of the run that holds a guest's lease, or an empty string. Changes nothing. */
 export const holder = async (guest: Guest): Promise<string> =>
@@ -79,7 +79,7 @@ export interface Held {
    * Runs an action that reboots a guest, which ends its lease. Then takes the lease on the guest that the action
    * returns.
    */
-  through(guest: Guest, act: () => Promise<Guest>): Promise<void>;
+  through(guest: Guest, reboot: () => Promise<Guest>): Promise<void>;
   /** Moves a guest's lease to the connection that `connect` returns, which replaces the current one. */
   switchConnection(guest: Guest, connect: () => Promise<Guest>): Promise<void>;
   /**
@@ -100,8 +100,8 @@ export interface Held {
  * are tried one at a time. Every run uses the same order, so two runs cannot deadlock with half of the leases each. If
  * the holder is dead, this waits for its lease to expire.
  */
-export async function lease(guests: Guest[], run: string, doing: string): Promise<Held> {
-  const leases = new Leases(run, `${doing}, on ${hostname()}, since ${new Date().toISOString()}`);
+export async function lease(guests: Guest[], run: string, description: string): Promise<Held> {
+  const leases = new Leases(run, `${description}, on ${hostname()}, since ${new Date().toISOString()}`);
   try {
     await leases.takeAll(guests);
   } catch (error) {
@@ -121,7 +121,7 @@ class Leases implements Held {
   private id: string;
   private suspensions = 0;
   private renewal: Promise<unknown> = Promise.resolve();
-  private readonly timer = setInterval(() => this.renew(), (lifetime * 1000) / 3);
+  private readonly timer = setInterval(() => this.renew(), (leaseTtlSeconds * 1000) / 3);
 
   constructor(
     private readonly run: string,
@@ -132,12 +132,12 @@ class Leases implements Held {
 
   async takeAll(guests: Guest[]): Promise<void> {
     // Start renewing each lease as soon as it is acquired, because another guest may be slow to respond.
-    const asked = await Promise.allSettled(
+    const results = await Promise.allSettled(
       guests.map(async (guest) => {
-        if ((await tryOn(guest, this.id, this.title)) === "") this.taken.set(guest.name, guest);
+        if ((await tryAcquire(guest, this.id, this.title)) === "") this.taken.set(guest.name, guest);
       }),
     );
-    const failed = asked.find(({ status }) => status === "rejected") as PromiseRejectedResult | undefined;
+    const failed = results.find(({ status }) => status === "rejected") as PromiseRejectedResult | undefined;
     if (failed) throw failed.reason;
     if (this.taken.size === guests.length) return;
     await this.giveBack();
@@ -151,12 +151,12 @@ class Leases implements Held {
     await this.giveBack();
   };
 
-  async through(guest: Guest, act: () => Promise<Guest>): Promise<void> {
+  async through(guest: Guest, reboot: () => Promise<Guest>): Promise<void> {
     this.taken.delete(guest.name);
     await this.renewal;
-    const again = await act();
+    const rebootedGuest = await reboot();
     this.rebooted.add(guest.name);
-    await this.take(again);
+    await this.take(rebootedGuest);
   }
 
   async switchConnection(guest: Guest, connect: () => Promise<Guest>): Promise<void> {
@@ -179,10 +179,10 @@ class Leases implements Held {
 
   async resume(guest: Guest): Promise<void> {
     const { name } = guest;
-    const answer = (await guest.probe(transfer(this.run, this.id, this.title))).trim();
-    if (answer === "rebooted" && this.rebooted.has(name)) return this.take(guest);
-    if (answer !== "" && answer !== "busy") throw leaseLost(name, answer);
-    if (answer === "busy") this.busy.add(name);
+    const output = (await guest.probe(transferLeaseScript(this.run, this.id, this.title))).trim();
+    if (output === "rebooted" && this.rebooted.has(name)) return this.take(guest);
+    if (output !== "" && output !== "busy") throw leaseLostError(name, output);
+    if (output === "busy") this.busy.add(name);
     else this.busy.delete(name);
     this.rebooted.delete(name);
     this.taken.set(name, guest);
@@ -193,7 +193,7 @@ class Leases implements Held {
       guest.log("a command from before the connection dropped is still running; waiting for it to finish");
       await eventually(
         `the interrupted command on ${guest.name} to finish`,
-        { seconds: commandSeconds, log: guest.log },
+        { seconds: commandWaitSeconds, log: guest.log },
         async () => (await guest.probe(printBusy)).trim() === "" || "it is still running",
       );
       this.busy.delete(guest.name);
@@ -201,7 +201,7 @@ class Leases implements Held {
   }
 
   private async take(guest: Guest): Promise<void> {
-    await takeOn(guest, this.id, this.title);
+    await acquireOrWait(guest, this.id, this.title);
     this.rebooted.delete(guest.name);
     this.taken.set(guest.name, guest);
   }
@@ -212,7 +212,9 @@ class Leases implements Held {
 
   // Uses `run`, which checks the lease first. A lost lease must not be reacquired, because the plan is stale by then.
   private async renewOn(guest: Guest): Promise<void> {
-    await guest.run(take(this.id, this.title)).catch((error) => guest.log(`lease not renewed: ${reason(error)}`));
+    await guest
+      .run(acquireLeaseScript(this.id, this.title))
+      .catch((error) => guest.log(`lease not renewed: ${reason(error)}`));
   }
 
   /** Releases the leases. A busy member's lease is left to expire, which makes the next run wait for the command. */
@@ -223,14 +225,14 @@ class Leases implements Held {
 }
 
 /** Returns the refusal for a lost lease, given the output of `transferLeaseScript`. */
-function leaseLost(name: string, answer: string): Refused {
-  if (answer === "rebooted")
+function leaseLostError(name: string, output: string): Refused {
+  if (output === "rebooted")
     return new Refused(
       "cannot continue after an unexpected reboot of a member",
       `${name} rebooted during the run, which ended its lease`,
       "run `pulumi up` again",
     );
-  const holder = /^held (.*)/.exec(answer)?.[1];
+  const holder = /^held (.*)/.exec(output)?.[1];
   return new Refused(
     "cannot continue, because the run lost its lease while it was disconnected",
     holder
@@ -241,25 +243,26 @@ function leaseLost(name: string, answer: string): Refused {
 }
 
 /** Tries once to acquire a lease. Returns an empty string on success, or else the seconds left and the holder. */
-const tryOn = async (guest: Guest, run: string, title: string): Promise<string> =>
-  (await guest.probe(take(run, title))).trim();
+const tryAcquire = async (guest: Guest, run: string, title: string): Promise<string> =>
+  (await guest.probe(acquireLeaseScript(run, title))).trim();
 
 /** Acquires a guest's lease, and waits for a dead run's lease to expire. Throws if the holder keeps renewing it. */
-async function takeOn(guest: Guest, run: string, title: string) {
-  const began = Date.now();
-  let told = false;
+async function acquireOrWait(guest: Guest, run: string, title: string) {
+  const startedAt = Date.now();
+  let hasLogged = false;
   for (;;) {
-    const holder = await tryOn(guest, run, title);
+    const holder = await tryAcquire(guest, run, title);
     if (holder === "") return;
-    const [seconds, ...what] = holder.split(" ");
-    if (Date.now() - began > (lifetime + 10) * 1000)
+    const [seconds, ...holderWords] = holder.split(" ");
+    if (Date.now() - startedAt > (leaseTtlSeconds + 10) * 1000)
       throw new Refused(
         "cannot change a cluster while another run holds its lease",
-        `${guest.name} is held by: ${what.join(" ")}`,
+        `${guest.name} is held by: ${holderWords.join(" ")}`,
         "wait for that run to finish, or stop it. Its lease expires 30 s after it stops",
       );
-    if (!told) guest.log(`held by another run (${what.join(" ")}); its lease expires in ${seconds} s unless renewed`);
-    told = true;
+    if (!hasLogged)
+      guest.log(`held by another run (${holderWords.join(" ")}); its lease expires in ${seconds} s unless renewed`);
+    hasLogged = true;
     await new Promise((resolve) => setTimeout(resolve, 1000));
   }
 }

@@ -26,14 +26,14 @@ export interface Command {
 /** Time that a command has to exit after SIGTERM. */
 const graceSeconds = 10;
 
-const enterFolder = sh`cd ${folder} 2>/dev/null || exit 0`;
+const enterLeaseDirectoryScript = sh`cd ${folder} 2>/dev/null || exit 0`;
 
 /**
  * Script that prints the lease and the commands that lock the guest. Any process with the lock file open either holds
  * the lock or waits for it. Files are compared by inode, because another process may see a different file at the same
  * path. `find -samefile` is not used, because it would open the lock file and list itself.
  */
-const look = `${enterFolder}
+const listHoldersScript = `${enterLeaseDirectoryScript}
 holders() { for fd in /proc/[0-9]*/fd/*; do [ ! "$fd" -ef busy ] || { pid=\${fd#/proc/}; echo "\${pid%%/*}"; }; done | sort -un; }
 if [ -s lease ]; then
   { read -r _; read -r until; read -r what; } <lease
@@ -45,15 +45,15 @@ for pid in $(holders); do
   echo "command $pid $elapsed $(base64 -w 0 "/proc/$pid/cmdline" 2>/dev/null || true)"
 done`;
 
-const lockLease = sh`mkdir -p ${folder}; exec 9>${folder}/lock; flock -w 10 9 || { echo "another run is acquiring the lease right now" >&2; exit 1; }`;
+const lockLeaseScript = sh`mkdir -p ${folder}; exec 9>${folder}/lock; flock -w 10 9 || { echo "another run is acquiring the lease right now" >&2; exit 1; }`;
 
 /**
  * Script that removes the lease and kills the commands. No run can take the lease meanwhile, so all of these commands
  * belong to the last holder or to earlier runs. The guest rejects that holder's next command, so it cannot renew the
  * lost lease.
  */
-const release = `${lockLease}
-${look}
+const forceUnlockScript = `${lockLeaseScript}
+${listHoldersScript}
 rm -f lease
 end() {
   pids=$(holders)
@@ -67,28 +67,29 @@ end KILL ${graceSeconds}
 holders | sed 's/^/outlived KILL /'`;
 
 /** Returns the lease and the commands that lock a guest, without changing anything. */
-export const gripOf = async (guest: Guest): Promise<Grip> => parseGrip(await guest.probe(look), false);
+export const gripOf = async (guest: Guest): Promise<Grip> =>
+  parseLockHolder(await guest.probe(listHoldersScript), false);
 
 /** Removes a guest's lease and kills the commands that still lock it. Returns the lease and commands that it found. */
-export const letGo = async (guest: Guest): Promise<Grip> => parseGrip(await guest.probe(release), true);
+export const letGo = async (guest: Guest): Promise<Grip> => parseLockHolder(await guest.probe(forceUnlockScript), true);
 
 /** Parses the output of the listing script or, if `wasReleased` is set, of the force-unlock script. */
-function parseGrip(answer: string, wasReleased: boolean): Grip {
-  const lines = answer.split("\n").map((line) => line.split(" "));
+function parseLockHolder(output: string, wasReleased: boolean): Grip {
+  const lines = output.split("\n").map((line) => line.split(" "));
   const lease = lines.find(([kind]) => kind === "lease");
-  const outlived = (signal: string, pid: string) =>
-    lines.some(([kind, ...words]) => kind === "outlived" && words[0] === signal && words[1] === pid);
-  const endOf = (pid: string): Pick<Command, "ended"> => {
-    if (!wasReleased || outlived("KILL", pid)) return {};
-    return { ended: outlived("TERM", pid) ? "KILL" : "TERM" };
+  const survived = (signal: string, pid: string) =>
+    lines.some(([kind, ...fields]) => kind === "outlived" && fields[0] === signal && fields[1] === pid);
+  const terminationOf = (pid: string): Pick<Command, "ended"> => {
+    if (!wasReleased || survived("KILL", pid)) return {};
+    return { ended: survived("TERM", pid) ? "KILL" : "TERM" };
   };
   const commands = lines
     .filter(([kind]) => kind === "command")
     .map(([, pid = "", elapsed = "", encoded = ""]) => ({
       pid: Number(pid),
       elapsed,
-      words: wordsOf(Buffer.from(encoded, "base64").toString()),
-      ...endOf(pid),
+      words: summarizeCommand(Buffer.from(encoded, "base64").toString()),
+      ...terminationOf(pid),
     }));
   if (!lease) return { commands };
   return { lease: { seconds: Number(lease[1]), title: lease.slice(2).join(" ") }, commands };
@@ -98,5 +99,5 @@ function parseGrip(answer: string, wasReleased: boolean): Grip {
  * Returns the first line of a command that this package sent, or the arguments of any other process. Neither contains
  * secrets, which are passed on standard input.
  */
-const wordsOf = (cmdline: string): string =>
+const summarizeCommand = (cmdline: string): string =>
   commandOf(cmdline.replaceAll("\0", " ")).trim().split("\n")[0]!.slice(0, 120);

@@ -107,20 +107,20 @@ export interface Asked {
 }
 
 /** A name that is in no hosts file, so that resolving it tests DNS. */
-const elsewhere = "deb.debian.org";
+const dnsTestName = "deb.debian.org";
 
 /**
  * Returns a script that prints the facts about a machine as `key=value` lines. Probes that may hang run in parallel in
  * the background, with timeouts of a few seconds.
  */
-function questions({ member, needs, others }: Asked): string {
+function probeScript({ member, needs: requirements, others }: Asked): string {
   const parts = [
     findDevice(member.volume),
     shellFunctions,
-    slowQuestions(needs),
-    networkQuestions(member),
-    ...others.map(questionsAbout),
-    quickQuestions(needs),
+    slowProbes(requirements),
+    networkProbes(member),
+    ...others.map(peerProbes),
+    quickProbes(requirements),
   ];
   return parts.join("");
 }
@@ -137,19 +137,19 @@ within() { timeout -k 1 "$@" 2>/dev/null; }
 `;
 
 /** Returns the probes that may hang: DNS, systemd, packages and sockets. */
-const slowQuestions = (
-  needs: Needs,
-): string => sh`{ within 2 getent hosts ${elsewhere} >/dev/null; case $? in 124|137) tell resolver hangs;; *) tell resolver answers;; esac; } &
+const slowProbes = (
+  requirements: Needs,
+): string => sh`{ within 2 getent hosts ${dnsTestName} >/dev/null; case $? in 124|137) tell resolver hangs;; *) tell resolver answers;; esac; } &
 { tell state "$(within 3 systemctl is-system-running)"; } &
 { tell failed "$(within 3 systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1)"; } &
-within 3 systemctl show -p LoadState -p LimitNOFILE ${needs.unit} &
+within 3 systemctl show -p LoadState -p LimitNOFILE ${requirements.unit} &
 { upgrader=$(command -v unattended-upgrade) && options=$(within 3 apt-config dump | sed -nE 's/^(APT::Periodic|Unattended-Upgrade)::([A-Za-z:-]+) "(.*)";/\\2=\\3/p')
   tell upgrader "$upgrader"
   sed -n 's/^Unattended-Upgrade=/installs=/p; s/^Automatic-Reboot=/reboots=/p' <<<"$options"
   tell spared "$(sed -n 's/^Package-Blacklist::=//p' <<<"$options")"; } &
-{ tell rivals "$(within 3 dpkg-query -W -f '\${db:Status-Abbrev}\${Package} \${Version}\\n' ${needs.rivals} | sed -n 's/^[hi]i *//p' | paste -sd ,)"; } &
+{ tell rivals "$(within 3 dpkg-query -W -f '\${db:Status-Abbrev}\${Package} \${Version}\\n' ${requirements.rivals} | sed -n 's/^[hi]i *//p' | paste -sd ,)"; } &
 { within 3 ss -Hltnp | while read -r _ _ _ local _ who; do
-    for port in ${Object.values(needs.ports).flat().map(String)}; do
+    for port in ${Object.values(requirements.ports).flat().map(String)}; do
       [ "\${local##*:}" != "$port" ] || tell "listener.$port" "$(sed -E 's/^[^"]*"([^"]*)",pid=([0-9]+).*/\\1 (pid \\2)/' <<<"$who")"
     done
   done; } &
@@ -159,7 +159,7 @@ tell container "$container"
 `;
 
 /** Returns the probe of the machine's MTU, and the shell functions that test connectivity to other members. */
-const networkQuestions = (
+const networkProbes = (
   member: Member,
 ): string => sh`link=$(ip -o address show 2>/dev/null | while read -r _ link _ address _; do [ "\${address%/*}" != ${member.address} ] || echo "$link"; done)
 mtu=$(ip -o link show dev "$link" 2>/dev/null | sed -nE 's/.* mtu ([0-9]+) .*/\\1/p')
@@ -178,14 +178,14 @@ called() {
 `;
 
 /** Returns the probes of one other member: name resolution, full-size packets, and a connection to each port. */
-const questionsAbout = ({ name, address, ports }: Asked["others"][number]): string =>
+const peerProbes = ({ name, address, ports }: Asked["others"][number]): string =>
   sh`named ${name} & measured ${name} ${address} &
 for port in ${ports.map(String)}; do called ${name} ${address} "$port" & done
 `;
 
 /** Returns the probes that finish immediately. The last lines wait for the background probes. */
-function quickQuestions(needs: Needs): string {
-  const enforced = `(^|/)(${needs.processes.join("|")}) \\(enforce\\)`;
+function quickProbes(requirements: Needs): string {
+  const enforcedProfilePattern = `(^|/)(${requirements.processes.join("|")}) \\(enforce\\)`;
   return sh`tell begun "$(ls ${guard} 2>/dev/null)"
 tell init "$(cat /proc/1/comm)"
 tell apt "$(command -v apt-get)"
@@ -197,8 +197,8 @@ read -r uptime _ </proc/uptime; tell uptime "\${uptime%.*}"
 sed -nE 's/^(MemTotal|MemAvailable|SwapTotal): *([0-9]+) kB/\\1=\\2/p' /proc/meminfo
 tell swappiness "$(cat /proc/sys/vm/swappiness)"
 sed -nE 's/^Max open files +[0-9a-z]+ +([0-9]+) .*/files=\\1/p' /proc/1/limits
-tell process "$(grep -x ${needs.processes.flatMap((name) => ["-e", name])} /proc/[0-9]*/comm 2>/dev/null | sed -E 's/^.proc.([0-9]+).comm:(.*)/\\2 (pid \\1)/')"
-tell profile "$(grep -E ${enforced} /sys/kernel/security/apparmor/profiles 2>/dev/null)"
+tell process "$(grep -x ${requirements.processes.flatMap((name) => ["-e", name])} /proc/[0-9]*/comm 2>/dev/null | sed -E 's/^.proc.([0-9]+).comm:(.*)/\\2 (pid \\1)/')"
+tell profile "$(grep -E ${enforcedProfilePattern} /sys/kernel/security/apparmor/profiles 2>/dev/null)"
 tell selinux "$(cat /sys/fs/selinux/enforce 2>/dev/null)"
 tell space "$(df -Pk /usr /var/lib /var/cache 2>/dev/null | awk 'NR > 1 && (least == "" || $4 < least) { least = $4; at = $6 } END { print least, at }')"
 tell readonly "$(for folder in /etc /usr /var/lib /var/cache; do [ -w "$folder" ] || echo "$folder"; done)"
@@ -214,77 +214,79 @@ echo "ended=$EPOCHREALTIME"`;
 }
 
 /** Collects the facts about a machine without changing anything. */
-export async function lookAtMachine(guest: Guest, asked: Asked): Promise<MachineSight> {
-  const began = Date.now();
-  const answers = assignments(await guest.probe(questions(asked)));
-  return sightOf(answers, began, Date.now());
+export async function lookAtMachine(guest: Guest, options: Asked): Promise<MachineSight> {
+  const sentAt = Date.now();
+  const output = assignments(await guest.probe(probeScript(options)));
+  return parseMachineFacts(output, sentAt, Date.now());
 }
 
 /** The `key=value` output of the probe script. */
-type Answers = Record<string, string | undefined>;
+type ProbeOutput = Record<string, string | undefined>;
 
-const textOf = (answer: string | undefined): string | undefined => answer || undefined;
-const numberOf = (answer: string | undefined): number | undefined => (answer ? Number(answer) : undefined);
-const truthOf = (answer: string | undefined): boolean | undefined => (answer ? answer === "yes" : undefined);
-const wordsOf = (answer = ""): string[] => answer.split(" ").filter(Boolean);
-const mibOf = (kib: string | undefined): number => Math.floor(Number(kib) / 1024);
+const parseString = (value: string | undefined): string | undefined => value || undefined;
+const parseNumber = (value: string | undefined): number | undefined => (value ? Number(value) : undefined);
+const parseYesNo = (value: string | undefined): boolean | undefined => (value ? value === "yes" : undefined);
+const splitWords = (value = ""): string[] => value.split(" ").filter(Boolean);
+const kibToMib = (kib: string | undefined): number => Math.floor(Number(kib) / 1024);
 
 /** Returns the entries whose keys start with a prefix, with that prefix removed. */
-const answersUnder = (answers: Answers, prefix: string): [key: string, answer: string][] =>
-  Object.entries(answers)
+const entriesWithPrefix = (output: ProbeOutput, prefix: string): [key: string, answer: string][] =>
+  Object.entries(output)
     .filter(([key]) => key.startsWith(prefix))
-    .map(([key, answer = ""]) => [key.slice(prefix.length), answer]);
+    .map(([key, value = ""]) => [key.slice(prefix.length), value]);
 
 /** Parses the probe output. `sentAt` and `receivedAt` are the local times at which the probe started and returned. */
-const sightOf = (answers: Answers, asked: number, answered: number): MachineSight => ({
-  begun: Boolean(answers.begun),
-  container: Boolean(answers.container),
-  ahead: aheadOf(answers, asked, answered),
-  ...systemOf(answers),
-  ...networkOf(answers),
-  ...rivalsOf(answers),
-  ...resourcesOf(answers),
-  ...upgradesOf(answers),
+const parseMachineFacts = (output: ProbeOutput, sentAt: number, receivedAt: number): MachineSight => ({
+  begun: Boolean(output.begun),
+  container: Boolean(output.container),
+  ahead: clockOffsetBounds(output, sentAt, receivedAt),
+  ...parseSystem(output),
+  ...parseNetwork(output),
+  ...parseConflicts(output),
+  ...parseResources(output),
+  ...parseAptActivity(output),
 });
 
 /**
  * Returns the bounds of how far the machine's clock is ahead of the local clock. The script prints the machine's time
  * when it starts and when it ends, and both moments lie between `sentAt` and `receivedAt`.
  */
-function aheadOf({ began, ended }: Answers, asked: number, answered: number): MachineSight["ahead"] {
+function clockOffsetBounds({ began, ended }: ProbeOutput, sentAt: number, receivedAt: number): MachineSight["ahead"] {
   if (!began || !ended) return undefined;
-  return [Number(ended) * 1000 - answered, Number(began) * 1000 - asked];
+  return [Number(ended) * 1000 - receivedAt, Number(began) * 1000 - sentAt];
 }
 
-const systemOf = (answers: Answers) => ({
-  uptime: numberOf(answers.uptime),
-  synchronised: truthOf(answers.NTPSynchronized),
-  timeService: truthOf(answers.NTP),
-  zone: textOf(answers.zone),
-  init: textOf(answers.init),
-  apt: answers.apt === undefined ? undefined : answers.apt !== "",
-  release: textOf(answers.release?.trim()),
-  title: textOf(answers.title),
-  architecture: textOf(answers.architecture),
-  state: textOf(answers.state),
-  failed: wordsOf(answers.failed),
-  hostname: textOf(answers.hostname),
+const parseSystem = (output: ProbeOutput) => ({
+  uptime: parseNumber(output.uptime),
+  synchronised: parseYesNo(output.NTPSynchronized),
+  timeService: parseYesNo(output.NTP),
+  zone: parseString(output.zone),
+  init: parseString(output.init),
+  apt: output.apt === undefined ? undefined : output.apt !== "",
+  release: parseString(output.release?.trim()),
+  title: parseString(output.title),
+  architecture: parseString(output.architecture),
+  state: parseString(output.state),
+  failed: splitWords(output.failed),
+  hostname: parseString(output.hostname),
 });
 
-const networkOf = (answers: Answers) => ({
-  resolver: answers.resolver as MachineSight["resolver"],
-  names: Object.fromEntries(answersUnder(answers, "name.").map(([name, addresses]) => [name, wordsOf(addresses)])),
-  mtu: numberOf(answers.mtu),
-  cut: answersUnder(answers, "cut.").map(([name]) => name),
-  calls: callsOf(answers),
+const parseNetwork = (output: ProbeOutput) => ({
+  resolver: output.resolver as MachineSight["resolver"],
+  names: Object.fromEntries(
+    entriesWithPrefix(output, "name.").map(([name, addresses]) => [name, splitWords(addresses)]),
+  ),
+  mtu: parseNumber(output.mtu),
+  cut: entriesWithPrefix(output, "cut.").map(([name]) => name),
+  calls: parsePortResults(output),
   listeners: Object.fromEntries(
-    answersUnder(answers, "listener.").map(([port, listener]) => [port, listener || "an unknown process"]),
+    entriesWithPrefix(output, "listener.").map(([port, listener]) => [port, listener || "an unknown process"]),
   ),
 });
 
-function callsOf(answers: Answers): MachineSight["calls"] {
+function parsePortResults(output: ProbeOutput): MachineSight["calls"] {
   const calls: MachineSight["calls"] = {};
-  for (const [key, outcome] of answersUnder(answers, "call.")) {
+  for (const [key, outcome] of entriesWithPrefix(output, "call.")) {
     // Split at the last dot, because a member's name may contain dots too.
     const [name = "", port = ""] = key.split(/\.(?=\d+$)/);
     (calls[name] ??= {})[port] = outcome;
@@ -293,41 +295,41 @@ function callsOf(answers: Answers): MachineSight["calls"] {
 }
 
 /** Parses the existing software that may prevent the database server from running. */
-const rivalsOf = (answers: Answers) => ({
-  process: textOf(answers.process),
-  rivals: (answers.rivals ?? "").split(",").filter(Boolean),
-  profile: textOf(answers.profile?.replaceAll(" (enforce)", "")),
-  selinux: answers.selinux === "1",
+const parseConflicts = (output: ProbeOutput) => ({
+  process: parseString(output.process),
+  rivals: (output.rivals ?? "").split(",").filter(Boolean),
+  profile: parseString(output.profile?.replaceAll(" (enforce)", "")),
+  selinux: output.selinux === "1",
 });
 
-function resourcesOf(answers: Answers) {
-  const { MemTotal: total, MemAvailable: available, SwapTotal: swap } = answers;
-  const [free, at] = wordsOf(answers.space);
-  const [bytes, isLocked] = wordsOf(answers.volume);
+function parseResources(output: ProbeOutput) {
+  const { MemTotal: total, MemAvailable: available, SwapTotal: swap } = output;
+  const [free, at] = splitWords(output.space);
+  const [bytes, readOnlyFlag] = splitWords(output.volume);
   return {
-    memory: total ? { total: mibOf(total), available: mibOf(available), swap: mibOf(swap) } : undefined,
-    swappiness: numberOf(answers.swappiness),
-    files: filesOf(answers),
-    space: free && at ? { mib: mibOf(free), at } : undefined,
-    readOnly: textOf(answers.readonly),
-    volume: bytes ? { mib: Math.floor(Number(bytes) / 2 ** 20), readOnly: isLocked === "1" } : undefined,
-    xfs: truthOf(answers.xfs),
+    memory: total ? { total: kibToMib(total), available: kibToMib(available), swap: kibToMib(swap) } : undefined,
+    swappiness: parseNumber(output.swappiness),
+    files: parseFileLimits(output),
+    space: free && at ? { mib: kibToMib(free), at } : undefined,
+    readOnly: parseString(output.readonly),
+    volume: bytes ? { mib: Math.floor(Number(bytes) / 2 ** 20), readOnly: readOnlyFlag === "1" } : undefined,
+    xfs: parseYesNo(output.xfs),
   };
 }
 
-function filesOf({ files, LoadState: unitState, LimitNOFILE: limit }: Answers): MachineSight["files"] {
+function parseFileLimits({ files, LoadState: unitState, LimitNOFILE: limit }: ProbeOutput): MachineSight["files"] {
   if (!files) return undefined;
-  return { most: Number(files), unit: unitState === "loaded" ? numberOf(limit) : undefined };
+  return { most: Number(files), unit: unitState === "loaded" ? parseNumber(limit) : undefined };
 }
 
 /** Parses the holder of apt's locks and the settings of unattended-upgrades. */
-function upgradesOf(answers: Answers) {
-  const [seconds, ...who] = wordsOf(answers.apter);
-  const hasUpgrader = Boolean(answers.upgrader);
+function parseAptActivity(output: ProbeOutput) {
+  const [seconds, ...holderWords] = splitWords(output.apter);
+  const hasUpgrader = Boolean(output.upgrader);
   return {
-    apter: seconds ? { who: who.join(" "), seconds: Number(seconds) } : undefined,
-    upgrades: hasUpgrader && /^[^0]/.test(answers.installs ?? ""),
-    reboots: hasUpgrader && answers.reboots === "true",
-    spared: answers.spared ?? "",
+    apter: seconds ? { who: holderWords.join(" "), seconds: Number(seconds) } : undefined,
+    upgrades: hasUpgrader && /^[^0]/.test(output.installs ?? ""),
+    reboots: hasUpgrader && output.reboots === "true",
+    spared: output.spared ?? "",
   };
 }

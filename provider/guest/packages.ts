@@ -21,7 +21,8 @@ export const offeredVersion = (name: string): string =>
   sh`LC_ALL=C apt-cache policy ${name} | sed -n 's/^ *Candidate: *\\([^ (]\\)/\\1/p'`;
 
 /** Returns the major version in a Debian version, such as `10.11` for `1:10.11.6-0+deb12u1`, or undefined. */
-export const majorOf = (debian: string): string | undefined => /^(?:\d+:)?(\d+\.\d+)/.exec(debian.trim())?.[1];
+export const majorOf = (debianVersion: string): string | undefined =>
+  /^(?:\d+:)?(\d+\.\d+)/.exec(debianVersion.trim())?.[1];
 
 /**
  * Returns the upstream version, such as `10.11.19` for a server's `10.11.19-MariaDB-0+deb12u1` or a package's
@@ -54,33 +55,34 @@ export async function missingPackages(guest: Guest, packages: string[]): Promise
  * Returns a shell command that lists the state and name of each package with one of these name prefixes. Failure is
  * ignored: dpkg-query fails if any prefix has no match, but still lists the other matches.
  */
-function packagesAmong(beginnings: string[]): string {
-  const patterns = beginnings.map((beginning) => `${beginning}*`);
+function listPackagesScript(prefixes: string[]): string {
+  const patterns = prefixes.map((prefix) => `${prefix}*`);
   return sh`{ dpkg-query -W -f '\${db:Status-Abbrev}\${Package}\n' ${patterns} 2>/dev/null || true; }`;
 }
 
 /** Returns a shell command that prints the installed packages with one of these name prefixes, held or not. */
-export const installedAmong = (beginnings: string[]): string => `${packagesAmong(beginnings)} | sed -n 's/^[hi]i *//p'`;
+export const installedAmong = (prefixes: string[]): string =>
+  `${listPackagesScript(prefixes)} | sed -n 's/^[hi]i *//p'`;
 
 /**
  * Returns a shell command that prints the installed packages with one of these name prefixes that apt does not hold.
  */
-export const unheld = (beginnings: string[]): string => `${packagesAmong(beginnings)} | sed -n 's/^ii *//p'`;
+export const unheld = (prefixes: string[]): string => `${listPackagesScript(prefixes)} | sed -n 's/^ii *//p'`;
 
 /**
  * Puts the packages with one of these name prefixes on hold, so that neither a timer nor a manual `apt upgrade`
  * upgrades them until the hold is removed. This does not restart the server.
  */
-export const holdPackages = (guest: Guest, beginnings: string[]): Promise<string> =>
-  guest.run(`names=$(${unheld(beginnings)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
+export const holdPackages = (guest: Guest, prefixes: string[]): Promise<string> =>
+  guest.run(`names=$(${unheld(prefixes)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
 
 /**
  * Excludes the packages with one of these name prefixes from unattended-upgrades. Each machine has its own timer, so
  * several members could otherwise upgrade at once. unattended-upgrades treats each prefix as a Python regular
  * expression that is anchored at the start of the name.
  */
-export function sparePackages(guest: Guest, beginnings: string[]): Promise<boolean> {
-  const patterns = beginnings.map((beginning) => `"${beginning}"; `).join("");
+export function sparePackages(guest: Guest, prefixes: string[]): Promise<boolean> {
+  const patterns = prefixes.map((prefix) => `"${prefix}"; `).join("");
   return guest.write(
     "/etc/apt/apt.conf.d/99-datastore",
     `// An upgrade restarts the datastore: members take it one after another, when somebody says so.\nUnattended-Upgrade::Package-Blacklist { ${patterns}};\n`,
@@ -112,20 +114,20 @@ export const preferVersion = (guest: Guest, names: string[], version: string): P
   );
 
 /** Returns the package name from `NAME` or `NAME=VERSION`. */
-const nameOf = (wanted: string): string => wanted.split("=")[0]!;
+const packageName = (packageSpec: string): string => packageSpec.split("=")[0]!;
 
 /** Installs Debian packages, each given as `NAME` or `NAME=VERSION`. The version may contain `*`. */
 export async function installPackages(guest: Guest, packages: string[], seconds = 1800): Promise<void> {
-  const names = packages.map(nameOf);
+  const names = packages.map(packageName);
   // An interrupted run may still be installing these same packages.
   if (await isAtWork(guest)) await ended(guest, seconds);
   if ((await missingPackages(guest, names)).length === 0) return;
-  await runApt(guest, installation(packages), seconds);
+  await runApt(guest, installScript(packages), seconds);
   const missing = await missingPackages(guest, names);
   if (missing.length > 0) throw await failure(guest, "install", missing);
 }
 
 /** Returns the script that installs packages. It upgrades nothing, because an upgrade would restart the datastore. */
-const installation = (packages: string[]): string => sh`
-apt-mark unhold ${packages.map(nameOf)} >/dev/null 2>&1 || true
+const installScript = (packages: string[]): string => sh`
+apt-mark unhold ${packages.map(packageName)} >/dev/null 2>&1 || true
 dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --no-upgrade --download-only ${packages} && ${apt} install --no-upgrade ${packages}`;

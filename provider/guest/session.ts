@@ -18,13 +18,15 @@ export interface Session {
 export const become = ({ access }: Session): string[] => (access.user === "root" ? [] : ["sudo", "-n"]);
 
 /** Minimum length for one line of a secret to be redacted by itself. Shorter lines would match unrelated text. */
-const leastLength = 8;
+const minRedactedLineLength = 8;
 
 /**
  * Replaces the session's secrets in a string. Each line of a multi-line secret is also redacted by itself, because
  * output that is streamed line by line never contains the whole secret.
  */
 export function redacted({ secrets }: Session, text: string): string {
-  const lines = secrets.flatMap((secret) => secret.split(/\s*\n/)).filter(({ length }) => length >= leastLength);
+  const lines = secrets
+    .flatMap((secret) => secret.split(/\s*\n/))
+    .filter(({ length }) => length >= minRedactedLineLength);
   return [...secrets, ...lines].reduce((clean, secret) => clean.replaceAll(secret, "[secret]"), text);
 }

@@ -1,8 +1,8 @@
 /** A single quote inside a single-quoted shell word: close the quotes, add an escaped quote, and reopen them. */
-const quoteMark = "'\\''";
+const escapedQuote = "'\\''";
 
 /** Quotes a value as one shell word, unless it contains no special characters. */
-const quote = (value: string) => (/^[\w./:@%=,+-]+$/.test(value) ? value : `'${value.replaceAll("'", quoteMark)}'`);
+const quote = (value: string) => (/^[\w./:@%=,+-]+$/.test(value) ? value : `'${value.replaceAll("'", escapedQuote)}'`);
 
 /**
  * Builds a shell command in which each interpolated value is one quoted word. An array becomes one word per element.

@@ -5,15 +5,15 @@ import type { Guest } from "./guest";
  * Waits for an attempt to reconfigure a previously unresponsive server without a restart, and logs the result. Returns
  * whether the settings were applied. If the server stops responding again, the planned restart applies them.
  */
-export const tookSettings = (guest: Guest, told: Promise<boolean>): Promise<boolean> =>
-  told.then(
-    (took) => {
+export const tookSettings = (guest: Guest, attempt: Promise<boolean>): Promise<boolean> =>
+  attempt.then(
+    (applied) => {
       guest.log(
-        took
+        applied
           ? "the server responds again and has applied its settings; skipping the restart"
           : "the server responded only briefly, so its settings were not applied",
       );
-      return took;
+      return applied;
     },
     (error) => {
       guest.log(`the server responds only intermittently and did not apply its settings: ${reason(error)}`);

@@ -20,9 +20,9 @@ export async function addSource(guest: Guest, { source, key }: Source): Promise<
       sh`curl -fsSL --retry 3 --max-time 60 -o ${keyFile}.new ${key.trim()} && mv ${keyFile}.new ${keyFile}`,
     );
   else await guest.write(keyFile, `${key.trim()}\n`);
-  const signed = source.replace(
+  const signedSource = source.replace(
     /^[ \t]*deb\s+(\[)?/gm,
     (_, bracket) => `deb [signed-by=${keyFile}${bracket ? "" : "]"} `,
   );
-  await guest.write(sourceFile, `${signed.trim()}\n`);
+  await guest.write(sourceFile, `${signedSource.trim()}\n`);
 }

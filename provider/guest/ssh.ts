@@ -25,7 +25,7 @@ const hostKeyAlgorithms: ServerHostKeyAlgorithm[] = [
  * Returns the algorithms for key types other than this key's type. In the SSH wire format, a key starts with the length
  * of its type name, followed by that name.
  */
-const algorithmsBut = (key: Buffer, algorithms: ServerHostKeyAlgorithm[]): ServerHostKeyAlgorithm[] => {
+const algorithmsForOtherKeyTypes = (key: Buffer, algorithms: ServerHostKeyAlgorithm[]): ServerHostKeyAlgorithm[] => {
   const type = key.toString("latin1", 4, 4 + key.readUInt32BE(0));
   return algorithms.filter((algorithm) => algorithm.replace(/^rsa-sha2-.*/, "ssh-rsa") !== type);
 };
@@ -69,19 +69,19 @@ const fingerprint = (key: Buffer) => `SHA256:${createHash("sha256").update(key).
 
 /** Returns the fingerprints of public host keys given in `ssh-keyscan` format: lines of `[host] type base64`. */
 export const fingerprintsOf = (keys: string, argument: string): string[] => {
-  const found = keys
+  const encodedKeys = keys
     .trim()
     .split(/\s+/)
     .filter((word) => word.startsWith("AAAA"));
-  if (found.length === 0) throw new Error(`${argument} must be a public host key, as printed by ssh-keyscan`);
-  return found.map((key) => fingerprint(Buffer.from(key, "base64")));
+  if (encodedKeys.length === 0) throw new Error(`${argument} must be a public host key, as printed by ssh-keyscan`);
+  return encodedKeys.map((key) => fingerprint(Buffer.from(key, "base64")));
 };
 
 /**
  * Converts a private key to OpenSSH format, because ssh2 cannot read the PKCS#8 that `openssl genpkey` writes. The
  * parser's error is omitted, because it may quote the key.
  */
-async function openSsh(privateKey: string): Promise<string> {
+async function toOpenSshFormat(privateKey: string): Promise<string> {
   const { parsePrivateKey } = await import("sshpk");
   try {
     return parsePrivateKey(privateKey).toString("ssh-private");
@@ -101,19 +101,19 @@ export async function publicHalf(privateKey: string): Promise<string> {
 /** Connects to a guest, and retries until the login succeeds, because an ACTIVE server may still be booting. */
 export async function connect(target: Target, session: Session, through?: Tunnels): Promise<Connection> {
   const kind = through ? "guest behind a bastion" : "guest";
-  const way = { kind, login: { username: session.access.user }, through } as const;
-  const { ssh, shown, byFormer } = await dial(target, session, way);
-  const print = printOver(ssh, target.name, session);
+  const route = { kind, login: { username: session.access.user }, through } as const;
+  const { ssh, shown: hostKey, byFormer } = await connectWithRetry(target, session, route);
+  const stream = printOver(ssh, target.name, session);
   return {
     guest: guestOver(ssh, target.name, session),
-    fingerprint: shown,
+    fingerprint: hostKey,
     byFormer,
     get dropped() {
       return hasDropped(ssh);
     },
     close: () => close(ssh),
-    follow: (command, to, until) => print(command, command, to, { until }),
-    feed: (command, from, to) => print(`${onlyUnder(session.run)}\n${fed(command)}`, command, to, { from }),
+    follow: (command, to, until) => stream(command, command, to, { until }),
+    feed: (command, from, to) => stream(`${onlyUnder(session.run)}\n${fed(command)}`, command, to, { from }),
   };
 }
 
@@ -123,9 +123,13 @@ export async function connectBastion(
   session: Session,
   { user, port }: NonNullable<Access["bastion"]>,
 ): Promise<Bastion> {
-  const { ssh, shown, byFormer } = await dial(target, session, { kind: "bastion", login: { username: user, port } });
+  const {
+    ssh,
+    shown: hostKey,
+    byFormer,
+  } = await connectWithRetry(target, session, { kind: "bastion", login: { username: user, port } });
   return {
-    fingerprint: shown,
+    fingerprint: hostKey,
     byFormer,
     tunnel: (address) => ssh.forwardOut("127.0.0.1", 0, address, 22),
     get dropped() {
@@ -136,21 +140,21 @@ export async function connectBastion(
 }
 
 /** The route to a host: the kind of host, the login user and port, and the bastion, if any. */
-interface Way {
+interface Route {
   kind: keyof typeof hints;
   login: Pick<Config, "username" | "port">;
   through?: Tunnels;
 }
 
 /** Connects to a host, and retries until the login succeeds. If host keys are pinned, it must present one of them. */
-async function dial(target: Target, session: Session, { kind, login, through }: Way) {
+async function connectWithRetry(target: Target, session: Session, { kind, login, through }: Route) {
   // Imported lazily, so that a preview without changes does not pay for loading it.
   const { NodeSSH } = await import("node-ssh");
-  let shown = "";
+  let hostKey = "";
   let ssh = new NodeSSH();
-  const privateKeys = await Promise.all([session.access.privateKey, ...(session.former ?? [])].map(openSsh));
+  const privateKeys = await Promise.all([session.access.privateKey, ...(session.former ?? [])].map(toOpenSshFormat));
   /** Index of the private key to try next. */
-  let turn = 0;
+  let keyIndex = 0;
   /**
    * The algorithms still to try. A host has one key per type, and the pinned key may not be the first that it offers.
    */
@@ -158,20 +162,20 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
   const unknownKeys: string[] = [];
   const attempt = async (): Promise<true | string> => {
     ssh = new NodeSSH();
-    const before = unknownKeys.length;
+    const unknownBefore = unknownKeys.length;
     try {
       await ssh.connect({
         ...login,
         ...(through ? { sock: await through.tunnel(target.address) } : { host: target.address }),
-        privateKey: privateKeys[turn],
+        privateKey: privateKeys[keyIndex],
         readyTimeout: 10_000,
         keepaliveInterval: 5_000,
         algorithms: { serverHostKey: algorithms },
         hostVerifier: (key: Buffer) => {
-          shown = fingerprint(key);
-          if (target.pins?.includes(shown) ?? true) return true;
-          unknownKeys.push(shown);
-          algorithms = algorithmsBut(key, algorithms);
+          hostKey = fingerprint(key);
+          if (target.pins?.includes(hostKey) ?? true) return true;
+          unknownKeys.push(hostKey);
+          algorithms = algorithmsForOtherKeyTypes(key, algorithms);
           return false;
         },
       });
@@ -183,10 +187,10 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
     } catch (error) {
       ssh.dispose();
       const hasNoOtherKey = algorithms.length === 0 || reason(error).includes("no matching host key format");
-      if (unknownKeys.length > 0 && hasNoOtherKey) throw wrongHostKey(target, unknownKeys[0]!, error);
-      if (unknownKeys.length > before) return attempt();
+      if (unknownKeys.length > 0 && hasNoOtherKey) throw wrongHostKeyError(target, unknownKeys[0]!, error);
+      if (unknownKeys.length > unknownBefore) return attempt();
       // Each attempt uses one private key. Move on to the next if the host rejected this one.
-      if (reason(error).includes(refused)) turn = (turn + 1) % privateKeys.length;
+      if (reason(error).includes(authFailedMessage)) keyIndex = (keyIndex + 1) % privateKeys.length;
       return reason(error);
     }
   };
@@ -195,32 +199,32 @@ async function dial(target: Target, session: Session, { kind, login, through }: 
     { seconds: session.seconds ?? bootSeconds, every: 250, log: session.log },
     attempt,
   ).catch((error) => {
-    if (error instanceof TimedOut) error.message += `. ${hintOf(kind, error)}`;
+    if (error instanceof TimedOut) error.message += `. ${timeoutHint(kind, error)}`;
     throw error;
   });
-  if (target.pins === undefined) session.log(`${target.name} shows the host key ${shown}; trusted on first use`);
-  return { ssh, shown, byFormer: turn > 0 };
+  if (target.pins === undefined) session.log(`${target.name} shows the host key ${hostKey}; trusted on first use`);
+  return { ssh, shown: hostKey, byFormer: keyIndex > 0 };
 }
 
-const wrongHostKey = ({ name, address, pins, argument }: Target, shown: string, cause: unknown): Error =>
+const wrongHostKeyError = ({ name, address, pins, argument }: Target, hostKey: string, cause: unknown): Error =>
   new WrongHostKey(
-    `${name} (${address}) shows the host key ${shown}, expected ${pins!.join(" or ")}: ` +
+    `${name} (${address}) shows the host key ${hostKey}, expected ${pins!.join(" or ")}: ` +
       `either another machine has this address, or the host keys were regenerated. If the change is expected, set the new key in ${argument ?? "access.hostKeys"}`,
     { cause },
   );
 
 /** Part of ssh2's error message when the host rejects the private key. */
-const refused = "authentication methods failed";
+const authFailedMessage = "authentication methods failed";
 
-const keptOut =
+const authFailedHint =
   "Check that access.user is the image's default user, and that the server was created with the public key of access.privateKey";
-const boots = "Run `openstack console log show` to see whether the server booted";
+const bootLogHint = "Run `openstack console log show` to see whether the server booted";
 
 /** Troubleshooting hints for a connection timeout, by kind of host and by cause. */
 const hints = {
   guest: {
-    keptOut,
-    silent: `Check that this machine can reach port 22 of the server (access.allowedCidrs, routes), or set access.bastion. ${boots}`,
+    keptOut: authFailedHint,
+    silent: `Check that this machine can reach port 22 of the server (access.allowedCidrs, routes), or set access.bastion. ${bootLogHint}`,
   },
   bastion: {
     keptOut:
@@ -228,10 +232,10 @@ const hints = {
     silent: "Check that this machine can reach the bastion at access.bastion.host and access.bastion.port",
   },
   "guest behind a bastion": {
-    keptOut,
-    silent: `Check that the bastion can reach port 22 of the server (access.allowedCidrs, routes). ${boots}`,
+    keptOut: authFailedHint,
+    silent: `Check that the bastion can reach port 22 of the server (access.allowedCidrs, routes). ${bootLogHint}`,
   },
 };
 
-const hintOf = (kind: Way["kind"], error: TimedOut): string =>
-  hints[kind][error.message.includes(refused) ? "keptOut" : "silent"];
+const timeoutHint = (kind: Route["kind"], error: TimedOut): string =>
+  hints[kind][error.message.includes(authFailedMessage) ? "keptOut" : "silent"];

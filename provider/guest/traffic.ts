@@ -6,7 +6,7 @@ import { mountPoint } from "./volume";
 /**
  * The smallest amount of I/O, in MiB, that counts as progress. An idle server writes less than this in half an hour.
  */
-const step = 64;
+const progressStepMib = 64;
 
 /**
  * Returns the MiB read from and written to the data volume since boot, or nothing if the kernel does not report it. The
@@ -17,5 +17,5 @@ export async function traffic(guest: Guest): Promise<Progress> {
   const [, , read = NaN, , , , written = NaN] = stat.trim().split(/\s+/).map(Number);
   // The kernel counts 512-byte sectors, regardless of the disk's sector size.
   const mib = (read + written) / 2048;
-  return Number.isNaN(mib) ? {} : { "MiB of disk I/O": Math.floor(mib / step) * step };
+  return Number.isNaN(mib) ? {} : { "MiB of disk I/O": Math.floor(mib / progressStepMib) * progressStepMib };
 }

@@ -12,7 +12,7 @@ export const mountPoint = "/var/lib/datastore";
 export const marker = ".datastore.json";
 /** The file next to the marker that records which major version last opened the data. */
 export const writtenBy = ".written-by";
-const unit = "var-lib-datastore.mount";
+const mountUnit = "var-lib-datastore.mount";
 /**
  * Shell condition that is true if the marker says that the member has had data of a verified cluster. The start guard
  * uses it too.
@@ -25,7 +25,7 @@ export const isMarkedHeld = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mo
  * Returns the UUID for a member's file system. It is derived from the owner, so that the file system is recognized even
  * if a run was interrupted between formatting it and writing the marker. Any other unmarked file system is foreign.
  */
-function uuidFor(owner: Owner, member: Member): string {
+function fileSystemUuid(owner: Owner, member: Member): string {
   const hex = createHash("sha256")
     .update(JSON.stringify([owner.project, owner.stack, owner.cluster, member.name, member.volume]))
     .digest("hex");
@@ -68,17 +68,17 @@ export async function lookAtVolume(
   guest: Guest,
   owner: Owner,
   member: Member,
-  below: string,
+  extraScript: string,
 ): Promise<[VolumeSight, string]> {
-  const names = sh`root=${mountPoint}; marker=${marker}; ours=${uuidFor(owner, member)}`;
-  const answer = await guest.probe(`${findDevice(member.volume)}${names}
+  const variables = sh`root=${mountPoint}; marker=${marker}; ours=${fileSystemUuid(owner, member)}`;
+  const output = await guest.probe(`${findDevice(member.volume)}${variables}
 look() {
   # A cut may leave a marker half written, under its other name.
   echo "files=$(ls -A "$root" | grep -cv "^$marker[.]" || true)"
   [ ! -s "$root/$marker" ] || echo "marker=$(tr -d '\\n' <"$root/$marker")"
   [ ! -s "$root/${writtenBy}" ] || echo "writtenBy=$(cat "$root/${writtenBy}")"
   echo ---
-  ${below}
+  ${extraScript}
 }
 mounted=no
 [ -e "$device" ] || { echo disk=absent; exit; }
@@ -106,38 +106,38 @@ peek() {
 options=ro,norecovery; ! grep -qx "UUID=$ours" <<<"$signature" || options=ro
 export -f look peek; export device marker options
 case "$signature" in *TYPE=xfs*) unshare --mount --propagation private /bin/bash -euc peek;; esac`);
-  const [head = "", ...rest] = answer.split("---\n");
-  return [volumeSightOf(assignments(head), owner, member), rest.join("---\n")];
+  const [head = "", ...rest] = output.split("---\n");
+  return [parseVolumeStatus(assignments(head), owner, member), rest.join("---\n")];
 }
 
 /** The `key=value` output of the script that inspects the device. */
-type Answers = Record<string, string | undefined>;
+type DeviceFacts = Record<string, string | undefined>;
 
 /** Determines a volume's ownership and marker from the output of the inspection script. */
-function volumeSightOf(answers: Answers, owner: Owner, member: Member): VolumeSight {
-  const status = { mounted: answers.mounted === "yes", hasHadData: false, left: false, ...sizesOf(answers) };
-  if (answers.disk === "absent") return { ...status, disk: "absent" };
-  if (answers.disk === "blank") return { ...status, disk: "new" };
-  const content = otherContent(answers);
+function parseVolumeStatus(facts: DeviceFacts, owner: Owner, member: Member): VolumeSight {
+  const status = { mounted: facts.mounted === "yes", hasHadData: false, left: false, ...parseSizes(facts) };
+  if (facts.disk === "absent") return { ...status, disk: "absent" };
+  if (facts.disk === "blank") return { ...status, disk: "new" };
+  const content = describeForeignContent(facts);
   if (content !== undefined) return { ...status, disk: "foreign", why: content };
-  if (answers.marker === undefined) {
-    const why = whyUnmarked(answers, owner, member);
+  if (facts.marker === undefined) {
+    const why = checkUnmarkedFileSystem(facts, owner, member);
     return why === undefined ? { ...status, disk: "new" } : { ...status, disk: "foreign", why };
   }
-  const found = readMark(answers.marker, owner, member);
-  if (typeof found === "string") return { ...status, disk: "foreign", why: found };
-  const { writtenBy: version } = answers;
-  return { ...status, disk: "ours", uuid: answers.UUID, ...found, ...(version && { writtenBy: version }) };
+  const parsed = parseMarker(facts.marker, owner, member);
+  if (typeof parsed === "string") return { ...status, disk: "foreign", why: parsed };
+  const { writtenBy: version } = facts;
+  return { ...status, disk: "ours", uuid: facts.UUID, ...parsed, ...(version && { writtenBy: version }) };
 }
 
 /** Returns the sizes of a mounted volume. The script prints no sizes for an unmounted one. */
-function sizesOf({ device, blocks: product = "" }: Answers): Pick<VolumeSight, "bytes"> {
+function parseSizes({ device, blocks: product = "" }: DeviceFacts): Pick<VolumeSight, "bytes"> {
   const [blockSize = 0, blocks = 0] = product.split("*").map(Number);
   return blocks > 0 ? { bytes: { device: Number(device), fileSystem: blockSize * blocks } } : {};
 }
 
 /** Describes what the device holds instead of a single XFS file system. Returns undefined if it holds exactly that. */
-function otherContent({ disk, PTTYPE: partitions, TYPE: type }: Answers): string | undefined {
+function describeForeignContent({ disk, PTTYPE: partitions, TYPE: type }: DeviceFacts): string | undefined {
   if (disk === "other") return `another file system is mounted at ${mountPoint}`;
   if (partitions) return `it holds a ${partitions} partition table`;
   if (disk === "ambiguous" || type !== "xfs") return `it holds ${type ?? "several signatures"}`;
@@ -148,47 +148,47 @@ function otherContent({ disk, PTTYPE: partitions, TYPE: type }: Answers): string
  * Returns the reason why an unmarked file system is foreign, or undefined if this package formatted it and it is still
  * empty.
  */
-function whyUnmarked({ UUID: uuid, files }: Answers, owner: Owner, member: Member): string | undefined {
-  if (uuid !== uuidFor(owner, member)) return "it holds a file system without our marker";
+function checkUnmarkedFileSystem({ UUID: uuid, files }: DeviceFacts, owner: Owner, member: Member): string | undefined {
+  if (uuid !== fileSystemUuid(owner, member)) return "it holds a file system without our marker";
   if (files === "0") return undefined;
   const content = JSON.stringify({ ...owner, member: member.name, hasHadData: true, left: false });
   return `we formatted it, but its marker is gone: with ${content} in ${marker} at its root it is taken as it is`;
 }
 
 /** Parses a marker. Returns the reason as a string if the marker is invalid or belongs to another member. */
-function readMark(text: string, owner: Owner, member: Member): Mark | string {
-  const wrong = (why: string) => `its marker, ${marker} at its root, ${why}`;
-  let found: Record<string, unknown>;
+function parseMarker(text: string, owner: Owner, member: Member): Mark | string {
+  const invalid = (why: string) => `its marker, ${marker} at its root, ${why}`;
+  let parsed: Record<string, unknown>;
   try {
-    found = Object(JSON.parse(text)) as Record<string, unknown>;
+    parsed = Object(JSON.parse(text)) as Record<string, unknown>;
   } catch (error) {
-    return wrong(`is not JSON: ${reason(error)}`);
+    return invalid(`is not JSON: ${reason(error)}`);
   }
-  const wanted: Record<string, unknown> = { ...owner, member: member.name };
-  const unnamed = Object.keys(wanted).filter((key) => typeof found[key] !== "string");
-  if (unnamed.length > 0) return wrong(`does not name its ${unnamed.join(", ")}`);
-  if (Object.keys(wanted).some((key) => found[key] !== wanted[key]))
-    return `its marker says it is ${found.member} of ${found.project}/${found.stack}/${found.cluster}`;
-  const { hasHadData, left, chosenOver, held } = found;
+  const expected: Record<string, unknown> = { ...owner, member: member.name };
+  const missingKeys = Object.keys(expected).filter((key) => typeof parsed[key] !== "string");
+  if (missingKeys.length > 0) return invalid(`does not name its ${missingKeys.join(", ")}`);
+  if (Object.keys(expected).some((key) => parsed[key] !== expected[key]))
+    return `its marker says it is ${parsed.member} of ${parsed.project}/${parsed.stack}/${parsed.cluster}`;
+  const { hasHadData, left, chosenOver, held } = parsed;
   if (typeof hasHadData !== "boolean" || typeof left !== "boolean")
-    return wrong("does not say true or false of hasHadData and of left");
-  return { hasHadData, left, ...(isTable(chosenOver) && { chosenOver }), ...(held === true && { held }) };
+    return invalid("does not say true or false of hasHadData and of left");
+  return { hasHadData, left, ...(isRecord(chosenOver) && { chosenOver }), ...(held === true && { held }) };
 }
 
-const isTable = (value: unknown): value is Record<string, string> => typeof value === "object" && value !== null;
+const isRecord = (value: unknown): value is Record<string, string> => typeof value === "object" && value !== null;
 
 /**
  * The minimum fraction of a volume that its file system must fill. An encrypted volume loses some MiB to its header.
  */
 export const usable = 0.95;
 /** Bytes that XFS may leave unused at the end of a device, because they are too few for another allocation group. */
-const unusedBytes = 2 ** 20;
+const maxUnusedBytes = 2 ** 20;
 
 /** Checks whether a volume is mounted, and its file system fills it and has the requested size. */
-export function isReady({ disk, mounted, bytes }: VolumeSight, wantedGiB = 0): boolean {
+export function isReady({ disk, mounted, bytes }: VolumeSight, desiredGiB = 0): boolean {
   if (!mounted || disk !== "ours") return false;
   if (bytes === undefined) return true;
-  return bytes.device - bytes.fileSystem < unusedBytes && bytes.fileSystem >= wantedGiB * 2 ** 30 * usable;
+  return bytes.device - bytes.fileSystem < maxUnusedBytes && bytes.fileSystem >= desiredGiB * 2 ** 30 * usable;
 }
 
 /**
@@ -199,27 +199,27 @@ export async function lookOnceAttached(
   guest: Guest,
   owner: Owner,
   member: Member,
-  below: string,
+  extraScript: string,
 ): Promise<[VolumeSight, string]> {
-  let look!: [VolumeSight, string];
+  let observation!: [VolumeSight, string];
   await eventually(
     `the volume ${member.volume} to appear on ${member.name}`,
     { seconds: 30, log: guest.log },
     async () => {
-      look = await lookAtVolume(guest, owner, member, below);
-      return look[0].disk === "absent" ? "no such device" : true;
+      observation = await lookAtVolume(guest, owner, member, extraScript);
+      return observation[0].disk === "absent" ? "no such device" : true;
     },
   ).catch((error) => {
     if (!(error instanceof TimedOut)) throw error;
   });
-  return look;
+  return observation;
 }
 
 /**
  * Formats the volume if it is new, mounts it now and at each boot, and writes the marker. Also grows the file system to
  * the volume's size, which is safe while the database is running.
  */
-export async function mountVolume(guest: Guest, owner: Owner, member: Member, wantedGiB?: number): Promise<void> {
+export async function mountVolume(guest: Guest, owner: Owner, member: Member, desiredGiB?: number): Promise<void> {
   const [status] = await lookAtVolume(guest, owner, member, ":");
   if (status.disk === "foreign")
     throw new Refused(
@@ -228,23 +228,23 @@ export async function mountVolume(guest: Guest, owner: Owner, member: Member, wa
       "if the volume's marker is wrong, fix it. If the data is not needed, wipe the volume yourself. Otherwise give the member another volume",
     );
   // A volume restored from a backup is recognized by its marker, and keeps the original volume's UUID.
-  const uuid = status.uuid ?? uuidFor(owner, member);
-  const format = sh`
+  const uuid = status.uuid ?? fileSystemUuid(owner, member);
+  const formatScript = sh`
 dd if="$device" of=/dev/null bs=4096 count=1 status=none
 code=0; blkid -p "$device" >/dev/null || code=$?
 if [ $code = 2 ]; then mkfs.xfs -q -m uuid=${uuid} "$device"; fi
 mkdir -p ${mountPoint}
 [ "$(stat -c %a ${mountPoint})" = 700 ] || mountpoint -q ${mountPoint} || chmod 700 ${mountPoint}`;
-  await guest.run(`${findDevice(member.volume)}${format}`);
+  await guest.run(`${findDevice(member.volume)}${formatScript}`);
   const device = `/dev/disk/by-uuid/${uuid}`;
   await guest.write(
-    `/etc/systemd/system/${unit}`,
+    `/etc/systemd/system/${mountUnit}`,
     `[Unit]\nDescription=Data volume of ${member.name}\n\n[Mount]\nWhat=${device}\nWhere=${mountPoint}\nType=xfs\n\n[Install]\nWantedBy=local-fs.target\n`,
   );
   await guest.run(sh`
 systemctl daemon-reload
 for i in $(seq 50); do [ -e ${device} ] && break; sleep 0.2; done
-systemctl enable --now ${unit}
+systemctl enable --now ${mountUnit}
 chmod 755 ${mountPoint}`);
   // Inspect the volume again: the first inspection may not have replayed the file system's log.
   const [mounted] = await lookAtVolume(guest, owner, member, ":");
@@ -256,17 +256,17 @@ chmod 755 ${mountPoint}`);
       "run `pulumi up` again to plan from the current state",
     );
   if (mounted.disk === "new") await mark(guest, owner, member, { hasHadData: false, left: false });
-  if (!isReady({ ...mounted, disk: "ours" }, wantedGiB)) await growFileSystem(guest, member, wantedGiB ?? 0);
+  if (!isReady({ ...mounted, disk: "ours" }, desiredGiB)) await growFileSystem(guest, member, desiredGiB ?? 0);
 }
 
 /** Waits until the guest sees the volume's new size, which lags behind the cloud, and then grows the file system. */
-async function growFileSystem(guest: Guest, member: Member, wantedGiB: number): Promise<void> {
+async function growFileSystem(guest: Guest, member: Member, desiredGiB: number): Promise<void> {
   await eventually(
-    `the volume of ${member.name} to have ${wantedGiB} GiB`,
+    `the volume of ${member.name} to have ${desiredGiB} GiB`,
     { seconds: 60, log: guest.log },
     async () => {
       const bytes = Number(await guest.probe(`${findDevice(member.volume)}blockdev --getsize64 "$device"`));
-      if (bytes >= wantedGiB * 2 ** 30 * usable) return true;
+      if (bytes >= desiredGiB * 2 ** 30 * usable) return true;
       return `${member.name} sees ${(bytes / 2 ** 30).toFixed(1)} GiB; check the actual size with \`openstack volume show ${member.volume}\``;
     },
   );
@@ -307,9 +307,9 @@ export async function release(guest: Guest, owner: Owner, member: Member): Promi
 
 /** Returns the used and total bytes of the data volume, or undefined if it is not mounted. */
 export async function usage(guest: Guest): Promise<{ used: number; size: number } | undefined> {
-  const answer = await guest.probe(
+  const output = await guest.probe(
     sh`! mountpoint -q ${mountPoint} || df --block-size=1 --output=used,size ${mountPoint} | tail -n 1`,
   );
-  const [used, size] = answer.trim().split(/\s+/).map(Number);
+  const [used, size] = output.trim().split(/\s+/).map(Number);
   return size === undefined ? undefined : { used: used!, size };
 }
