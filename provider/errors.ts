@@ -1,4 +1,4 @@
-/** The planner will not: data or quorum would be lost, or what is asked cannot be done yet. */
+/** The error for a change that is refused, because it would lose data or quorum, or cannot be made yet. */
 export class Refused extends Error {
   override name = "Refused";
   constructor(
@@ -10,7 +10,10 @@ export class Refused extends Error {
   }
 }
 
-/** A command on a guest ended badly. `stderr` is whole; the message keeps its end, where the cause is. */
+/**
+ * The error for a failed command on a guest. `stderr` is complete. The message keeps only its last lines, which usually
+ * hold the cause.
+ */
 export class CommandFailed extends Error {
   override name = "CommandFailed";
   constructor(
@@ -19,24 +22,24 @@ export class CommandFailed extends Error {
     readonly code: number | null,
     readonly stderr: string,
   ) {
-    const end = stderr.trim().split("\n").slice(-4).join(" | ") || "it printed no error";
+    const end = stderr.trim().split("\n").slice(-4).join(" | ") || "no error output";
     const outcome = code === null ? "the connection was lost" : `exit code ${code}`;
     const full = stderr.includes("No space left on device")
-      ? `. Way forward: make room on ${guest}, where \`df -h\` shows which disk is full, then run \`pulumi up\` again`
+      ? `. Way forward: free up disk space on ${guest} (\`df -h\` shows which disk is full), then run \`pulumi up\` again`
       : "";
     super(`${guest}: \`${command.trim().split("\n")[0]!.slice(0, 120)}\` failed (${outcome}): ${end}${full}`);
   }
 }
 
-/** Whether a command failed for its connection. Waiting does not help: the run has to reconnect and plan again. */
+/** Checks whether a command failed because its connection dropped. The run must then reconnect and plan again. */
 export const isConnectionLost = (error: unknown): boolean => error instanceof CommandFailed && error.code === null;
 
-/** A host shows none of the keys that are accepted from it. */
+/** The error for a host that presents none of its accepted host keys. */
 export class WrongHostKey extends Error {
   override name = "WrongHostKey";
 }
 
-/** A wait met its deadline. */
+/** The error for a wait that reached its deadline. */
 export class TimedOut extends Error {
   override name = "TimedOut";
   constructor(
@@ -49,8 +52,8 @@ export class TimedOut extends Error {
 }
 
 /**
- * A step failed on a member; the steps before it are done, those after it were not begun. What a wait saw does not tell
- * why: a journal does.
+ * The error for a step that failed on a member. Earlier steps have finished, and later ones have not started. After a
+ * timeout the message points to the system journal, because the last observation does not explain the cause.
  */
 export class StepFailed extends Error {
   override name = "StepFailed";

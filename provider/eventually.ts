@@ -3,52 +3,52 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { TimedOut } from "./errors";
 import { isAskedToEnd } from "./interruption";
 
-/** How far something has come, in numbers that grow while it goes on: `{ "MiB received": 5120 }`. */
+/** Counters that increase while an operation makes progress, such as `{ "MiB received": 5120 }`. */
 export type Progress = Record<string, number>;
 
 export interface WaitOptions {
-  /** Seconds until the deadline. With `progress` they are counted from when something last moved. */
+  /** The timeout in seconds. With `progress`, it counts from the last time that a counter increased. */
   seconds: number;
   /**
-   * Milliseconds between two looks. Without it a wait looks less often the longer it lasts: each look starts a process
-   * on a member, which takes time from its database.
+   * The milliseconds between checks. By default the interval grows with the wait, because each check starts a process
+   * on a member and takes CPU time from its database.
    */
   every?: number;
-  /** How many looks in a row must hold: databases flap after joining. */
+  /** The number of consecutive checks that must succeed. Databases can flap after joining. */
   steady?: number;
-  /** Called every 10 s with what is waited for. */
+  /** A function that receives a status line every 10 seconds. */
   log?: (line: string) => void;
   /**
-   * Measures what goes on meanwhile. Each time that a number is higher than ever before, the deadline begins anew:
-   * terabytes take as long as they take, while what starts over again and again and comes no further still ends.
+   * Measures the operation's progress. The timeout restarts whenever a counter reaches a new maximum. So a large
+   * transfer can take as long as it needs, while one that keeps restarting without getting further still times out.
    */
   progress?: () => Promise<Progress>;
 }
 
-/** Milliseconds between two lines of a wait, and between two measurements of its progress. */
+/** The milliseconds between a wait's status lines, and between its progress measurements. */
 export const tellEvery = 10_000;
 
-/** Milliseconds between two looks. */
+/** The bounds of the interval between checks, in milliseconds. */
 const pause = { shortest: 200, longest: 1000 };
 
-/** The pause before the next look: a tenth of the wait so far, within those bounds. */
+/** Returns the delay before the next check: a tenth of the time waited so far, within those bounds. */
 const pauseAfter = (milliseconds: number): number =>
   Math.min(Math.max(milliseconds / 10, pause.shortest), pause.longest);
 
 /**
- * A wait ended because a person asked for it, by Ctrl-C. It is no deadline: nobody may take it for a sign that
- * something hangs.
+ * The error for a wait that the user cancelled with Ctrl-C. It is not a timeout, so callers must not treat it as a sign
+ * that something hangs.
  */
 export class Interrupted extends Error {
   override name = "Interrupted";
   constructor(what: string, saw: string) {
     super(
-      `ended as asked, while it waited for ${what}; last seen: ${saw}. What was begun on members goes on there; run \`pulumi up\` again: it plans from what it then sees`,
+      `cancelled while waiting for ${what}; last seen: ${saw}. Operations that have already started continue on the members. Run \`pulumi up\` again to resume`,
     );
   }
 }
 
-/** The waits that the current code runs in. Each holds the error that makes it pointless, once there is one. */
+/** The waits that enclose the current code. Each holds the error that should end it early, once there is one. */
 const enclosingWaits = new AsyncLocalStorage<{ failure?: Error }[]>();
 
 /**
@@ -68,7 +68,7 @@ async function checkOnce(check: () => Promise<true | string>): Promise<true | st
 }
 
 /**
- * Waits until `check` answers true. Any other answer says in words what it saw instead; the error at the deadline
+ * Polls until `check` returns true. Otherwise `check` returns a description of the current state, and the timeout error
  * quotes the last one.
  */
 export async function eventually(
@@ -85,14 +85,14 @@ export async function eventually(
     const isLate = () => secondsSince(course.moved) >= seconds;
     await course.measure(isLate());
     if (!isLate()) return;
-    const lastSeen = course.words === "" ? saw : `${saw}${course.words}, and no more for ${seconds} s`;
+    const lastSeen = course.words === "" ? saw : `${saw}${course.words}, with no progress for ${seconds} s`;
     throw new TimedOut(what, Math.max(seconds, secondsSince(began)), lastSeen);
   };
   for (;;) {
     const saw = await checkOnce(check);
     held = saw === true ? held + 1 : 0;
     if (held >= steady) return;
-    if (isAskedToEnd()) throw new Interrupted(what, saw === true ? "it held for a moment" : saw);
+    if (isAskedToEnd()) throw new Interrupted(what, saw === true ? "the condition was met, but not yet stable" : saw);
     if (saw !== true) {
       await throwIfLate(saw);
       if (log && Date.now() - lastSaid >= tellEvery) {
@@ -104,7 +104,7 @@ export async function eventually(
   }
 }
 
-/** What was measured of a wait: the furthest that each number has come, and when one last came further. */
+/** Tracks the progress of a wait: the maximum of each counter, and the last time that one increased. */
 class Course {
   moved = Date.now();
   private measured = this.moved;
@@ -112,7 +112,7 @@ class Course {
 
   constructor(private readonly progress?: () => Promise<Progress>) {}
 
-  /** Measures when it is time to, or when it is the last chance. */
+  /** Measures the progress if the interval has passed, or if the wait is about to time out. */
   async measure(last: boolean): Promise<void> {
     if (!this.progress || (!last && Date.now() - this.measured < tellEvery)) return;
     const now = Object.entries(await this.progress());

@@ -1,8 +1,8 @@
 import * as pulumi from "@pulumi/pulumi";
 
-// Pulumi stores the text of these functions in the state and runs it in another process. So they hold nothing
-// but the name of the module that does the work: anything they captured would be stored with them, and a
-// text that changes is a change of every cluster. The name stays for ever.
+// Pulumi stores the source text of these functions in its state and runs it in another process. They therefore only
+// call into the module that does the work: anything that they captured would be stored too, and any change to their
+// text would show as a change to every cluster. The module name must never change.
 const requirementsProvider: pulumi.dynamic.ResourceProvider = {
   check: (olds, news) => require("pulumi-openstack-datastores/provider").checkRequirements(olds, news),
   create: (inputs) => require("pulumi-openstack-datastores/provider").createRequirements(inputs),
@@ -31,41 +31,41 @@ const guardProvider: pulumi.dynamic.ResourceProvider = {
   delete: (id, props) => require("pulumi-openstack-datastores/provider").removeGuard(id, props),
 };
 
-/** What the cloud says of what a cluster asks of it. What is absent was not told: then nothing is said of it. */
+/** The cloud's data on the resources that a cluster requests. Anything that the cloud did not report is not checked. */
 export interface Facts {
-  /** By name. Memory in MiB, disk in GiB. */
+  /** The flavors by name. Memory is in MiB, and disk in GiB. */
   flavors: Record<string, Named<{ ram: number; vcpus: number; disk: number }> | undefined>;
   images: Record<string, Named<{ minRam: number; minDisk: number }> | undefined>;
-  /** By name or id: the IP versions of the subnets. */
+  /** The networks by name or ID, each with the IP versions of its subnets. */
   networks: Record<string, Named<{ subnets: number[] }> | undefined>;
   zones?: string[];
-  /** The names of all that there are, also of those that other projects alone may use. */
+  /** The names of all volume types, including those that only other projects may use. */
   volumeTypes?: string[];
-  /** The project's quotas, -1 where there is none, and what of them is used, where that is told. */
+  /** The project's quotas, with their usage if the cloud reports it. A limit of -1 means unlimited. */
   quotas: Record<string, { limit: number; used?: number } | undefined>;
-  /** The name of the keypair that the cluster makes, where there is one already. */
+  /** The name of the key pair that the cluster would create, if it already exists. */
   keyPair?: string;
 }
 
-/** What a name stands for; or that it stands for nothing, or for several things, or why that could not be asked. */
+/** The result of looking up a name: the resource, no match, several matches, or the reason why the lookup failed. */
 export type Named<T> = T | "none" | "several" | { unasked: string };
 
-/** What the last state of the stack has of a cluster, as far as Pulumi tells it. */
+/** A cluster's entries in the stack's previous state, as far as Pulumi exposes them. */
 export interface Before {
-  /** The resource that the program has for it: a renamed one is called otherwise than its cluster. */
+  /** The name of the cluster's resource in the program. After a rename it differs from the cluster's name. */
   resource: string;
   /** The outputs of the cluster. */
   cluster?: pulumi.Inputs;
   /**
-   * The URN of the component that has the cluster, where the engine takes it for another one: it was moved to another
-   * parent.
+   * The URN of the cluster's previous component, if the component was moved to another parent and the engine therefore
+   * treats it as a different resource.
    */
   elsewhere?: string;
-  /** Where there is none: a protected cluster of the same kind that the program has no more. */
+  /** Only if the cluster is not in the state: a protected cluster of the same kind that the program no longer has. */
   dropped?: string;
-  /** The servers of the cluster that the stack has: by id, the name of the resource that each belongs to. */
+  /** The cluster's servers in the stack. Maps each server ID to the name of the resource that owns it. */
   servers: Record<string, string>;
-  /** The ids of the cluster's volumes that the stack has. */
+  /** The IDs of the cluster's volumes in the stack. */
   volumes: string[];
   /** The outputs of the cluster's journal. */
   journal?: pulumi.Inputs;
@@ -73,28 +73,30 @@ export interface Before {
   attached?: string[];
 }
 
-/** What is asked of the cloud for a cluster. */
+/** The cloud resources that a cluster requests. */
 export interface RequirementsArgs {
   cluster: string;
   members: string[];
   replace?: string[];
-  /** The members of each server group, where there are several. */
+  /** The members of each server group, if there are several groups. */
   groups?: Record<string, string[]>;
-  /** What the servers and volumes are asked to be. */
+  /** The requested server and volume settings. */
   servers: pulumi.Inputs;
-  /** Of what the cluster itself is handed, the parts that its rules are about: looked at, and not kept. */
+  /** The cluster's own arguments, as far as its rules apply to them. Checked, but not stored. */
   document: Omit<ClusterArgs, "members" | "places" | "servers">;
-  /** Looked at, and not kept: a cloud changes, and an unchanged cluster is to show no difference for that. */
+  /**
+   * The cloud's data. Checked, but not stored, so that a change in the cloud shows no diff for an unchanged cluster.
+   */
   facts: pulumi.Input<Facts>;
-  /** What has to be right before anything is made, and is known later than the program's start. */
+  /** Deferred checks of values that are unknown when the program starts. They must pass before anything is created. */
   late: pulumi.Input<unknown>;
-  /** Looked at, and not kept: a change that is refused is so before any resource of the cluster changes. */
+  /** The previous state. Checked, but not stored, so that a change is refused before any resource is modified. */
   before?: pulumi.Input<Before>;
 }
 
 /**
- * What a cluster needs of its cloud. All of its resources wait for it: so what the cloud has not is said before
- * anything is made.
+ * Checks that the cloud can provide what a cluster needs. All of the cluster's resources depend on it, so anything
+ * missing is reported before a resource is created.
  */
 export class Requirements extends pulumi.dynamic.Resource {
   constructor(name: string, args: RequirementsArgs, opts?: pulumi.CustomResourceOptions) {
@@ -102,13 +104,13 @@ export class Requirements extends pulumi.dynamic.Resource {
   }
 }
 
-/** What a component hands over; the provider completes and checks it. */
+/** The arguments that a component passes to the provider, which completes and validates them. */
 export interface ClusterArgs {
   datastore: string;
   owner: { project: string; stack: string; cluster: string };
-  /** The name of the resource that has the cluster, where that is another than the cluster's. */
+  /** The name of the cluster's component resource, if it differs from the cluster's name. */
   resource?: string;
-  /** Each leaf an Output of its own: so a grow shows one added member and nothing else. No secret inside. */
+  /** The members. Each field is a separate Output, so that scaling out shows only the added member. None is secret. */
   members: {
     name: string;
     address: pulumi.Input<string>;
@@ -116,26 +118,26 @@ export interface ClusterArgs {
     volume: pulumi.Input<string>;
   }[];
   options: pulumi.Inputs;
-  /** By member, the zone and volume type that it is asked to have and those that it has: looked at, and not kept. */
+  /** Each member's requested and actual zone and volume type. Checked, but not stored. */
   places?: pulumi.Input<Record<string, pulumi.Inputs>>;
-  /** What the servers and volumes were asked to be, so that the provider can refuse what would be ignored. */
+  /** The requested server and volume settings, so that the provider can refuse changes that would be ignored. */
   servers: pulumi.Inputs;
   access: pulumi.Input<pulumi.Inputs>;
   rootPassword?: pulumi.Input<string>;
-  /** Passwords that still work beside the present one. */
+  /** The passwords that stay valid beside the current one. */
   formerPasswords?: pulumi.Input<pulumi.Input<string>[]>;
-  /** Leaving members that can never be seen again, and members whose servers are to be made again. */
+  /** Leaving members that are permanently unreachable (`forget`), and members whose servers must be recreated. */
   forget?: string[];
   replace?: string[];
-  /** Names of the authorities: all are trusted, and the first signs. */
+  /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities?: string[];
-  /** From whose data a cluster that is down is started, by a person's decision. */
+  /** The user's choice of the member from which to recover a cluster that is down. */
   recovery?: pulumi.Inputs;
   rollout?: pulumi.Inputs;
-  /** Whether the databases are to run; left out they are. */
+  /** The desired run state of the databases. Default: running. */
   state?: string;
   maintenance?: pulumi.Input<boolean>;
-  /** The entry of clouds.yaml by which Nova is asked; else what the environment names. */
+  /** The clouds.yaml entry used to call Nova. Default: the one that the environment names. */
   cloud?: pulumi.Input<string>;
   deletionProtection: pulumi.Input<boolean>;
   /** The outputs of the cluster's journal. The cluster stores only the parts that it needs. */
@@ -147,7 +149,7 @@ export interface JournalArgs {
   cluster: string;
   /** The arguments that the cluster is about to get. */
   document: ClusterArgs;
-  /** Read, and not stored. */
+  /** The previous state. Read, but not stored. */
   before: pulumi.Input<Before>;
 }
 
@@ -194,7 +196,7 @@ export class Cluster extends pulumi.dynamic.Resource {
     key: string;
     trusted?: { certificate: string; key: string }[];
   }>;
-  /** What was last seen of each member, in its datastore's words. */
+  /** The last observed status of each member, in its datastore's format. */
   declare readonly seen: pulumi.Output<Record<string, { role?: string }>>;
 
   constructor(name: string, args: ClusterArgs, opts?: pulumi.CustomResourceOptions) {

@@ -7,8 +7,8 @@ let isWatching = false;
 let isCancelled = false;
 
 /**
- * Whether the engine has cancelled the run. After the first Ctrl-C it waits for running operations, which can take hours.
- * Always false in a process without a gRPC server, such as the command line.
+ * Checks whether the engine has cancelled the run. After the first Ctrl-C the engine waits for running operations,
+ * which can take hours. Always false in a process without a gRPC server, such as the command line.
  */
 export function isAskedToEnd(): boolean {
   if (!isWatching) watchForCancel();
@@ -16,8 +16,9 @@ export function isAskedToEnd(): boolean {
 }
 
 /**
- * Watches the `stream` event of every HTTP/2 server in this process. Pulumi's SDK answers the Cancel call without telling
- * dynamic providers, and it does not expose its server, so the event is taken from the servers' common prototype.
+ * Watches the `stream` event of every HTTP/2 server in this process. Pulumi's SDK answers the Cancel call without
+ * notifying dynamic providers, and it does not expose its server, so the event is intercepted on the servers' common
+ * prototype.
  */
 function watchForCancel(): void {
   isWatching = true;

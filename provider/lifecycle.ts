@@ -27,7 +27,7 @@ export const checkRequirements: typeof checkRequired = (olds, news) => {
   return checkRequired(olds, news);
 };
 
-/** The certificate of each cluster that the program has, by its servers. */
+/** The CA certificate of each cluster in the program, keyed by the cluster's server IDs. */
 const certificates = new Map<string, string>();
 
 function noteCertificate({ members, authority }: Partial<Inputs>): void {
@@ -101,8 +101,7 @@ const storeArguments = (olds: Outputs, news: Raw): Raw =>
   });
 
 /**
- * Serves `pulumi refresh`: what is seen now. It never throws. A member that cannot be reached keeps its last
- * observed state.
+ * Observes the members for `pulumi refresh`. It never throws, and an unreachable member keeps its last observed status.
  */
 export async function read(id: string, props: Outputs): Promise<dynamic.ReadResult> {
   noteRefresh(id);
@@ -111,19 +110,22 @@ export async function read(id: string, props: Outputs): Promise<dynamic.ReadResu
     const refreshed = (await look(parse(outputs, props, "state"), props)) as Outputs;
     return { id, props: { ...refreshed, status: statusAfterRefresh(refreshed) } };
   } catch (error) {
-    console.log(`[${id}] refresh could not look: ${reason(error)}`);
+    console.log(`[${id}] cannot observe the members for the refresh: ${reason(error)}`);
     return { id, props };
   }
 }
 
-/** Needs no guest: the servers go with it, and draining member after member would only take time. */
+/**
+ * Deletes a cluster without connecting to its members. Their servers are deleted too, so draining them is pointless.
+ */
 export async function remove(_id: string, props: Outputs): Promise<void> {
   if (isFormerCopy(props)) return;
   keepAllMembers(props);
   if (props.deletionProtection)
     refuse(
-      `${props.owner.cluster} is protected from deletion: set deletionProtection to false, run \`pulumi up\`, then destroy. ` +
-        `If its resource was only given another name, give that \`aliases: [{ name: "${props.owner.cluster}" }]\``,
+      `cannot delete ${props.owner.cluster}, because it is protected from deletion. Set deletionProtection to false, ` +
+        "run `pulumi up`, then destroy. If you only renamed its resource, give the resource " +
+        `\`aliases: [{ name: "${props.owner.cluster}" }]\``,
     );
   releaseAllMembers(props);
   const { tellOfKeptVolumes } = await runner();

@@ -39,8 +39,8 @@ export function countReplacement(state: Outputs): void {
 }
 
 /**
- * Handles a command that skips the Requirements resource. `up --target-replace` and `destroy --target` make the same call,
- * so only `deletionProtection` can decide.
+ * Handles a command that skips the Requirements resource. `up --target-replace` and `destroy --target` make the same
+ * call, so only `deletionProtection` can decide.
  */
 function refuseIfProtected({ owner, deletionProtection }: Outputs): void {
   if (!deletionProtection) return;

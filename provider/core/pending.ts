@@ -7,13 +7,15 @@ import { names } from "../planning/spec";
 import { rotation, type Passwords } from "../security/passwords";
 import { byName } from "../datastores/index";
 
-/** What is seen of a member whose volume was made larger; of one that is new or cannot be seen it tells nothing. */
+/**
+ * Marks a mounted volume as not yet grown to `size`. The status of a new or unreachable member is returned unchanged.
+ */
 const grown = (status: MemberStatus, size: number | undefined): MemberStatus =>
   size !== undefined && "mounted" in status && status.mounted
     ? { ...status, mounted: false, volume: `${size} GiB` }
     : status;
 
-/** What was seen of members, as it is once other arguments are wanted: they have not got yet what is new. */
+/** Returns a function that marks the changes from `olds` to `news` as still pending in a member's stored status. */
 export function outdatedBy(
   olds: Pick<Outputs, "datastore" | "members" | "options" | "servers"> & Passwords,
   news: Document,

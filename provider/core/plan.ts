@@ -12,7 +12,7 @@ export interface Plan<Action extends string = string> {
   deferred: string[];
 }
 
-/** How far a rollout has come. A new one needs neither field. */
+/** The progress of a rollout. Both fields are unset for a new one. */
 export interface RolloutState {
   /** The members that an earlier plan of the same run deferred. They stay deferred after the canary has changed. */
   deferred?: string[];
@@ -35,7 +35,10 @@ export function planCluster<Options, Status extends MemberStatus, Action extends
   return { steps: datastore.plan({ ...desired, pending }, without(deferred, observed)), deferred };
 }
 
-/** Chooses the members that wait for the canary. A CA rotation has no canary, because all members must trust the same CAs. */
+/**
+ * Returns the members that wait for the canary. A CA rotation has no canary, because all members must trust the same
+ * CAs.
+ */
 function deferredMembers(
   { members, canary, authorities = defaultAuthorities, pending = noServerChanges }: Desired,
   observed: Record<string, MemberStatus>,

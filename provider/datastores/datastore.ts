@@ -21,8 +21,8 @@ export interface Datastore<Options, Status extends MemberStatus, Action extends 
   /** The facts from which the core predicts statuses for a preview, which has no SSH connection. */
   model: Model<Status>;
   /**
-   * Returns the ordered steps from the observed state, which includes leaving members, to the desired state. It is pure,
-   * and throws `Refused` if no safe plan exists. Only `planCluster` calls it.
+   * Returns the ordered steps from the observed state, which includes leaving members, to the desired state. It is
+   * pure, and throws `Refused` if no safe plan exists. Only `planCluster` calls it.
    */
   plan(desired: Desired<Options>, observed: Record<string, Status>): Step<Action>[];
   disruption: DisruptionRules<Status>;

@@ -1,35 +1,35 @@
 import { z } from "zod";
 
-/** The message for a value that is not what it must be. */
+/** Returns the zod error option with the message "must be …". */
 export const must = (what: string): { error: string } => ({ error: `must be ${what}` });
 
-/** Any text: another one restarts the members. All clusters take it. */
+/** The schema of `restartTrigger`, which all datastores accept. Changing its value restarts the members. */
 export const restartTrigger: z.ZodOptional<z.ZodString> = z
-  .string(must("a text: each other one restarts the members, one at a time"))
+  .string(must("a string. Changing it restarts the members, one at a time"))
   .optional();
 
-/** Any text: another one brings the members the newest release of their packages. All clusters take it. */
+/** The schema of `upgradeTrigger`. Changing its value upgrades the database packages. */
 export const upgradeTrigger: z.ZodOptional<z.ZodString> = z
-  .string(must("a text: each other one brings the newest release of the database's packages, to one member at a time"))
+  .string(must("a string. Changing it upgrades the database packages to their latest release, one member at a time"))
   .optional();
 
-/** Where apt gets the database, if not from the sources that the image has. All clusters take it. */
+/** The schema of `packages`: an apt source for the database, for use instead of the image's own sources. */
 export const packages = z
   .strictObject(
     {
-      source: z.string().regex(/^deb\s+\S/, must("a line as apt takes it: deb https://… bookworm main")),
+      source: z.string().regex(/^deb\s+\S/, must("an apt source line, such as deb https://… bookworm main")),
       key: z
         .string()
-        .regex(/^https:\/\/|BEGIN PGP PUBLIC KEY BLOCK/, must("a public key in ASCII armour, or its https address")),
+        .regex(/^https:\/\/|BEGIN PGP PUBLIC KEY BLOCK/, must("an ASCII-armored public key, or its https URL")),
     },
     must("an object with source and key"),
   )
   .optional();
 
-/** A major version of the database, such as `example`. */
+/** Returns the schema of a major version. `example` appears in its error message. */
 export function majorVersion(example: string): z.ZodOptional<z.ZodString> {
   const message = must(
-    `a major version such as "${example}", as a string; left out, it is what the image's package sources offer`,
+    `a major version such as "${example}", as a string. Omit it to use the version that the image's package sources offer`,
   );
   return z
     .string(message)

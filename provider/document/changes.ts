@@ -2,7 +2,9 @@ import { isDeepStrictEqual } from "node:util";
 import { inputs, type Inputs } from "./inputs";
 import { isUnknown } from "./unknowns";
 
+/** A resource's properties as the engine passes them, before validation. */
 export type Raw = Record<string, unknown>;
+/** The inputs of a cluster that previews and plans depend on. */
 export type Document = Pick<
   Inputs,
   | "datastore"
@@ -21,15 +23,17 @@ export type Document = Pick<
 > &
   Partial<Pick<Inputs, "rootPassword">>;
 
-/** Made or kept by `check`, or what the OpenStack provider is told: not part of what the user asked of the cluster. */
+/**
+ * The properties that are not the user's arguments: `check` generates them, or they come from the OpenStack provider.
+ */
 const made = ["plan", "authority", "login", "revision", "unfinished", "__provider"];
 export const unchanged = (olds: Raw, news: Raw, key: string): boolean => isDeepStrictEqual(olds[key], news[key]);
 const given = (raw: Raw): string[] =>
   Object.keys(raw).filter((key) => raw[key] !== undefined && key in inputs.shape && !made.includes(key));
-/** What was given, taken out or given otherwise. */
+/** Returns the names of the user's properties that were added, removed or changed. */
 export const changed = (olds: Raw, news: Raw): string[] =>
   [...new Set([...given(news), ...given(olds)])].filter((key) => !unchanged(olds, news, key));
 
-/** Whether it is unknown yet who the members are, not only where. */
+/** Checks whether the list of members itself is still unknown, and not just their addresses or IDs. */
 export const unknownMembers = ({ members }: Raw): boolean =>
   isUnknown(members) || (members as unknown[]).some(isUnknown);

@@ -1,12 +1,12 @@
 import { z } from "zod";
 
-/** Whatever stands around the key itself. */
-const hostKey = z.string().regex(/(^|\s)AAAA/, { error: "not a public host key; give it as ssh-keyscan prints it" });
+/** A public host key. Any text may surround the key itself. */
+const hostKey = z.string().regex(/(^|\s)AAAA/, { error: "must be a public host key, as printed by ssh-keyscan" });
 
-/** How guests are reached by SSH. */
+/** The settings for reaching guests over SSH. */
 const access = z.strictObject({
   user: z.string().min(1),
-  privateKey: z.string().includes("PRIVATE KEY", { error: "not a private key in PEM or OpenSSH form" }),
+  privateKey: z.string().includes("PRIVATE KEY", { error: "must be a private key in PEM or OpenSSH format" }),
   bastion: z
     .strictObject({
       host: z.string().min(1),
@@ -20,25 +20,27 @@ const access = z.strictObject({
 export type Access = z.infer<typeof access>;
 
 const pair = z.strictObject({ certificate: z.string(), key: z.string() });
-/** Who signs the members' certificates, and the others that they trust, in the order of their names. */
+/** The CA that signs the members' certificates, and the other trusted CAs in the order of `authorities`. */
 const authority = pair.extend({ trusted: z.array(pair).optional() });
 export type Authority = z.infer<typeof authority>;
 
 /** One server of a cluster. */
 const member = z.strictObject({ name: z.string(), address: z.string(), server: z.string(), volume: z.string() });
 
-/** One key, the title of the change; its value, the steps. As a bare list it would be compared by index. */
+/** The steps, under the title of the change as the only key. Pulumi would diff a bare list index by index. */
 const plan = z.record(z.string(), z.array(z.string()));
 
-/** Clients and servers read it from option files, some of which have lines of 4 KiB at most, and end them at a NUL. */
-const password = z.string().regex(/^[^\0]{8,200}$/u, { error: "must have 8 to 200 characters, and no NUL among them" });
+/**
+ * A password. Clients and servers read it from option files, some of which limit lines to 4 KiB and end them at a NUL.
+ */
+const password = z.string().regex(/^[^\0]{8,200}$/u, { error: "must have 8 to 200 characters and contain no NUL" });
 
-/** Beside the present one, while clients change over. */
+/** The passwords that stay valid beside the current one while clients switch over. */
 const formerPasswords = z
   .array(password, { error: "must be a list of passwords" })
-  .max(3, { error: "must be 3 passwords at most: end those that no client needs any more" });
+  .max(3, { error: "must have at most 3 passwords. Remove those that clients no longer use" });
 
-/** Checked loosely: the cluster may have refused these arguments after the journal recorded them. */
+/** A journal entry. It is validated loosely, because the cluster may have refused the arguments that it records. */
 const journalEntry = z.object({
   revision: z.number(),
   arguments: z.object({
@@ -58,32 +60,35 @@ const journalEntry = z.object({
 });
 export type JournalEntry = z.infer<typeof journalEntry>;
 
-/** What passes the door: made by a component, completed by `check`. Lax on top, for the engine adds keys of its own. */
+/**
+ * The inputs of a Cluster resource, built by a component and completed by `check`. Unknown top-level keys are allowed,
+ * because the engine adds its own.
+ */
 export const inputs = z.object({
   datastore: z.string(),
   owner: z.strictObject({ project: z.string(), stack: z.string(), cluster: z.string() }),
-  /** The name of the resource that has the cluster, once it was renamed. */
+  /** The name of the cluster's component resource, if that was renamed. */
   resource: z.string().optional(),
   members: z.array(member).min(1),
   options: z.record(z.string(), z.unknown()),
-  /** What the servers and volumes were asked to be: frozen on the resources, so that a change can be refused here. */
+  /** The requested server and volume settings. Those resources ignore changes, so a change is refused here instead. */
   servers: z.record(z.string(), z.unknown()),
   access,
   rootPassword: password,
   formerPasswords: formerPasswords.optional(),
   authority,
-  /** Names of the authorities: all are trusted, and the first signs. */
+  /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities: z.array(z.string()).min(1).optional(),
   deletionProtection: z.boolean(),
-  /** While true no guest is touched. */
+  /** Maintenance mode. While it is on, runs change no guest. */
   maintenance: z.boolean().optional(),
-  /** Leaving members that can never be seen again. */
+  /** Leaving members that are permanently unreachable. */
   forget: z.array(z.string()).optional(),
-  /** Members whose servers are to be made again. */
+  /** Members whose servers must be recreated. */
   replace: z.array(z.string()).optional(),
-  /** From whose data a cluster that is down is started, where only a person can tell. */
+  /** The user's choice of the member to recover from, when the planner cannot decide safely. */
   recovery: z.strictObject({ from: z.string(), evidence: z.string() }).optional(),
-  /** How a change that is to come to one member after another goes on. */
+  /** The options for rolling a change out to the members. */
   rollout: z
     .strictObject({
       canary: z.boolean().optional(),
@@ -91,13 +96,13 @@ export const inputs = z.object({
       maxUnavailable: z.number().int().min(1).optional(),
     })
     .optional(),
-  /** Whether the databases are to run; left out they are. */
+  /** The desired run state of the databases. Default: running. */
   state: z.enum(["running", "stopped"]).optional(),
-  /** The entry of clouds.yaml by which Nova is asked. Default: that of `login`. */
+  /** The clouds.yaml entry used to call Nova. Default: the one in `login`. */
   cloud: z.string().optional(),
-  /** What the OpenStack provider of the cluster's servers is told of a login, but for secrets. */
+  /** The login settings of the OpenStack provider that manages the cluster's servers, without secrets. */
   login: z.record(z.string(), z.unknown()).optional(),
-  /** The journal's revision for this run. In the outputs, that of the last run that returned. Older states have none. */
+  /** The journal's revision for this run or, in the outputs, for the last run that returned. Absent in older states. */
   revision: z.number().optional(),
   /** Earlier runs that may have been interrupted. They are not stored in the outputs. */
   unfinished: z.array(journalEntry).optional(),
@@ -105,33 +110,33 @@ export const inputs = z.object({
 });
 export type Inputs = z.infer<typeof inputs>;
 
-/** What comes back and is kept in the state. */
+/** The outputs of a Cluster resource, which Pulumi stores in its state. */
 export const outputs = inputs.extend({
   stateVersion: z.literal(1),
   /** A run sets `ready` or `failed`. A refresh moves between `ready`, `degraded` and `unreachable`. */
   status: z.enum(["ready", "degraded", "unreachable", "failed"]),
-  /** Members not yet proven gone: those that are wanted, and those that have still to leave. */
+  /** The members whose removal is not confirmed: the desired ones, and those that still have to leave. */
   known: z.array(member),
-  /** What was last seen, without counters or times. */
+  /** The last observed status of each member, without counters or timestamps. */
   seen: z.record(z.string(), z.unknown()),
-  /** Members that the last look did not reach: what was seen of them is older. */
+  /** The members that were unreachable at the last observation. Their entries in `seen` are older. */
   unreached: z.array(z.string()),
-  /** The flavor that each server was last given. Not told by a state that is older. */
+  /** The flavor that each server was last given. Absent in older states. */
   flavors: z.record(z.string(), z.string()).optional(),
-  /** The image, likewise. */
+  /** The image that each server was last given. Absent in older states. */
   images: z.record(z.string(), z.string()).optional(),
-  /** What the cloud has not kept of what was asked for, as last seen. Not told by a state that is older. */
+  /** The requests that the cloud did not honor, as last observed. Absent in older states. */
   warnings: z.array(z.string()).optional(),
-  /** Private keys that members may still let in beside the present one, of runs that did not end. */
+  /** Private keys from unfinished runs that members may still accept beside the current one. */
   formerKeys: z.array(z.string()).optional(),
-  /** Why the last run did not come to its end. */
+  /** The reasons why the last run failed. */
   failure: z.array(z.string()).optional(),
-  /** The host key that each server showed first, by server id, and the bastion's by `host:port`. */
+  /** The pinned host keys: the first key that each server presented, by server ID, and the bastion's by `host:port`. */
   pins: z.record(z.string(), z.string()),
 });
 export type Outputs = z.infer<typeof outputs>;
 
-/** Reads `text` by `schema`; a failure names each wrong argument and its rule. */
+/** Parses `value` with `schema`. Throws an error that names each invalid argument and the rule that it violates. */
 export function parse<T>(schema: z.ZodType<T>, value: unknown, what: string): T {
   const result = schema.safeParse(value);
   if (!result.success) throw new Error(`${what}: ${z.prettifyError(result.error)}`);
@@ -139,8 +144,8 @@ export function parse<T>(schema: z.ZodType<T>, value: unknown, what: string): T 
 }
 
 /**
- * The options of a cluster, with the defaults of what was left out. What a rule that is new in a release would refuse
- * of a cluster that has it counts as it was given: of any other `check` has refused it.
+ * Returns a cluster's options with defaults filled in. An invalid value is kept as given: `check` refuses new invalid
+ * values, so it can only be one that the cluster had before a release added the rule.
  */
 export function optionsOf<Options>(
   schema: z.ZodType<Options> & Pick<z.ZodObject, "shape">,
@@ -156,10 +161,10 @@ export function optionsOf<Options>(
   );
 }
 
-/** The failures `check` reports: property and reason. */
+/** Validates `value` and returns the failures in the form that `check` reports. */
 export const failures = (schema: z.ZodType, value: unknown): { property: string; reason: string }[] =>
   schema.safeParse(value).error?.issues.map((issue) => ({
     property: issue.path.join("."),
-    // Of a wrong key zod keeps the rule one level down.
+    // For an invalid record key, zod nests the actual issues one level down.
     reason: (issue.code === "invalid_key" ? issue.issues : [issue]).map(({ message }) => message).join("; "),
   })) ?? [];

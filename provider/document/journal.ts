@@ -13,17 +13,17 @@ export type RunArguments = JournalEntry["arguments"];
  * begins. The cluster stores the revision of the last run that returned, so every later revision was interrupted.
  */
 export interface Journal {
-  /** Rises with every run that has work to do. */
+  /** A counter that increases with every run that has work to do. */
   revision: number;
   /** The arguments of that run. */
   current: RunArguments;
   /** The runs before it that were not known to have returned, oldest first. */
   earlier: JournalEntry[];
-  /** New certificate authorities by name. They are saved here first, because members trust them before a run returns. */
+  /** New CAs by name. They are saved here first, because members trust them before a run returns. */
   authorities?: Record<string, Authority>;
 }
 
-/** Identifies a cluster in its stack. Its journal has this id, and its guards refer to it. */
+/** Returns the ID of a cluster within its stack. The cluster's journal has this ID, and its guards refer to it. */
 export const journalIdOf = ({ datastore, owner }: Pick<Inputs, "datastore" | "owner">): string =>
   `${datastore}/${owner.cluster}`;
 

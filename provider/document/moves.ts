@@ -2,8 +2,8 @@ import { hasUnknown, isUnknown } from "./unknowns";
 import { volumeOf } from "./volumes";
 
 /**
- * The zone and the volume type that a member should have, and those that it has. One is left out where the cloud may
- * choose it, or does not say it.
+ * A member's requested and actual zone and volume type. A value is absent if the cloud may choose it, or does not
+ * report it.
  */
 export interface Placed {
   asked: Partial<Record<"zone" | "volumeType", string>>;
@@ -13,8 +13,8 @@ export interface Placed {
 const titles = { zone: "zone", volumeType: "volume type" } as const;
 
 /**
- * Pure: says for each member that is not where it should be what is to change. Its server and volume have to be made
- * again for that. A member that is just being made is left out: nothing is known of it yet.
+ * Returns a description of the required move for each member that has the wrong zone or volume type. A move recreates
+ * the member's server and volume. Members that are still being created are skipped, because their placement is unknown.
  */
 export function moves(placed: Record<string, Placed>): Record<string, string> {
   const differences = Object.entries(placed).map(([name, member]) => [name, differencesOf(member).join(", ")]);
@@ -22,7 +22,7 @@ export function moves(placed: Record<string, Placed>): Record<string, string> {
 }
 
 function differencesOf({ asked, has }: Placed): string[] {
-  // An administrator may ask for a host in the same word, `zone:host`.
+  // An administrator may also request a specific host, as `zone:host`.
   const wanted = { ...asked, zone: asked.zone?.split(":")[0] };
   const isKnown = (word: string | undefined) => word !== undefined && word !== "" && !isUnknown(word);
   return (["zone", "volumeType"] as const)
@@ -30,7 +30,7 @@ function differencesOf({ asked, has }: Placed): string[] {
     .map((key) => `${titles[key]} ${has[key]} to ${wanted[key]}`);
 }
 
-/** The arguments about where members should be that differ from before. */
+/** Returns the names of the placement arguments that changed. */
 export function movedArguments(
   was: Record<string, unknown>,
   wanted: Record<string, unknown>,
@@ -49,5 +49,5 @@ export function movedArguments(
   ].filter((argument) => argument !== false);
 }
 
-/** How people move members: a server and its volume go only while all others run, so one member with each run. */
-export const oneByOne = "name one of them in `replace` with each `pulumi up`";
+/** The instructions for moving members. Only one moves per run, because all the others must be running meanwhile. */
+export const oneByOne = "add one member to `replace` per `pulumi up`";

@@ -3,17 +3,17 @@ import { growthOf, volumeOf } from "./volumes";
 
 type Raw = Record<string, unknown>;
 
-/** An argument of servers or volumes, by the name that the user has for it, and what it was. */
+/** An unsupported change of a server or volume argument, with the argument's public name and its previous value. */
 export interface Changed {
   argument: string;
   was: unknown;
-  /** Why there is no change of it. */
+  /** The reason why the change is not supported. */
   why: string;
 }
 
 /**
- * The arguments of which other servers and volumes are asked for than there may be: what is made ignores a change of
- * them, and ignored is not done. What a member has of its own may change unless it is one of `stay`.
+ * Returns the changes of server and volume arguments that cannot be applied. The existing resources would silently
+ * ignore them, so they must be refused. A member's overrides may change only if it is not in `staying`.
  */
 export function changedServers(olds: Raw, news: Raw, stay: string[]): Changed[] {
   const [was, wanted] = [withoutMachines(olds), withoutMachines(news)];
@@ -26,16 +26,16 @@ export function changedServers(olds: Raw, news: Raw, stay: string[]): Changed[] 
     .map((key) => ({
       argument: argument(key),
       was: before[key],
-      why: key === "volumeSize" ? smaller : "cannot be done by this version",
+      why: key === "volumeSize" ? smaller : "is not supported",
     }));
   const shrunk = stay.find((name) => growthOf(olds, news, name) < 0);
   if (shrunk === undefined || changed.some(({ why }) => why === smaller)) return changed;
   return [...changed, { argument: "volumes", was: volumeOf(olds, shrunk).size, why: smaller }];
 }
 
-const smaller = "makes volumes smaller, which no cloud does";
+const smaller = "would shrink volumes, which OpenStack does not support";
 
-/** Without what servers that are there are given: by Nova, on themselves, or by being made again one at a time. */
+/** Removes the arguments that can change on an existing cluster, through Nova, on the guest or by replacing members. */
 function withoutMachines(servers: Raw): Raw {
   if (isUnknown(servers)) return servers;
   const {
@@ -56,13 +56,13 @@ function withoutMachines(servers: Raw): Raw {
   return { ...rest, ...(own.length > 0 && { memberOverrides: Object.fromEntries(own) }) };
 }
 
-/** Those of the members whose servers were asked to be made of another image than they are now: all or none. */
+/** Returns the members whose requested image has changed, which is either all of them or none. */
 export function rebuilt(was: Raw, wanted: Raw, members: string[]): string[] {
   const [before, then] = [imageOf(was), imageOf(wanted)];
   return before !== undefined && then !== undefined && before !== then ? members : [];
 }
 
-/** Those of the members whose servers were asked to have another flavor than they are now. */
+/** Returns the members whose requested flavor has changed. */
 export const resized = (was: Raw, wanted: Raw, members: string[]): string[] =>
   members.filter((name) => {
     const [before, then] = [flavorOf(was, name), flavorOf(wanted, name)];
@@ -72,7 +72,7 @@ export const resized = (was: Raw, wanted: Raw, members: string[]): string[] =>
 /** Stored in `flavors` and `images` when only Nova can tell what a server has. It equals no flavor or image name. */
 export const unsettled = "";
 
-/** The flavor that a member's server is asked to have; undefined while it is not known. */
+/** Returns the requested flavor of a member's server, or undefined while it is unknown. */
 export function flavorOf(servers: Raw, name: string): string | undefined {
   if (isUnknown(servers) || isUnknown(servers.memberOverrides)) return undefined;
   const flavor =
@@ -80,13 +80,13 @@ export function flavorOf(servers: Raw, name: string): string | undefined {
   return typeof flavor === "string" && !isUnknown(flavor) ? flavor : undefined;
 }
 
-/** The image that servers are asked to be made of; undefined while it is not known. */
+/** Returns the requested image of the servers, or undefined while it is unknown. */
 export const imageOf = ({ image }: Raw): string | undefined =>
   typeof image === "string" && !isUnknown(image) ? image : undefined;
 
 const argument = (key: string): string => (key === "volumeSize" ? "volume.size" : key);
 
-/** Those of the members that stay as they were, and of others as they are wanted. */
+/** Returns the previous overrides of the staying members, merged with the desired overrides of all other members. */
 function overrides(was: Raw, wanted: Raw, stay: string[]): unknown {
   const of = (servers: Raw, holds: (name: string) => boolean) =>
     Object.entries((servers.memberOverrides ?? {}) as Raw).filter(([name]) => holds(name));
@@ -94,7 +94,7 @@ function overrides(was: Raw, wanted: Raw, stay: string[]): unknown {
     ...of(was, (name) => stay.includes(name)),
     ...of(wanted, (name) => !stay.includes(name)),
   ]);
-  // To have no overrides is said in two ways.
+  // Both `undefined` and `{}` mean no overrides. Return the desired form, so that the two compare as equal.
   const none = Object.keys(all).length + Object.keys((wanted.memberOverrides ?? {}) as Raw).length === 0;
   return none ? wanted.memberOverrides : all;
 }

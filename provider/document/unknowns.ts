@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
 import { runtime, type dynamic } from "@pulumi/pulumi";
 
-/** In a preview a value that is not known yet arrives as one magic string, whatever its type, at any depth. */
+/** Checks whether a value is unknown. In a preview, an unknown value of any type arrives as a special string. */
 export const isUnknown = (value: unknown): boolean => value === runtime.unknownValue;
 
-/** Whether any part of `value` is unknown yet: then no rule that touches it can be checked. */
+/** Checks whether any part of `value` is unknown, in which case no rule that depends on it can be checked. */
 export const hasUnknown = (value: unknown): boolean =>
   isUnknown(value) || (typeof value === "object" && value !== null && Object.values(value).some(hasUnknown));
 
-/** The keys whose values are known and differ. */
+/** Returns the keys whose values are known and differ. */
 export function differing(was: unknown, wanted: unknown): string[] {
   if (isUnknown(wanted)) return [];
   const [olds, news] = [was ?? {}, wanted ?? {}] as [Record<string, unknown>, Record<string, unknown>];
@@ -17,7 +17,7 @@ export function differing(was: unknown, wanted: unknown): string[] {
   );
 }
 
-/** Marks a value that `check` made as secret: the provider sees plain values, so the engine cannot know. */
+/** Marks a value that `check` generated as secret. The provider sees plain values, so the engine cannot infer this. */
 export const secret = <T>(value: T): T => ({ [runtime.specialSigKey]: runtime.specialSecretSig, value }) as T;
 
 /** Marks each of the values as secret. */
@@ -25,13 +25,13 @@ export const secretsOf = (values: Record<string, unknown>): Record<string, unkno
   Object.fromEntries(Object.entries(values).map(([key, value]) => [key, secret(value)]));
 
 /**
- * A failure of `check`, for people. Of a property that is named the engine prints the value beside it, be it a
- * password: so none is named.
+ * Moves the property name of a `check` failure into its reason. The engine prints the value of any property that a
+ * failure names, even if it is a password.
  */
 export const failure = ({ property, reason }: dynamic.CheckFailure): dynamic.CheckFailure => ({
   property: "",
   reason: `${property}: ${reason}`,
 });
 
-/** Plain JSON: an `undefined` or a Date in a result fails the call after its work was done. */
+/** Converts a value to plain JSON. An `undefined` or a Date in a result would fail the call after its work is done. */
 export const plain = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;

@@ -3,13 +3,13 @@ import { isUnknown } from "./unknowns";
 
 type Raw = Record<string, unknown>;
 
-/** What a member's volume is asked to be. A size of 0 is no volume. What is not known yet is left out. */
+/** The requested size and type of a member's volume. A size of 0 means no volume. Unknown values are omitted. */
 export interface Volume {
   size?: number;
   type?: string;
 }
 
-/** The volume of a member: that of its role, in `volumes`, or that which all have. */
+/** Returns a member's requested volume: the one for its role in `volumes`, or else the cluster-wide one. */
 export function volumeOf(servers: Raw, name: string): Volume {
   if (isUnknown(servers) || isUnknown(servers.volumes)) return {};
   const own = (servers.volumes as Record<string, Raw> | undefined)?.[name];
@@ -17,17 +17,17 @@ export function volumeOf(servers: Raw, name: string): Volume {
   return { ...(typeof size === "number" && { size }), ...(typeof type === "string" && !isUnknown(type) && { type }) };
 }
 
-/** GiB by which a member's volume is to grow; negative where it is asked to be smaller, 0 while that is not known. */
+/** Returns the requested growth of a member's volume in GiB: negative if it would shrink, and 0 while it is unknown. */
 export function growthOf(was: Raw, wanted: Raw, name: string): number {
   const [before, then] = [volumeOf(was, name).size, volumeOf(wanted, name).size];
   return before === undefined || then === undefined ? 0 : then - before;
 }
 
-/** GiB that a member's volume is to have from now on; undefined unless that is more than before. */
+/** Returns the new size of a member's volume in GiB, or undefined if it does not grow. */
 export const newSizeOf = (was: Raw, wanted: Raw, name: string): number | undefined =>
   growthOf(was, wanted, name) > 0 ? volumeOf(wanted, name).size : undefined;
 
-/** The argument that gives a member's volume its size or its type. */
+/** Returns the name of the argument that sets the size or type of a member's volume. */
 export function volumeArgument(servers: Raw, name: string, key: keyof Volume): string {
   const common = { size: servers.volumeSize, type: servers.volumeType }[key];
   return volumeOf(servers, name)[key] === common ? `volume.${key}` : "volumes";

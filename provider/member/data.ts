@@ -4,7 +4,10 @@ import { mark, mountPoint } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
 
-/** Bytes: what a member holds in a folder, but for subfolders of these names, and what is free on its volume. */
+/**
+ * Returns the bytes used by a directory (`held`), excluding the named subdirectories, and the bytes free on the data
+ * volume.
+ */
 export async function spaceOn(
   guest: Guest,
   folder: string,
@@ -19,8 +22,9 @@ export async function spaceOn(
 }
 
 /**
- * Sets aside the folder that a member took along when it left, and removes the files `notes` about it: it joins as a new
- * one. It is marked first, for a member whose data went without a word is taken for one that lost them.
+ * Moves aside the data directory of a member that left the cluster, and deletes the related `stateFiles`, so that it
+ * can join as a new member. The volume is marked as `left` first, because missing data would otherwise be treated as
+ * data loss.
  */
 export async function setAside(
   cluster: RunContext,

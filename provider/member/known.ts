@@ -2,10 +2,10 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Software } from "../planning/versions";
 
-/** The names of settings that servers know, by server, such as `Redis 8.0`. */
+/** The setting names that each server version supports, keyed by a label such as `Redis 8.0`. */
 export type Known = Record<string, string[]>;
 
-/** Reads what servers have said of themselves: the files in `known`, one for each server, a name on each line. */
+/** Reads the setting names in the `known` subdirectory, which has one file per server version and one name per line. */
 export function knownIn(folder: string): Known {
   const files = readdirSync(join(folder, "known")).sort();
   return Object.fromEntries(
@@ -18,26 +18,26 @@ export function knownIn(folder: string): Known {
   );
 }
 
-/** A setting that the wanted server may not know. */
+/** A setting that the desired server version may not support. */
 export interface Doubt {
   setting: string;
   why: string;
-  /** Whether it can only be another setting with a typing error. */
+  /** Whether the name is almost certainly a misspelling of another setting. */
   isMisspelt: boolean;
 }
 
-/** How a kind of server reads the names of settings. */
+/** The rules by which a database server matches setting names. */
 export interface Reader {
-  /** A name as the server compares it with its own. */
+  /** Normalizes a name in the same way as the server. */
   plain(setting: string): string;
-  /** Whether the server takes the setting for the one that has this name. */
+  /** Returns a predicate that checks whether the server accepts `setting` as a spelling of the given name. */
   isMeantBy(setting: string): (name: string) => boolean;
 }
 
 /**
- * Pure: the settings that the wanted server does not know. Where it is not among those that are known here, the
- * settings that none of them knows. A server may know more than another of its version has said: later releases bring
- * settings, and so do plugins.
+ * Returns the settings that are not listed for the desired server version. If that version has no list, returns the
+ * settings that are in no list at all. The server may still accept them, because later releases and plugins add
+ * settings.
  */
 export function doubtsAbout(
   settings: string[],
@@ -62,23 +62,23 @@ export function doubtsAbout(
         {
           setting,
           isMisspelt: true,
-          why: `is no setting of ${all}: did you mean ${meant}? Write that, or leave it out`,
+          why: `is not a ${all} setting. Did you mean ${meant}? Correct the name or remove the setting`,
         },
       ];
-    const what = knowing.length > 0 ? `is a setting of ${knowing.join(", ")}, and none` : "is no setting";
+    const what = knowing.length > 0 ? `exists in ${knowing.join(", ")}, but is not` : "is not";
     return [
       {
         setting,
         isMisspelt: false,
-        why: `${what} of ${server ?? all} that this package knows: if neither a later release nor a plugin in the image has it, \`pulumi up\` will refuse it`,
+        why: `${what} a known ${server ?? all} setting. \`pulumi up\` will refuse it unless a later release or a plugin in the image provides it`,
       },
     ];
   });
 }
 
 /**
- * Whether a name is another one with typing errors: one in each word at most, or any in dashes and underscores.
- * No two settings of the known servers are that near to each other, so a later release will hardly bring one that is.
+ * Checks whether `given` is a misspelling of `name`: it has at most one typo per word, or differs only in dashes and
+ * underscores. No two known settings are this similar, so a later release is unlikely to add one that is.
  */
 export function isMisspelt(given: string, name: string): boolean {
   const [words, others] = [given, name].map((each) => each.split(/[-_]/)) as [string[], string[]];
@@ -89,8 +89,8 @@ export function isMisspelt(given: string, name: string): boolean {
 }
 
 /**
- * Whether a letter is missing, too many or another, or two have changed places. The first letter is hardly ever wrong,
- * and another digit is meant.
+ * Checks whether two words differ by at most one typo: a missing, extra or wrong letter, or two swapped letters. A
+ * different first letter or a different digit is assumed to be intentional.
  */
 function isOneErrorFrom(word: string, other: string): boolean {
   if (word === other) return true;

@@ -1,25 +1,25 @@
 import { noServerChanges, type Desired } from "../planning/spec";
 import { namesWhere, type UnknownStatus, type MemberStatus, type Statuses } from "./status";
 
-/** The members of a cluster, sorted by what is to become of them. */
+/** The members of a cluster, grouped by whether they stay or leave. */
 export interface Membership<Status> {
-  /** The wanted members, in the order of the arguments. */
+  /** The desired members, in the order of the arguments. */
   staying: Statuses<Status>;
-  /** Members that are seen and no longer wanted: the highest number leaves first. */
+  /** Observed members that are no longer desired. The highest-numbered member comes first, and leaves first. */
   leaving: Statuses<Status>;
-  /** Leaving members that cannot be reached and that `forget` names. */
+  /** Leaving members that are unreachable and listed in `forget`. */
   forgotten: string[];
   /** All members that count for quorum and data: `staying`, and `leaving` without `forgotten`. */
   counted: Statuses<Status>;
-  /** Wanted members whose database is down, so that the cloud may act on their servers side by side. */
+  /** Desired members with a pending server change whose database is down, so their servers can change in parallel. */
   idle: { toResize: string[]; toRebuild: string[] };
 }
 
-const notLookedAt: UnknownStatus = { is: "unreachable", why: "not looked at" };
+const notLookedAt: UnknownStatus = { is: "unreachable", why: "not observed" };
 
 /**
- * Sorts the members before anything is planned. A member whose server is rebuilt while its database is down is taken for
- * what it will show after that, as `underNewServer` says.
+ * Groups the members for planning. A member that is down and due for a rebuild gets the status that
+ * `afterServerReplaced` predicts for it.
  */
 export function membershipOf<Status extends MemberStatus>(
   { members, forget = [], pending = noServerChanges }: Desired,

@@ -22,7 +22,7 @@ export interface Model<Status> {
   volatileFields(status: Status, all: Statuses<Status>): string[];
   /** Makes the assumed statuses consistent with each other, for example by electing primaries. */
   settle(assumed: Statuses<Status>, stored: Record<string, Status | undefined>): Record<string, Status>;
-  /** Returns the statuses of the remaining members after `lost` have lost their volumes. By default they are unchanged. */
+  /** Returns the statuses of the remaining members after `lost` have lost their volumes. The default changes none. */
   afterLoss?(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status>;
 }
 

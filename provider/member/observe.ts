@@ -10,21 +10,22 @@ import { certified } from "../security/bundle";
 import type { RunContext } from "./runContext";
 import { isVersion } from "./versions";
 
-/** A member that is not looked at any further: its volume is not there, or is another's. */
+/** The status of a member whose volume is not attached or belongs to something else. Observation stops there. */
 export interface Unseen {
   is: "unreachable" | "foreign";
   why: string;
 }
 
-/** What a member's volume shows: the marks on it, and what `below` printed in its root. */
+/** The markers on a member's volume, and the output of the commands that ran in the volume's root directory. */
 export interface OwnVolume {
   marks: Mark & { mounted: boolean; writtenBy?: string };
   answer: string;
 }
 
 /**
- * Looks at a member's volume. `below` are commands that look at the data there. `server` says in words how a server is
- * that runs, and is left out where it is down: one that runs on another's volume is no state to plan from.
+ * Observes a member's volume and runs the shell commands in `below` to inspect the data on it. `server` describes the
+ * running database server, and is omitted if it is down. Throws if the server is running on a foreign volume, because
+ * no safe plan exists for that state.
  */
 export async function lookAtOwnVolume(
   guest: Guest,
@@ -37,9 +38,10 @@ export async function lookAtOwnVolume(
   const { disk, why, hasHadData, left, chosenOver, held, writtenBy } = volume;
   if (disk === "absent") return { is: "unreachable", why: `its volume ${member.volume} is not attached` };
   if (disk === "foreign" && server === undefined) return { is: "foreign", why: why ?? "unknown" };
-  if (disk === "foreign") throw new Error(`${server}, and its volume is not ours: ${why}`);
+  if (disk === "foreign") throw new Error(`${server}, but its volume is not recognized as this member's: ${why}`);
   const marks = {
-    // A cut between mounting and marking is mended by mounting again: what an unmarked volume holds is nobody's.
+    // If a run was interrupted between mounting and marking, the mount step runs again. Data on an unmarked volume
+    // belong to no cluster.
     mounted: isReady(volume, spec.volumeSizes?.[member.name]),
     hasHadData,
     left,
@@ -50,17 +52,17 @@ export async function lookAtOwnVolume(
   return { marks, answer };
 }
 
-/** Commands that say which version of a server is installed, and whether its unit is guarded. */
+/** Returns shell commands that print the installed server version, and whether the unit's start guard is installed. */
 export const tellInstalled = (server: string): string => `echo "version=$(${installedVersion(server)} || true)"
 [ ! -e ${guard} ] || echo guarded=yes`;
 
-/** A command that names one of the packages which anybody may upgrade. */
+/** Returns a shell command that prints the first of these packages that apt does not hold, if there is one. */
 export const tellUnheld = (families: string[]): string => `echo "unheld=$(${unheld(families)} | head -n 1)"`;
 
 /**
- * Commands that print the certificates which a member trusts, and the sum of those that its server has taken: that
- * stands in its options file, in a comment that begins with `title`. They print `keyless` where its own key or
- * certificate is gone: such a member is not configured.
+ * Returns shell commands that print a member's CA bundle and the checksum of the bundle that its server has loaded. The
+ * checksum is recorded in the options file, in a comment that begins with `title`. The commands print `keyless` if the
+ * member's own key or certificate is missing, in which case the member counts as not configured.
  */
 export const tellCertificates = (folder: string, optionsFile: string, title: string): string =>
   `echo "bundle=$(base64 -w 0 ${folder}/ca.pem 2>/dev/null)"
@@ -69,7 +71,7 @@ export const tellCertificates = (folder: string, optionsFile: string, title: str
 
 type Answers = Record<string, string | undefined>;
 
-/** What those commands said of a member's packages. `missing` are those that are not wholly installed. */
+/** Parses the output of the package commands above. `missing` lists the packages that are not fully installed. */
 export const packagesIn = (
   { version = "", guarded, unheld: loose = "" }: Answers,
   missing: string[],
@@ -80,7 +82,7 @@ export const packagesIn = (
   ...(loose !== "" && { unheld: true as const }),
 });
 
-/** What those commands said of a member's certificates. */
+/** Parses the output of `printCertificatesScript` into a member's certificate status. */
 export const certificatesIn = ({ bundle = "", record, dropped }: Answers, { spec, authority }: RunContext): Certified =>
   certified(spec.authorities ?? defaultAuthorities, authority, {
     bundle: Buffer.from(bundle, "base64").toString(),

@@ -5,17 +5,17 @@ import { configures, defaultAuthorities } from "../security/authorities";
 import { namesWhere, type MemberStatus, type Prepared, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
-/** What the phases of a plan go by, whatever the database, once nothing forbids one. */
+/** The input that all phases of a plan share, in every datastore. It is built after the safety rules have passed. */
 export interface PlanContext<Status> extends Membership<Status> {
   desired: Desired;
   observed: Record<string, Status>;
-  /** Members that get another major version. */
+  /** The pending major version upgrades, by member. */
   upgrades: Record<string, MajorUpgrade>;
-  /** What members' servers are to be given, with the words of `hop`. */
+  /** The pending resizes and rebuilds. The note of a rebuild includes its major version upgrade, if any. */
   pending: PendingServerChanges;
 }
 
-/** Adds to a situation which members get another major version. Throws `Refused` where that may not be. */
+/** Builds the plan context by adding the pending major upgrades. Throws `Refused` if an upgrade is not supported. */
 export function planContextOf<Status extends MemberStatus>(
   desired: Desired,
   observed: Record<string, Status>,
@@ -27,32 +27,38 @@ export function planContextOf<Status extends MemberStatus>(
   return { ...membership, desired, observed, upgrades: hop, pending: withHops(pending, hop) };
 }
 
-/** The members whose guests answer. */
+/** Returns the members whose host status is known. */
 const answering = (members: string[], observed: Record<string, MemberStatus>): Statuses<Prepared> =>
   members.flatMap((name): Statuses<Prepared> => {
     const status = observed[name];
     return status && "installed" in status ? [[name, status]] : [];
   });
 
-/** Whether a member's server is still to get another image: its packages, and all that these do, wait for that. */
+/**
+ * Checks whether a member's server is rebuilt later in the plan. Package installation, and everything that depends on
+ * it, must wait for that rebuild.
+ */
 export const waitsForImage = (
   { pending, idle: down }: Pick<PlanContext<unknown>, "pending" | "idle">,
   name: string,
 ): boolean => name in pending.rebuild && !down.toRebuild.includes(name);
 
-/** What a datastore says of its members, so that their guests can be prepared. */
+/** The datastore-specific input of `planHostPreparation`. */
 interface Guests<Status> {
-  /** Members whose guests are to be prepared. */
+  /** The members whose hosts must be prepared. */
   guests: Statuses<Prepared>;
-  /** Members whose packages are installed one after another, for that may start their servers anew. */
+  /** Members whose packages are installed one member at a time, because the installation may restart the database. */
   inTurn?: string[];
-  /** Whether a member runs, or would again after a boot. */
+  /** Checks whether a member is running, or would start after a reboot. */
   mayRun(status: Status): boolean;
-  /** Says in words what was seen. */
+  /** Describes the members' statuses for a refusal. */
   evidence(statuses: Statuses<Status>): string;
 }
 
-/** Gives servers of members that are down what is due, and all members their packages, volumes and files. */
+/**
+ * Returns the steps that rebuild or resize the servers of members that are down, and then install packages, mount
+ * volumes and write configuration files wherever that is needed.
+ */
 export function prepareMembers<Status extends MemberStatus>(
   context: PlanContext<Status>,
   { guests, inTurn = [], mayRun, evidence }: Guests<Status>,
@@ -82,9 +88,9 @@ export function prepareMembers<Status extends MemberStatus>(
 }
 
 /**
- * A restart of each, a round; where its server is to have another flavor a resize, which is one too; where it is to
- * have another image a rebuild, after which nothing but its volume is as before: its guest is prepared anew, and it
- * comes back by these acts.
+ * Returns one round of steps per member that restarts it. A pending resize replaces the restart, because it reboots the
+ * server. A pending rebuild keeps only the volume, so the host is prepared again and the member returns through the
+ * steps from `rejoinSteps`.
  */
 export const restartsOf = <Action extends string>(
   on: string[],

@@ -7,20 +7,22 @@ import type { RunContext } from "./runContext";
 import { fetchUpgrade, takeSource, type ServerPackages } from "./upgrade";
 import { isVersion, refuseOther, versionToInstall } from "./versions";
 
-/** How the packages of a database come to a member. */
+/** The datastore-specific part of installing a database's packages. */
 export interface Installation extends ServerPackages {
-  /** What apt is to install, given as it takes that. */
+  /** Returns the package arguments for `apt-get install`. */
   packages(version: string | undefined): string[];
-  /** Has apt take the packages from one major version alone. */
+  /** Pins apt to one major version of the packages. */
   prefer(guest: Guest, version: string): Promise<unknown>;
-  /** The versions of the server that the guest's package sources offer. */
+  /** Returns the server versions that the guest's package sources offer. */
   offers(guest: Guest): Promise<string[]>;
 }
 
 /**
- * Installs the packages of a database in the version that all members are to have, and has nobody upgrade them. Where
- * apt cannot, it says which version is offered, if that is why. What an image has brought may be old: an upgrade that is
- * due comes with them, unless the server runs.
+ * Installs the database packages in the cluster's major version, and holds them so that apt does not upgrade them. If
+ * the installation fails because that version is unavailable, the refusal lists the available versions.
+ *
+ * Packages that came with the image may be old, so a pending `upgradeTrigger` upgrade is applied too, unless the server
+ * is running.
  */
 export async function installVersion(
   cluster: RunContext,
@@ -46,6 +48,6 @@ export async function installVersion(
   if (failure) throw failure;
 }
 
-/** Mounts a member's volume, with a file system as large as it was asked to be. */
+/** Mounts a member's volume, and grows its file system to the requested size. */
 export const mount = async ({ guest, spec }: RunContext, member: Member): Promise<void> =>
   mountVolume(await guest(member.name), spec.owner, member, spec.volumeSizes?.[member.name]);

@@ -3,7 +3,7 @@ import { isDown } from "../guest/unit";
 import { isHeld } from "../guest/volume";
 import type { State } from "../planning/spec";
 
-/** What people are told of a member that is kept stopped. */
+/** The `status` row of a member that is held stopped. */
 interface KeptStopped {
   role: string;
   state: string;
@@ -11,14 +11,15 @@ interface KeptStopped {
 }
 
 /**
- * What people are told of a member that is down because its cluster was stopped; undefined of any other. `unit` is the
- * state of its unit, `server` says in words what runs there, and `wanted` whether it is to run.
+ * Returns the `status` row of a member that is down because its cluster was stopped, or undefined for any other member.
+ * `unit` is the state of its systemd unit, `server` the database's display name, and `wanted` the cluster's desired
+ * state.
  */
 export async function reportIfHeld(
   guest: Guest,
   { unit, server, wanted: desired }: { unit: string; server: string; wanted: State | undefined },
 ): Promise<KeptStopped | undefined> {
   if (!isDown(unit) || !(await isHeld(guest))) return undefined;
-  const wrong = { what: `${server} on ${guest.name} is kept stopped, and is to run` };
+  const wrong = { what: `${server} on ${guest.name} is held stopped, but should be running` };
   return { role: "stopped", state: "held", ...(desired !== "stopped" && { wrong }) };
 }

@@ -3,10 +3,10 @@ import { madeAnew } from "../planning/versions";
 import { namesOf, namesWhere, sightsWhere, type MemberStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
-/** What a plan keeps to: answers what it refuses of a situation, if anything. */
+/** A safety rule for plans. Returns a refusal if the members' state violates it. */
 export type Rule<Membership> = (membership: Membership) => Refused | undefined | false;
 
-/** What the first of some rules refuses that forbids anything. */
+/** Checks the rules in order and returns the first refusal, if any. */
 export function firstRefusal<Membership>(rules: Rule<Membership>[], membership: Membership): Refused | undefined {
   for (const rule of rules) {
     const refusal = rule(membership);
@@ -16,17 +16,17 @@ export function firstRefusal<Membership>(rules: Rule<Membership>[], membership: 
 }
 
 /**
- * Whether a silent member is about to be mended: it is to have other options, or a larger volume. Its old options, or a
- * full volume, may be what silenced it, and to take them back must not be refused because of them. With other options it
- * is started anew.
+ * Checks whether an unresponsive member is about to get new options or a larger volume. Bad options or a full volume
+ * may be why it does not respond, so the change that fixes them must not be refused. New options also restart it.
  */
 const isMended = (status: MemberStatus): boolean =>
   status.is === "silent" && status.installed && !(status.mounted && status.configured);
 
 /**
- * Refuses while a member is unseen, and nothing overrides that: the member may run, and a second cluster beside it would
- * lose writes. That it is gone for ever is told by the cloud, or by `forget`. `isLetInAgain` says of a
- * silent member that the plan itself makes it answer: that one forbids nothing.
+ * Refuses while a member is unreachable or unresponsive. There is no override: the member may still be running, and
+ * starting a second cluster beside it would lose writes. Only the cloud or `forget` can declare it permanently gone.
+ *
+ * `planRestoresAccess` exempts an unresponsive member that the plan itself will make respond again.
  */
 export function allAreSeen<Status extends MemberStatus>(
   { staying, counted }: Pick<Membership<Status>, "staying" | "counted">,
@@ -43,25 +43,27 @@ export function allAreSeen<Status extends MemberStatus>(
   if (unseen.length === 0) return undefined;
 
   const ways = [
-    "start the server, mend its network, attach its volume or let its database answer, then run `pulumi up` again; `openstack server show` tells its state. A server that is gone for ever is deleted with `openstack server delete`; after `pulumi refresh` the next `pulumi up` makes it again over its volume",
+    "start the server, fix its network, attach its volume or get its database to respond, then run `pulumi up` again " +
+      "(`openstack server show` prints the server's state). If the server is permanently lost, delete it with " +
+      "`openstack server delete`, then run `pulumi refresh` and `pulumi up` to recreate it with its existing volume",
   ];
   if (unseen.some(([, { is }]) => is === "silent"))
     ways.push(
-      "If a setting keeps a server from answering, take that back in `configuration`: once a `pulumi refresh` has seen it so, that is done",
+      "If a setting makes the database unresponsive, revert it in `configuration`, then run `pulumi refresh` and `pulumi up`",
     );
   const leavers = namesWhere(unseen, (_, name) => !desired.includes(name));
   if (leavers.length > 0)
-    ways.push(`A leaving member that is gone for ever is named in forget: ${JSON.stringify(leavers)}`);
+    ways.push(`If a leaving member is permanently lost, list it in forget: ${JSON.stringify(leavers)}`);
   return new Refused(
-    "every member and its volume must be seen before anything is changed",
+    "cannot change the cluster while the state of a member or its volume is unknown",
     evidenceOf(unseen),
     ways.join(". "),
   );
 }
 
 /**
- * Refuses while a volume has no marker of ours, and nothing overrides that: whose its data are is not known, so neither
- * is who may decide on them.
+ * Refuses while a volume lacks this member's marker. There is no override, because the owner of the data is unknown and
+ * only the owner may discard them.
  */
 export function noVolumeIsForeign<Status extends MemberStatus>(
   statuses: Statuses<Status>,
@@ -70,15 +72,15 @@ export function noVolumeIsForeign<Status extends MemberStatus>(
   const foreign = sightsWhere(statuses, ({ is }) => is === "foreign");
   if (foreign.length === 0) return undefined;
   return new Refused(
-    "a volume that we did not format is never touched",
+    "cannot use a volume that this package did not format for this member",
     evidenceOf(foreign),
-    "mend its marker if that is what is wrong; else empty the volume yourself if its data may go, or give the member another volume",
+    "if the volume's marker is wrong, fix it. If the data are not needed, erase the volume yourself. Otherwise give the member another volume",
   );
 }
 
 /**
- * Refuses while data have vanished that a member once had. Started so, it would answer that there are none. `holders`
- * are the members that have all data.
+ * Refuses while a member that once had data has none. If it were started, it would serve an empty database. `holders`
+ * are the members that have a full copy of the data.
  */
 export function noDataVanished<Status extends MemberStatus & { data?: boolean }>(
   { counted, leaving }: Pick<Membership<Status>, "counted" | "leaving">,
@@ -94,23 +96,25 @@ export function noDataVanished<Status extends MemberStatus & { data?: boolean }>
   const others = holders.filter((name) => !namesOf(emptied).includes(name));
   const ways = [
     "attach the volume that holds its data",
-    others.length > 0 ? `If that is lost, ${madeAnew}` : "If that is lost, restore a backup in a new cluster",
+    others.length > 0
+      ? `If that volume is lost, ${madeAnew}`
+      : "If that volume is lost, restore a backup into a new cluster",
     leavers.length > 0 &&
-      `Of one that is to leave delete the server alone, and name it in forget: ${JSON.stringify(leavers)}`,
+      `For a leaving member, delete only the server and list the member in forget: ${JSON.stringify(leavers)}`,
   ];
   return new Refused(
-    "a member whose data vanished is not started",
+    "cannot start a member whose data are missing",
     evidenceOf(emptied),
     ways.filter(Boolean).join(". "),
   );
 }
 
-/** Refuses to take a server away while other members, those of `idle`, do not serve: one more would be away. */
+/** Refuses to replace a server while other members are not serving, because that would take one more out of service. */
 export function othersServe(idle: string[], evidence: string): Refused | undefined {
   if (idle.length === 0) return undefined;
   return new Refused(
-    "a member's server is taken away only while all others run",
+    "cannot replace a member's server unless all other members are running",
     evidence,
-    `bring ${idle.join(", ")} back first, without \`replace\``,
+    `bring ${idle.join(", ")} back first, in a run without \`replace\``,
   );
 }

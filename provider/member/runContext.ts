@@ -10,37 +10,37 @@ export interface RolloutProgress {
   hasBegun?: boolean;
 }
 
-/** A running reconciliation: what is wanted, what it is secured with, and a way to reach each guest. */
+/** The context of a reconciliation: the desired cluster, its credentials, and access to each member's guest. */
 export interface RunContext<Options = unknown> {
   spec: ClusterSpec<Options>;
-  /** Members that are not wanted any more and not yet proven gone. */
+  /** Members that are no longer desired, but whose removal is not yet confirmed. */
   leaving: Member[];
-  /** Of its administrator, or of its clients: the present one first, then the former ones that still work. */
+  /** The administrator's or the clients' passwords: the current one, then the former ones that are still valid. */
   passwords: [present: string, ...former: string[]];
   authority: Authority;
-  /** Only a look for people: it waits for nothing, and starts nothing that could tell more. */
+  /** Whether members are observed only for a report. If so, observation waits for nothing and starts nothing. */
   passive?: boolean;
   rollout?: RolloutProgress;
   guest(name: string): Promise<Guest>;
-  /** What members' servers are to be given, as the cloud tells. */
+  /** Asks the cloud which servers still need a resize or a rebuild. */
   pendingServerChanges?(): Promise<PendingServerChanges>;
-  /** Gives a member's server its flavor. Its guest boots anew: ask for it again. */
+  /** Resizes a member's server to its desired flavor. The server reboots, so call `guest` again afterwards. */
   resize?(member: Member): Promise<void>;
-  /** Gives a member's server its image, on a new disk; its volume stays. Its guest is another: ask for it again. */
+  /** Rebuilds a member's server from its desired image and keeps its data volume. Call `guest` again afterwards. */
   rebuild?(member: Member): Promise<void>;
 }
 
-/** The names of all members, those that leave among them. */
+/** Returns the names of all members, including the leaving ones. */
 export const allMemberNames = ({ spec, leaving }: Pick<RunContext, "spec" | "leaving">): string[] =>
   names({ members: [...spec.members, ...leaving] });
 
-/** The guests of all members but one. */
+/** Returns the guests of all members except the named one. */
 export const otherGuests = (cluster: RunContext, name: string): Promise<Guest>[] =>
   allMemberNames(cluster)
     .filter((other) => other !== name)
     .map(cluster.guest);
 
-/** For a step that is one act on several members: does it once, for all of them. */
+/** Wraps an operation on several members as an action handler that runs it once per step, not once per member. */
 export const once =
   <Options, Planned extends { on: string[] }>(
     act: (cluster: RunContext<Options>, members: Member[], step: Planned) => Promise<void>,

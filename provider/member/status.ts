@@ -1,34 +1,34 @@
 import type { Versioned } from "../planning/versions";
 import type { Certified } from "../security/authorities";
 
-/** What is known of every member whose guest answers, whatever database it runs. */
+/** The status fields that every reachable member has, whichever database it runs. */
 export interface Prepared extends Certified, Versioned {
   installed: boolean;
-  /** A timer, or a person who upgrades all that there is, would upgrade its server. */
+  /** Set if apt does not hold the server's packages, so an automatic or manual system upgrade would upgrade them. */
   unheld?: true;
-  /** Its volume is mounted, and its file system as large as that. */
+  /** Whether the volume is mounted and its file system fills it. */
   mounted: boolean;
-  /** Of a preview: how large the volume is to be. */
+  /** Only in previews: the size that the volume will grow to. */
   volume?: string;
   configured: boolean;
-  /** Of a preview: which settings are to change, and how each comes to count. */
+  /** Only in previews: a description of the settings that will change, and of how each takes effect. */
   settings?: string;
-  /** Of a preview: what becomes of the passwords. */
+  /** Only in previews: a description of the password change. */
   passwords?: string;
-  /** The volume's marker says that it once held the data of a cluster that was verified. */
+  /** Volume marker: the volume has held the data of a verified cluster. */
   hasHadData: boolean;
-  /** The volume's marker says that the member left the cluster by our word. */
+  /** Volume marker: a run removed the member from the cluster. */
   left: boolean;
-  /** The volume's marker says that the cluster was stopped by our word: the member starts at no boot. */
+  /** Volume marker: a run stopped the cluster, so the database does not start at boot. */
   held?: unknown;
 }
 
-/** A member of which no more is known than why that is so. */
+/** The status of a member that could not be observed, with the reason. */
 export type UnknownStatus = { is: "unreachable"; why: string } | { is: "foreign"; why: string };
 
 /**
- * What every datastore sees of a member, whatever else it adds. A silent member is one whose server runs and does not
- * answer its administrator: nothing is known of it but what its guest tells.
+ * The part of a member's status that all datastores share. `silent` means unresponsive: the database process runs but
+ * does not answer its administrator, so only the host status is known.
  */
 export type MemberStatus =
   | UnknownStatus
@@ -38,8 +38,8 @@ export type MemberStatus =
   | ({ is: "up"; current: boolean } & Prepared);
 
 /**
- * What is seen of a member that has data on its volume or not. `Own` is what its datastore knows of any whose guest
- * answers, and `View` what its server says of itself.
+ * A member status in which a member that is down either has data or has none. `Host` holds the datastore's fields for
+ * any reachable member, and `View` the fields that a running database reports about itself.
  */
 export type StatusOf<Own extends Prepared, View> =
   | UnknownStatus
@@ -48,17 +48,17 @@ export type StatusOf<Own extends Prepared, View> =
   | ({ is: "silent"; why: string } & Own)
   | ({ is: "up" } & View & Own);
 
-export type Statuses<Status> = [name: string, sight: Status][];
+export type Statuses<Status> = [name: string, status: Status][];
 
 export const namesOf = (statuses: Statuses<unknown>): string[] => statuses.map(([name]) => name);
 
-/** The members, with their sights, of which a condition holds. */
+/** Returns the members, with their statuses, that satisfy a predicate. */
 export const sightsWhere = <Status>(
   statuses: Statuses<Status>,
   holds: (status: Status, name: string) => boolean,
 ): Statuses<Status> => statuses.filter(([name, status]) => holds(status, name));
 
-/** The names of the members of which a condition holds. */
+/** Returns the names of the members that satisfy a predicate. */
 export const namesWhere = <Status>(
   statuses: Statuses<Status>,
   holds: (status: Status, name: string) => boolean,

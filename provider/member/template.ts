@@ -2,13 +2,13 @@ import ejs from "ejs";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
-/** How a value is written in one kind of file. */
+/** A function that escapes a value for one file format. */
 export type Escape = (value: unknown) => string;
 
-/** A value in a MariaDB option file: quoted, so that `#`, `;` and blanks stay part of it. */
+/** Quotes a value for a MariaDB option file, so that `#`, `;` and spaces stay part of the value. */
 export const cnf: Escape = (value) => `"${String(value).replace(/[\\"]/g, "\\$&").replace(/\n/g, "\\n")}"`;
 
-/** A value in a Redis configuration file, quoted as Redis itself does at `CONFIG REWRITE`. */
+/** Quotes a value for a Redis configuration file, in the same way as `CONFIG REWRITE`. */
 export function conf(value: unknown): string {
   const escaped = String(value).replace(/[^ !#-[\]-\uffff]/g, (letter) => {
     if (letter === "\\" || letter === '"') return `\\${letter}`;
@@ -18,19 +18,24 @@ export function conf(value: unknown): string {
   return `"${escaped}"`;
 }
 
-/** A value in a unit file or a hosts file. It may have no character that such a file could read as syntax. */
+/**
+ * Returns a value unchanged for a unit file or hosts file. Throws if it has a character that could be read as syntax.
+ */
 export const word: Escape = (value) => {
   const text = String(value);
-  if (!/^[\w./:@%=,+-]+$/.test(text)) throw new Error(`not a plain word: ${JSON.stringify(text)}`);
+  if (!/^[\w./:@%=,+-]+$/.test(text))
+    throw new Error(
+      `cannot write ${JSON.stringify(text)} to a configuration file: it must consist of letters, digits and _./:@%=,+-`,
+    );
   return text;
 };
 
-/** Templates that were read and compiled, by their paths: some are rendered at each look at a member. */
+/** Compiled templates by path. They are cached because some are rendered every time a member is observed. */
 const compiled = new Map<string, ejs.TemplateFunction>();
 
 /**
- * Renders a template in the folder `templates` beside the caller. `escape` writes all of its values: EJS by itself
- * would write them as HTML.
+ * Renders a template from the `templates` subdirectory of `folder`. Every value goes through `escape`, in place of the
+ * HTML escaping that EJS applies by default.
  */
 export function render(folder: string, file: string, escape: Escape, data: object): string {
   const path = join(folder, "templates", `${file}.ejs`);

@@ -1,14 +1,15 @@
 import type { Step } from "../planning/step";
 
 /**
- * What members share of a step that is done on them side by side, by question: the loop hands all of them the same step.
+ * Results that the members of a parallel step share, by key. The reconcile loop passes the same step object to each
+ * member's handler, so that object identifies the step.
  */
 const answers = new WeakMap<Step, Map<string, Promise<unknown>>>();
 const turns = new WeakMap<Step, Promise<unknown>>();
 
 /**
- * Asked once for all of them: asked by each, all would be asked that often squared, and one might be gone already when
- * the next asks.
+ * Computes a value once per step and key, and shares it among the step's members. If each member queried all the
+ * others, the number of queries would be quadratic, and one member might already be down when the next one asked.
  */
 export function once<Answer>(step: Step, question: string, ask: () => Promise<Answer>): Promise<Answer> {
   const ofStep = answers.get(step) ?? new Map<string, Promise<unknown>>();
@@ -17,11 +18,11 @@ export function once<Answer>(step: Step, question: string, ask: () => Promise<An
   return ofStep.get(question) as Promise<Answer>;
 }
 
-/** One after another, each once the one before has come to a good end: after a failure nobody's turn comes. */
+/** Runs the members' operations within a step one at a time. After one fails, the remaining ones do not run. */
 export function inTurn(step: Step, name: string, act: () => Promise<void>): Promise<void> {
   const before = turns.get(step)?.catch(() => {
     throw new Error(
-      `${name} waits in vain for another that was to come back before it. Run \`pulumi up\` again: it plans from what it then sees`,
+      `cannot continue with ${name}, because a member before it failed to come back. Run \`pulumi up\` again to resume`,
     );
   });
   const turn = before ? before.then(act) : act();

@@ -9,48 +9,52 @@ import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
 import { refuseOther, type ServerPackage } from "./versions";
 
-/** Says which upgrade a member's packages have had. It lies on the system disk, as they do. */
+/** The file that records the last `upgradeTrigger` upgrade of a member. Like the packages, it is on the root disk. */
 const upgradedFile = "/usr/local/lib/datastores/upgraded";
 
 /** The packages of a database that are upgraded together, and the unit that runs its server. */
 export interface ServerPackages {
   server: ServerPackage;
-  /** How the names of these packages begin. */
+  /** The prefixes of the package names. */
   families: string[];
   unit: string;
 }
 
-/** The upgrade that `upgradeTrigger` asks for, as a sum that does not tell its text; undefined where none is asked for. */
+/** Returns a hash of `upgradeTrigger`, which does not reveal its value, or undefined if it is not set. */
 function wantedUpgrade(options: unknown): string | undefined {
   const { upgradeTrigger } = (options ?? {}) as { upgradeTrigger?: string };
   return upgradeTrigger ? createHash("sha256").update(upgradeTrigger).digest("hex") : undefined;
 }
 
-/** The upgrade that a guest's packages have had. */
+/** Returns the hash of the last upgrade that was applied on a guest. */
 const upgradeOn = async (guest: Guest): Promise<string> =>
   (await guest.probe(sh`cat ${upgradedFile} 2>/dev/null || true`)).trim();
 
-/** A command that says which upgrade a member's packages have had. */
+/** A shell command that prints the hash of the last upgrade that was applied on a member. */
 export const tellUpgraded = `echo "upgraded=$(cat ${upgradedFile} 2>/dev/null)"`;
 
-/** Whether a member's packages have had the upgrade that is asked for, by what that command said. */
+/** Checks whether a member has had the requested upgrade, given the output of `printUpgradeMarkerScript`. */
 export function isUpgraded({ upgraded }: Record<string, string | undefined>, { spec }: RunContext): boolean {
   const desired = wantedUpgrade(spec.options);
   return desired === undefined || upgraded === desired;
 }
 
-/** Has apt take the database from the source that is wanted, where one is. */
+/** Adds the apt source from the `packages` option, if it is set. */
 export async function takeSource(guest: Guest, { spec }: RunContext): Promise<void> {
   const { packages } = (spec.options ?? {}) as { packages?: Source };
   if (packages) await addSource(guest, packages);
 }
 
-/** Installs what was fetched. Answers why that failed: the server is to start again whatever came of it. */
+/**
+ * A function that installs downloaded packages. It returns its error instead of throwing, because the server must be
+ * started again either way.
+ */
 type Install = () => Promise<Error | undefined>;
 
 /**
- * Fetches the newest release of a member's packages, where an upgrade is due, while its server still runs: what cannot
- * be had stops no server. Answers what installs them once the server is down.
+ * Downloads the latest release of a member's packages if an upgrade is pending. The server is still running at this
+ * point, so a failed download causes no downtime. Returns a function that installs the packages once the server is
+ * down.
  */
 export async function fetchUpgrade(cluster: RunContext, member: Member, packages: ServerPackages): Promise<Install> {
   const desired = wantedUpgrade(cluster.spec.options);
@@ -58,12 +62,12 @@ export async function fetchUpgrade(cluster: RunContext, member: Member, packages
   if (desired === undefined || (await upgradeOn(guest)) === desired) return async () => undefined;
   await takeSource(guest, cluster);
   const names = (await guest.probe(installedAmong(packages.families))).split("\n").filter(Boolean);
-  guest.log(`fetches the newest release of ${packages.server.title ?? packages.server.name}`);
+  guest.log(`downloading the latest release of ${packages.server.title ?? packages.server.name}`);
   await fetchNewest(guest, names, packages.server);
   return () => installNewest(guest, names, packages.unit, desired);
 }
 
-/** Fetches the newest release of packages. Refuses one of another major version, which only `version` may bring. */
+/** Downloads the latest release of the packages. Refuses a different major version, which only `version` may select. */
 async function fetchNewest(guest: Guest, names: string[], server: ServerPackage): Promise<void> {
   const fetched = `/run/datastores/fetched`;
   await runApt(
@@ -78,12 +82,12 @@ dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --onl
   refuseOther(server, installed, `${guest.name} is offered`, await guest.probe(offeredVersion(server.name)));
 }
 
-/** Installs packages that were fetched, of a server that is down and stays so. */
+/** Installs the downloaded packages while the server is down, and keeps it down. */
 async function installNewest(guest: Guest, names: string[], unit: string, sum: string): Promise<Error | undefined> {
   const stayDown = `/run/systemd/system/${unit}.d/upgrade.conf`;
   await runApt(
     guest,
-    // Packages start their servers: this one is to start as its restart has it.
+    // Packages start their servers when installed. Prevent that, because the restart step must control the start.
     sh`
 mkdir -p ${dirname(stayDown)}; printf '[Service]\\nExecCondition=/bin/false\\n' >${stayDown}; systemctl daemon-reload
 apt-mark unhold ${names} >/dev/null

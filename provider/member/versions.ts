@@ -5,24 +5,24 @@ import type { Member } from "../planning/spec";
 import { softwareOf } from "../planning/versions";
 import { otherGuests, type RunContext } from "./runContext";
 
-/** The package whose version is that of the database. */
+/** The package that determines the database's version. */
 export interface ServerPackage {
   name: string;
-  /** How people call the server, where a message names it before its version. */
+  /** The server's display name, which messages put before its version. */
   title?: string;
 }
 
-/** Whether Debian's version of a package, as in `1:10.11.6-0+deb12u1`, is of the wanted major version. */
+/** Checks whether a Debian package version, such as `1:10.11.6-0+deb12u1`, belongs to the desired major version. */
 export const isVersion = ({ version }: { version?: string }, debian: string): boolean =>
   version === undefined || debian.replace(/^\d+:/, "").startsWith(`${version}.`);
 
-/** The wanted version, or the one that other members have where `version` names none. */
+/** Returns the `version` option or, if it is not set, the major version that the other members have. */
 const versionOfAll = async (cluster: RunContext, name: string, server: ServerPackage): Promise<string | undefined> =>
   softwareOf(cluster.spec.options).version ?? (await majorAmong(otherGuests(cluster, name), server.name));
 
 /**
- * The version that a member is to get: where neither `version` nor another member tells one, that which its data were
- * opened by last.
+ * Returns the major version to install on a member. If neither `version` nor another member determines it, this is the
+ * version that last opened the member's data.
  */
 export const versionToInstall = async (
   cluster: RunContext,
@@ -33,8 +33,8 @@ export const versionToInstall = async (
   (await lookAtVolume(await cluster.guest(member.name), cluster.spec.owner, member, ":"))[0].writtenBy;
 
 /**
- * Refuses to start a member that has another major version than is wanted, or than the others have where `version` names
- * none. Asked at each start, for its packages may have been installed before the others had a version.
+ * Refuses to start a member whose major version differs from `version` or, if that is not set, from the other members'.
+ * This is checked at every start, because its packages may have been installed before the other members had any.
  */
 export async function refuseOtherThanOthers(
   cluster: RunContext,
@@ -46,14 +46,14 @@ export async function refuseOtherThanOthers(
   refuseOther(server, version, `${name} has`, await versionOn(guest, server.name));
 }
 
-/** Refuses a package's version that is of another major version than the wanted one. */
+/** Refuses a package version that does not belong to the desired major version. */
 export function refuseOther(server: ServerPackage, desired: string | undefined, who: string, debian: string): void {
   const version = debian.trim();
   if (version === "" || isVersion({ version: desired }, version)) return;
   const observed = [who, server.title, version].filter(Boolean).join(" ");
   throw new Refused(
-    "members run one major version of the database, the one that `version` names",
-    `${observed}, wanted ${desired}`,
-    "give `image` one whose package sources have that version, or `version` the one that `image` has; before there is a cluster, `version` may be left out",
+    "must run the same major version of the database on all members, as set by `version`",
+    `${observed}, but ${desired} is required`,
+    "set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`",
   );
 }

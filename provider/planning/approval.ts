@@ -3,7 +3,7 @@ import type { Step } from "./step";
 /** Decides whether a run may perform a step that its preview did not list. Every step of every datastore has one. */
 export interface ApprovalRule<Action extends string = string> {
   /**
-   * - `never`: the step takes no serving member away and gives up no data.
+   * - `never`: the step takes no member out of service and discards no data.
    * - `unlessResuming`: the preview must list the step, unless the run resumes interrupted work, whose progress no
    *   preview can know.
    * - `always`: the step cannot be undone, so the preview must list it in any case.
@@ -11,7 +11,7 @@ export interface ApprovalRule<Action extends string = string> {
   required: "never" | "unlessResuming" | "always";
   /** Other steps that approve this one for the same member, because they do at least as much to it. */
   coveredBy?: readonly Action[];
-  /** The step affects the member that `what` names. It does not matter which member runs it. */
+  /** Set if the step affects the member named in its `argument`, regardless of which member runs it. */
   affects?: "argument";
 }
 
@@ -30,7 +30,7 @@ export const unrestricted = { required: "never" } as const;
 export const disruptive = { required: "unlessResuming" } as const;
 export const irreversible = { required: "always" } as const;
 
-/** The rules for the steps that all datastores have. */
+/** The approval rules for the steps that all datastores have. */
 export const commonRules = {
   install: unrestricted,
   mount: unrestricted,

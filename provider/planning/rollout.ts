@@ -3,13 +3,13 @@ import type { Step } from "./step";
 import { noServerChanges, type PendingServerChanges } from "./spec";
 
 /**
- * Steps for which a member that serves is away for a moment. One that is down, or answers nobody, is away already, and
- * all wait for it.
+ * Checks whether a step briefly takes a serving member out of service. Steps on members that are down or unresponsive
+ * do not count, because those are already out of service and the rest of the cluster is waiting for them.
  */
 export const takesAway = ({ do: act, argument: what }: Pick<Step, "do" | "argument">): boolean =>
   ["restart", "resize", "rebuild"].includes(act) && what !== "idle" && what !== "silent";
 
-/** What all datastores tell of a member in the same words. */
+/** The status fields that a rollout reads. All datastores have them. */
 interface Told {
   is: string;
   configured?: boolean;
@@ -18,17 +18,19 @@ interface Told {
 }
 
 /**
- * Whether a canary can tell anything: all are there and run, and nobody leaves. Else a change goes on to its end, and
- * stops where one member fails.
+ * Checks whether all desired members are up and none is leaving. A canary is meaningful only then. Otherwise the change
+ * is applied to all members, and stops at the first one that fails.
  */
 export const isWell = (members: string[], observed: Record<string, unknown>): boolean =>
   members.every((name) => (observed[name] as Told | undefined)?.is === "up") &&
   Object.keys(observed).every((name) => members.includes(name));
 
 /**
- * Pure: whom a canary keeps back, where none of the members has got the new settings, flavor or image yet. The last is
- * the canary: a preview must name it, which does not know whom clients write to, and most clients go to who comes
- * first. Once one has the settings the change goes on; so does one that is taken back.
+ * Returns the members whose change is deferred until after the canary, if no member has the new settings, flavor or
+ * image yet. Once one member has the change, the rollout continues, and a revert is not deferred either.
+ *
+ * The canary is the last member: a preview must name it without knowing which member clients write to, and most clients
+ * connect to the first.
  */
 export function deferredByCanary(
   members: string[],
@@ -40,8 +42,8 @@ export function deferredByCanary(
 }
 
 /**
- * Like `keptBack`, for a run that resumes an interrupted one. The canary may be down or already changed, and the other
- * members are still kept back if none of them has received the change.
+ * Returns the deferred members for a run that resumes an interrupted one. The canary may be down or already changed,
+ * and the other members stay deferred if none of them has received the change.
  */
 export function stillKeptBack(
   members: string[],
@@ -58,8 +60,8 @@ const waits = (name: string, { configured, current }: Told, { resize, rebuild }:
   configured === false || current === false || name in resize || name in rebuild;
 
 /**
- * What is seen of members that are kept back is taken for what is wanted, and their version for as good as any:
- * packages of another were not those that are wanted.
+ * Returns the statuses with the deferred members shown as up to date, so that the planner leaves them alone. Their
+ * versions are dropped, and their packages count as installed even if they are not of the desired version.
  */
 export const without = <Seen>(deferred: string[], observed: Record<string, Seen>): Record<string, Seen> =>
   Object.fromEntries(
@@ -78,7 +80,7 @@ export const without = <Seen>(deferred: string[], observed: Record<string, Seen>
     }),
   );
 
-/** What is due of those that are not kept back. */
+/** Returns the pending server changes of the members that are not deferred. */
 export function dueWithout(deferred: string[], { resize, rebuild }: PendingServerChanges): PendingServerChanges {
   const others = (pending: Record<string, string>) =>
     Object.fromEntries(Object.entries(pending).filter(([name]) => !deferred.includes(name)));

@@ -1,84 +1,86 @@
-/** One server of a cluster, by a name that never changes. */
+/** One server of a cluster. Its name never changes. */
 export interface Member {
   name: string;
-  /** Where the other members and the provider reach it. */
+  /** The address at which the other members and the provider reach it. */
   address: string;
-  /** Id of the Nova server. A changed id under an unchanged name is a replacement. */
+  /** The ID of the Nova server. A new ID under the same name means that the server was replaced. */
   server: string;
-  /** Id of the Cinder volume that holds the data; empty where a member has none. */
+  /** The ID of the Cinder volume that holds the data. Empty if the member has no volume. */
   volume: string;
 }
 
-/** To whom a cluster belongs; written on each data volume, so that none is taken for another. */
+/**
+ * The identity of a cluster. It is written to each data volume, so that no cluster uses another's volume by mistake.
+ */
 export interface Owner {
   project: string;
   stack: string;
   cluster: string;
 }
 
-/** A person's word on how a cluster that is down goes on, where the planner cannot tell. */
+/** The user's decision on how to recover a cluster that is down, when the planner cannot decide safely. */
 export interface Recovery {
-  /** The member from whose data it is started. */
+  /** The member whose data the cluster is started from. */
   from: string;
-  /** Names what was seen of all members when that was decided. */
+  /** A hash that identifies the state of all members at the time of the decision. */
   evidence: string;
 }
 
-/** Whether a cluster's databases are to run. */
+/** The desired run state of a cluster's databases. */
 export type State = "running" | "stopped";
 
-/** How a change that is to come to members in turn goes on. */
+/** The options for rolling a change out to the members. */
 export interface Rollout {
-  /** One member alone is changed, and the others by the next run. */
+  /** Whether to change only one member in this run, and the others in the next. */
   canary?: boolean;
-  /** Seconds between a member that is well again and the next. */
+  /** The seconds to wait after a member is healthy again, before the next one is changed. */
   pauseSeconds?: number;
-  /** How many members may be away at a time. Default: 1. */
+  /** The number of members that may be out of service at once. Default: 1. */
   maxUnavailable?: number;
 }
 
-/** What a cluster should be. Planners use names only: addresses are unknown in a preview. */
+/** The specification of a cluster. Planners use only the member names, because addresses are unknown in a preview. */
 export interface ClusterSpec<Options> {
   owner: Owner;
   members: Member[];
   options: Options;
   forget?: string[];
-  /** Names of the authorities: all are trusted, and the first signs. */
+  /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities?: string[];
   recovery?: Recovery;
   rollout?: Rollout;
   state?: State;
-  /** By member, the GiB that its data volume was asked to hold. */
+  /** The requested size of each member's data volume, in GiB. */
   volumeSizes?: Record<string, number | undefined>;
 }
 
-/** What a planner is asked for: names only. */
+/** The desired state that a planner works towards. It identifies members by name only. */
 export interface Desired<Options = unknown> {
   members: string[];
   /** The datastore's options. Undefined while they are unknown in a preview. */
   options?: Options;
-  /** Leaving members that can never be seen again: their absence is taken for their end, when the cluster agrees. */
+  /** Leaving members that are permanently unreachable. They are treated as gone if the cluster agrees that they are. */
   forget?: string[];
-  /** Names of the authorities that all are to trust, and of which the first is to sign. */
+  /** The names of the certificate authorities. All are trusted, and the first signs the members' certificates. */
   authorities?: string[];
-  /** Members whose servers are about to be made again because it was asked for, not because they are gone. */
+  /** Members whose servers are about to be recreated on request, not because they were lost. */
   replace?: string[];
-  /** What members' servers are to be given. */
+  /** The pending resizes and rebuilds of the members' servers. */
   pending?: PendingServerChanges;
-  /** Which build of the database, and its major version; undefined is the one that is there. */
+  /** The vendor and major version of the database. If undefined, the installed ones are kept. */
   vendor?: string;
   version?: string;
-  /** Counts only while no member runs. */
+  /** The user's recovery decision. It applies only while no member is running. */
   recovery?: Recovery;
-  /** How many members may be away at a time. Default: 1. */
+  /** The number of members that may be out of service at once. Default: 1. */
   maxUnavailable?: number;
   /** Whether one member gets a change first, and the others only in the next run. */
   canary?: boolean;
-  /** Left out it is to run. */
+  /** The desired run state. Default: running. */
   state?: State;
 }
 
-/** Members whose servers have another flavor, or another image, than is asked for, and that one's name. */
+/** The members whose servers need a different flavor (`resize`) or image (`rebuild`), each with the desired name. */
 export interface PendingServerChanges {
   resize: Record<string, string>;
   rebuild: Record<string, string>;
@@ -88,6 +90,6 @@ export const noServerChanges: PendingServerChanges = { resize: {}, rebuild: {} }
 
 export const names = ({ members }: Pick<ClusterSpec<unknown>, "members">): string[] => members.map(({ name }) => name);
 
-/** Members that were known and are not wanted any more. */
+/** Returns the known members that are no longer desired. */
 export const leavers = (desired: Pick<ClusterSpec<unknown>, "members">, known: Member[]): Member[] =>
   known.filter(({ name }) => !names(desired).includes(name));

@@ -1,41 +1,40 @@
 /**
- * What to do, and the members it is done on, all at the same time. Where `on` is empty, only the steps before this one
- * show which members it is for.
+ * An action, and the members on which it runs in parallel. If `on` is empty, the members are known only after the
+ * preceding steps have run.
  */
 export interface Step<Action extends string = string> {
   do: Action;
   on: string[];
-  /**
-   * The member that something goes to, in a step that moves it from another. `what` says what the step is about, as the
-   * datastore writes it, and `words` says it to people.
-   */
+  /** The target member, in a step that moves something from one member to another. */
   to?: string;
+  /** A parameter for the action's handler. Each datastore defines its own values. */
   argument?: string;
+  /** An explanation that is printed beside the step. */
   note?: string;
 }
 
-/** One step on all of these members; none where there are no members, so that planners need no `if`. */
+/** Returns one step that runs on all of these members in parallel, or no step if the list is empty. */
 export const together = <Action extends string>(what: Action, on: string[]): Step<Action>[] =>
   on.length === 0 ? [] : [{ do: what, on }];
 
-/** The same step on each of `on` in turn: for joins and leaves, which must not overlap. */
+/** Returns one step per member, for actions that must not overlap, such as joins and leaves. */
 export const oneByOne = <Action extends string>(what: Action, on: string[]): Step<Action>[] =>
   on.flatMap((name) => together(what, [name]));
 
-/** Announces those of these acts that are due once more is seen: only then it is known on whom. */
+/** Returns a step without members for each action that is set to true. A later plan determines the members. */
 export const announced = <Action extends string>(acts: Record<Action, boolean>): Step<Action>[] =>
   (Object.keys(acts) as Action[]).filter((act) => acts[act]).map((act) => ({ do: act, on: [] }));
 
 /**
- * Restarts members that do not answer, one at a time. One of them may answer by itself once another does: then it is
- * given its settings, and is not restarted.
+ * Returns steps that restart unresponsive members one at a time. A member may recover by itself once another has been
+ * restarted. It then only receives its settings, and is not restarted.
  */
 export const restartsOfSilent = (on: string[]): Step<"restart">[] =>
-  oneByOne("restart", on).map((step) => ({ ...step, argument: "silent", note: "if it still answers nobody" }));
+  oneByOne("restart", on).map((step) => ({ ...step, argument: "silent", note: "if still unresponsive" }));
 
 /**
- * Gives another flavor or image to servers whose databases do not run. They serve no clients, so this is done side by
- * side.
+ * Returns the steps that resize or rebuild servers whose databases are down. These serve no clients, so all servers
+ * with the same target flavor or image change in parallel.
  */
 export const offlineServerSteps = <Action extends "resize" | "rebuild">(
   act: Action,
@@ -50,22 +49,25 @@ export const offlineServerSteps = <Action extends "resize" | "rebuild">(
   }));
 
 /**
- * How many of `count` members, which decide by majority, may be away at a time, and why no more. If one more fails, the
- * others are still a majority. It is at least one, for any restart takes one away. `words` say what these members are.
+ * Returns the number of quorum members that may be out of service at once, and the reason for that limit. A majority
+ * must remain even if one more member fails. The limit is at least one, because every restart takes a member out.
+ * `noun` is the term for these members in the reason.
  */
 export function mostAway(count: number, note = "members"): { most: number; because: string } {
   const most = Math.max(1, Math.ceil(count / 2) - 2);
   const next = most + 1;
   return {
     most,
-    because: `of ${count} ${note} those that are away and one more that fails must leave a majority; ${next} may be away of ${2 * next + 3}`,
+    because: `a majority of the ${count} ${note} must remain even if one more fails. A limit of ${next} needs at least ${2 * next + 3} ${note}`,
   };
 }
 
 /**
- * Rounds of steps, in each of which one member goes and comes back: those of one queue in turn, and those of as many
- * queues as `most` side by side, where they are alike. Each step is then done for all of them before the next; one of
- * `inTurn` on one after another.
+ * Merges queues of rounds into a rolling update. A round is the list of steps that takes one member out of service and
+ * brings it back. The rounds of one queue run in order, and up to `batchSize` queues advance together.
+ *
+ * Rounds with identical steps are merged, so that each step finishes on all of their members before the next begins.
+ * Actions in `sequentialActions` still run on one member at a time.
  */
 export function inBatches<Action extends string>(
   queues: Step<Action>[][][],
@@ -92,10 +94,10 @@ export function inBatches<Action extends string>(
   return later.length === 0 ? steps : [...steps, ...inBatches(later, most, inTurn)];
 }
 
-/** For a preview: says what is to change on all members, in the words that the first of their sights has for it. */
+/** Returns a step's note for a preview: the first description of this pending change in the members' statuses. */
 export const noteFor = (
   argument: "settings" | "volume" | "passwords",
-  statuses: [name: string, sight: object][],
+  statuses: [name: string, status: object][],
 ): Pick<Step, "note"> => {
   const note = statuses
     .map(([, status]) => (status as Partial<Record<typeof argument, string>>)[argument])
@@ -103,7 +105,7 @@ export const noteFor = (
   return note === undefined ? {} : { note };
 };
 
-/** The plan as people read it in a preview, a log and a golden file. */
+/** Formats steps as the lines shown in previews, logs and golden files. */
 export const describe = (plan: Step[]): string[] =>
   plan.map(({ do: act, on, to, note }) => {
     const target = to === undefined ? undefined : `to ${to}`;

@@ -2,8 +2,8 @@ import { Refused } from "../errors";
 import type { Step } from "./step";
 
 /**
- * What all datastores tell of a member in the same words. `held` says that its volume's marker keeps its server from
- * starting.
+ * The status fields that a shutdown reads. All datastores have them. `held` means that the volume's marker prevents the
+ * database from starting.
  */
 interface Told {
   is: string;
@@ -14,23 +14,25 @@ interface Told {
 
 interface Resting<Status> {
   members: string[];
-  /** Of all members that count, those that are to leave too. */
-  sights: [name: string, sight: Status][];
-  /** What was seen, in words. */
+  /** The statuses of all members that count for quorum, including leaving ones. */
+  sights: [name: string, status: Status][];
+  /** A description of the members' statuses, for refusals. */
   evidence: string;
-  /** Whether a member takes part in a cluster of just these members that lacks nothing. */
+  /** Checks whether a member has joined a complete cluster that consists of exactly these members. */
   isIn(status: Status): boolean;
-  /** Those that run, in the order in which they stop: those of one entry side by side. */
+  /** Returns the running members in shutdown order. The members of one group stop in parallel. */
   inOrder(running: string[]): string[][];
 }
 
-/** How a person reads what becomes of a member that is held. */
+/** The note beside each `hold` step. */
 const note = "stopped until `state` is running again";
 
 /**
- * Pure: how a cluster comes to rest, from wherever it is: nobody is started for that. It begins only where all members
- * are in, or none runs; once one is held it goes on, for what was lost since then is mended by no member that waits.
- * Who is down is only held: that stops nobody, so it comes first, side by side.
+ * Returns the steps that shut a cluster down from its current state, without starting any member. A shutdown begins
+ * only if all members have joined or none is running. Once a member is held, the shutdown continues regardless, because
+ * leaving the others running would not repair a later failure.
+ *
+ * Members that are already down are held first and in parallel, because that stops nothing.
  */
 export function planShutdown<Status extends Told>({
   members,
@@ -41,32 +43,32 @@ export function planShutdown<Status extends Told>({
 }: Resting<Status>): Step<"hold">[] {
   const those = (holds: (status: Status, name: string) => boolean) =>
     statuses.filter(([name, status]) => holds(status, name)).map(([name]) => name);
-  const begins = "set `state` to running, run `pulumi up` to its end, then stop it";
+  const begins = "set `state` to running and let `pulumi up` finish, then stop the cluster";
   const unseen = those(({ is }) => is === "unreachable" || is === "foreign");
   if (unseen.length > 0)
     throw new Refused(
-      "a cluster is stopped only while every member and its volume is seen",
+      "cannot stop the cluster while the state of a member or its volume is unknown",
       evidence,
-      `mend ${unseen.join(", ")} and run \`pulumi up\` again; or ${begins}`,
+      `fix ${unseen.join(", ")} and run \`pulumi up\` again. Or ${begins}`,
     );
   const others = those((_, name) => !members.includes(name));
   if (others.length > 0)
     throw new Refused(
-      "a cluster is stopped only once those who are to leave have left",
+      "cannot stop the cluster while members still have to leave it",
       evidence,
-      `${begins}: ${others.join(", ")} ${others.length === 1 ? "is" : "are"} still to leave`,
+      `${begins}. The first run removes ${others.join(", ")}`,
     );
   const waiting = those(({ is, held }) => is !== "down" || !held);
   const down = those(({ is, held }) => is === "down" && !held);
   const begun = those(({ held }) => held !== undefined).length > 0;
   if (!begun && those((status) => !isIn(status)).length > 0 && down.length < statuses.length)
-    throw new Refused("a cluster that runs is stopped only while all its members are in", evidence, begins);
+    throw new Refused("cannot stop a running cluster unless all members have joined it", evidence, begins);
   const bare = those(({ is, held, installed, mounted }) => is === "down" && !held && !(installed && mounted));
   if (bare.length > 0)
     throw new Refused(
-      "a member is held by its own software and volume",
+      "cannot hold a member stopped before its packages are installed and its volume is mounted",
       evidence,
-      `${begins}: that prepares ${bare.join(", ")}`,
+      `${begins}. The first run prepares ${bare.join(", ")}`,
     );
   return [down, ...inOrder(waiting.filter((name) => !down.includes(name)))]
     .filter((on) => on.length > 0)

@@ -2,19 +2,22 @@ import { Refused } from "../errors";
 import type { Step } from "./step";
 import type { PendingServerChanges } from "./spec";
 
-/** Which major versions may open the data of which, and the vendor's document that says so. */
+/**
+ * The supported upgrades: for each major version, the versions that may open its data. `document` links to the vendor's
+ * source.
+ */
 export interface UpgradePaths {
   document: string;
   to: Record<string, string[]>;
 }
 
-/** What is seen of a member: the major version that is installed, and the one that opened its data last. */
+/** A member's installed major version, and the major version that last opened its data. */
 export interface Versioned {
   version?: string;
   writtenBy?: string;
 }
 
-/** What all datastores' options say of the database itself. */
+/** The options that select the database software. All datastores share them. */
 export interface Software {
   vendor?: string;
   version?: string;
@@ -25,7 +28,7 @@ export function softwareOf(options: unknown): Software {
   return { vendor, version };
 }
 
-/** Where no look has shown a member's version yet, takes it to be the one that was asked for. */
+/** Fills in the previously requested version for an installed member whose version has not been observed yet. */
 export const withVersion = <Status extends Versioned & { installed: boolean }>(
   status: Status,
   was: { version?: string } | undefined,
@@ -42,7 +45,7 @@ export interface MajorUpgrade {
 
 const wordsOf = (hop: MajorUpgrade | undefined): string | undefined => hop && `${hop.from} to ${hop.to}`;
 
-/** Major versions by number, such as 9.1 before 10.11. */
+/** Compares major versions numerically, so that 9.1 is older than 10.11. */
 export function isOlder(version: string, than: string): boolean {
   const [[a = 0, b = 0], [c = 0, d = 0]] = [version, than].map((each) => each.split(".").map(Number)) as [
     number[],
@@ -51,26 +54,29 @@ export function isOlder(version: string, than: string): boolean {
   return a < c || (a === c && b < d);
 }
 
-/** The version that a member comes from: the one that opened its data last, else the one that is installed. */
+/** Returns the version that a member upgrades from: the one that last opened its data, or else the installed one. */
 const from = ({ version, writtenBy }: Versioned): string | undefined => writtenBy ?? version;
 
-type Members = [name: string, sight: Versioned][];
+type Members = [name: string, status: Versioned][];
 
-/** What was seen of the versions of these members, and which one is wanted, for a refusal. */
+/** Describes the members' versions and the desired version for a refusal. Members that match are listed together. */
 function evidence(members: Members, desired: string | undefined): string {
-  const statuses = members.map(([name, { version, writtenBy }]) => {
-    const installed = version === undefined ? "nothing installed" : `${version} installed`;
-    const data = writtenBy === undefined ? "" : ` and data of ${writtenBy}`;
-    return `${name} has ${installed}${data}`;
-  });
-  const wish = desired === undefined ? "" : `; wanted ${desired}`;
-  return statuses.join("; ") + wish;
+  const namesByDescription = new Map<string, string[]>();
+  for (const [name, { version, writtenBy }] of members) {
+    const data = writtenBy === undefined ? "" : ` and data written by ${writtenBy}`;
+    const description = `${version ?? "nothing"} installed${data}`;
+    namesByDescription.set(description, [...(namesByDescription.get(description) ?? []), name]);
+  }
+  const groups = [...namesByDescription].map(
+    ([description, names]) => `${names.join(", ")} ${names.length === 1 ? "has" : "have"} ${description}`,
+  );
+  return groups.join("; ") + (desired === undefined ? "" : `; the desired version is ${desired}`);
 }
 
 /**
- * Pure: the changes of members' major versions. They are judged by what is installed and by which version opened the
- * data, never by what was asked for before. No data are opened by an older version than before, nor by a newer one that
- * the vendor does not name; and another version comes with another image. Throws `Refused`.
+ * Returns the pending major upgrade of each member. It relies on the installed version and on the version that last
+ * opened the data, never on earlier arguments. Throws `Refused` for a downgrade, for an upgrade path that the vendor
+ * does not support, and for a version change without a new image.
  */
 export function hopsOf(
   desired: string | undefined,
@@ -81,9 +87,9 @@ export function hopsOf(
   const versions = [...new Set(members.flatMap(([, status]) => from(status) ?? []))];
   if (desired === undefined && versions.length > 1)
     throw new Refused(
-      "members run one major version of the database, and where they are on their way to another `version` names it",
+      "must set `version` while the members have different major versions",
       evidence(members, desired),
-      `set \`version\` to ${JSON.stringify(newestOf(versions))}, and \`image\` to one that has it`,
+      `set \`version\` to ${JSON.stringify(newestOf(versions))}, and \`image\` to an image that provides it`,
     );
   const to = desired ?? versions[0];
   if (to === undefined) return {};
@@ -95,17 +101,17 @@ export function hopsOf(
   );
   if (withoutImage.length > 0)
     throw new Refused(
-      "another `version` comes with another `image`, whose package sources have it",
+      "cannot change `version` without changing `image`",
       evidence(withoutImage, to),
-      "set `image` to one that has it, in the same change, or set `version` back",
+      "in the same change, set `image` to an image whose package sources offer that version. Or revert `version`",
     );
   const changing = withVersions.filter(([, status]) => from(status) !== to);
   return Object.fromEntries(changing.map(([name, status]) => [name, { from: from(status)!, to }]));
 }
 
 /**
- * Refuses to have data opened by an older version than before. A member whose server gets another image is judged by
- * its data alone, for the version that is installed now goes with the old image.
+ * Refuses to open data with an older version than the one that last opened them. For a member that will be rebuilt,
+ * only the data count, because the installed version disappears with the old image.
  */
 function refuseOlder(
   to: string,
@@ -122,34 +128,36 @@ function refuseOlder(
   const newest = newestOf(older.map(([, status]) => from(status)!));
   const names = older.map(([name]) => name).join(", ");
   const otherWay =
-    older.length < members.length ? `. Or, where others that run hold all that ${names} holds: ${madeAnew}` : "";
+    older.length < members.length
+      ? `. If other running members have all the data of ${names}, you can instead recreate each affected member: ${madeAnew}`
+      : "";
   throw new Refused(
-    "data that a later version has opened are opened by no older one",
+    "cannot downgrade a member whose data were opened by a newer version",
     evidence(older, to),
-    `set \`version\` to ${JSON.stringify(newest)}, and \`image\` to one that has it. What was there before comes back only from a backup, in a new cluster${otherWay}`,
+    `set \`version\` to ${JSON.stringify(newest)}, and \`image\` to an image that provides it. To return to the older version, restore a backup into a new cluster${otherWay}`,
   );
 }
 
-/** Refuses a change of version that the vendor's document does not name. */
+/** Refuses an upgrade path that the vendor's documentation does not list. */
 function refuseUntried(to: string, withVersions: Members, hops: UpgradePaths): void {
   const untried = withVersions.filter(([, status]) => from(status) !== to && !hops.to[from(status)!]?.includes(to));
   if (untried.length === 0) return;
   const known = hops.to[from(untried[0]![1])!] ?? [];
   const versions = known.map((each) => JSON.stringify(each)).join(" or ");
   throw new Refused(
-    "a major version is changed only as its vendor has tried",
-    `${evidence(untried, to)}; ${hops.document}`,
-    known.length > 0 ? `set \`version\` to ${versions}, from where it goes on, or back` : "set `version` back",
+    "cannot upgrade between these major versions, because the vendor does not support that path",
+    `${evidence(untried, to)}; see ${hops.document}`,
+    known.length > 0 ? `upgrade to ${versions} first, or revert \`version\`` : "revert `version` to its previous value",
   );
 }
 
-/** What a person does so that a member gets all data anew from the others. */
+/** The instructions for recreating a member, so that it copies all data from the other members. */
 export const madeAnew =
-  "delete its server and its volume, `openstack server delete` and `openstack volume delete`, then `pulumi refresh` and `pulumi up`: it gets all data anew";
+  "delete the member's server and volume (`openstack server delete`, `openstack volume delete`), then run `pulumi refresh` and `pulumi up` to copy all data from the other members";
 
 const newestOf = (versions: string[]): string => versions.reduce((best, each) => (isOlder(best, each) ? each : best));
 
-/** Adds to the words of each rebuild which major version comes with it. */
+/** Appends each member's major upgrade, if it has one, to the note of its rebuild. */
 export const withHops = (pending: PendingServerChanges, hops: Record<string, MajorUpgrade>): PendingServerChanges => ({
   ...pending,
   rebuild: Object.fromEntries(
@@ -160,7 +168,7 @@ export const withHops = (pending: PendingServerChanges, hops: Record<string, Maj
   ),
 });
 
-/** Installs packages side by side. The words name another major version where members get one. */
+/** Returns the steps that install packages in parallel, one step per distinct major upgrade, which its note names. */
 export const installs = (on: string[], hop: Record<string, MajorUpgrade>): Step<"install">[] =>
   [...new Set(on.map((name) => wordsOf(hop[name])))].map((note) => ({
     do: "install",

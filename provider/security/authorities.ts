@@ -1,50 +1,50 @@
 import { Refused } from "../errors";
 import { together, type Step } from "../planning/step";
 
-/** The authorities of a cluster that names none. */
+/** The CA names of a cluster that does not set `authorities`. */
 export const defaultAuthorities = ["1"];
 
 /**
- * Why a cluster that exists cannot go from some authorities to others in one step: each step leaves members and clients
- * time to trust who signs next.
+ * Returns the reason why an existing cluster cannot make this change of CAs in one run, if there is one. Members and
+ * clients need time to trust a CA before it signs.
  */
 export function wrongStep(was: string[], wanted: string[]): string | undefined {
   const [[signs], [signer]] = [was as [string], wanted as [string]];
   const list = (names: string[]) => JSON.stringify(names);
   if (!was.includes(signer))
-    return `cannot begin with "${signer}", which nobody trusts yet: members and clients would refuse its certificates. Trust it first, ${list([...was, signer])}, and let it sign with the next change`;
+    return `cannot list "${signer}" first, because members and clients do not trust it yet and would reject its certificates. Apply ${list([...was, signer])} first, then move it to the front in the next change`;
   if (!wanted.includes(signs))
-    return `cannot drop "${signs}", which signs until now, in the same change: let "${signer}" sign first, ${list([signer, ...was.filter((name) => name !== signer)])}, and drop it with the next change`;
+    return `cannot remove "${signs}" yet, because it signed the current certificates. Apply ${list([signer, ...was.filter((name) => name !== signer)])} first so that "${signer}" signs, then remove "${signs}" in the next change`;
   return undefined;
 }
 
-/** What is seen of a member's certificates. Left out where there are none yet. */
+/** The observed state of a member's certificates. All fields are absent if it has none yet. */
 export interface Certified {
-  /** The authorities that it trusts, by name; the first has signed its own certificate. */
+  /** The names of the CAs that the member trusts. The first one signed the member's own certificate. */
   authorities?: string[];
-  /** Whether its files were changed and its server may not have read them: a run was cut before it knew. */
+  /** Set if the files changed and the server may not have reloaded them, because a run was interrupted. */
   unloaded?: true;
-  /** Whether its server still trusts an authority that was dropped: it does until it is started anew. */
+  /** Set if the running server still trusts a removed CA. It does so until it restarts. */
   remembers?: true;
 }
 
-type Statuses = [name: string, sight: object & Certified & { is: string; hasHadData?: boolean }][];
+type Statuses = [name: string, status: object & Certified & { is: string; hasHadData?: boolean }][];
 
 /**
- * What an authority is called that a run made and lost, for it was cut before the state had it. Its key is gone, and it
- * has signed nothing.
+ * Returns the name for a CA that a run created and lost, because the run was interrupted before the CA was saved in the
+ * state. Its key is gone, and it has signed nothing.
  */
 export const ofAnotherRun = (name: string): string => `${name} of another run`;
 
-/** Whether a member trusts an authority that is no longer wanted. */
+/** Checks whether a member trusts a CA that is no longer desired. */
 export const drops = (wanted: string[], { authorities = [] }: Certified): boolean =>
   authorities.some((name) => ![...wanted, ...wanted.map(ofAnotherRun)].includes(name));
 
-/** Whether nothing is to change about a member's certificates. */
+/** Checks whether a member's certificates need no change. */
 const isSettled = (wanted: string[], { authorities, unloaded }: Certified): boolean =>
   authorities === undefined || (!unloaded && authorities.join() === wanted.join());
 
-/** Whether certificates of any member are to change. */
+/** Checks whether any member's certificates need to change. */
 export const rotates = (wanted: string[], observed: Record<string, unknown>): boolean =>
   Object.values(observed).some((status) => !isSettled(wanted, status as Certified));
 
@@ -52,11 +52,14 @@ export const rotates = (wanted: string[], observed: Record<string, unknown>): bo
 type CertifiedMember = Certified & { name: string; authorities: string[] };
 
 /**
- * Pure: the steps by which members come to the wanted authorities. The last of them also writes the rest of their
- * configuration. A member can at any moment verify whatever certificate another may show: all trust the new signer
- * before the first of them has a certificate of it, and all have one before any drops another authority. A cluster that
- * was never verified has no clients, so it takes the last step alone. `settings` says which settings change, `evidence`
- * what is seen, in words.
+ * Returns the `configure` steps that move members to the desired CAs. The last step also writes the rest of the
+ * configuration.
+ *
+ * Every member must be able to verify every other member's certificate at all times. So all members trust the new
+ * signer before any gets a certificate from it, and all have such a certificate before any drops an old CA. A cluster
+ * that was never verified has no clients, so it needs only the last step.
+ *
+ * `settings` describes the changed settings, and `evidence` describes the members for a refusal.
  */
 export function configures(
   wanted: string[],
@@ -68,9 +71,9 @@ export function configures(
   const isChanging = members.some((member) => !isSettled(wanted, member));
   if (isChanging && statuses.some(([, { is }]) => is === "silent" || is === "starting"))
     throw new Refused(
-      "certificates change only while every server that runs answers",
+      "cannot change certificates while a member is starting or unresponsive",
       evidence,
-      "wait for those that start; mend or restart the server of one that runs and does not answer; then run `pulumi up` again",
+      "wait for members that are starting. Fix or restart any unresponsive database. Then run `pulumi up` again",
     );
   const { trusting, signing, dropped, last } = stagesOf(wanted, members);
   const note = [settings, ...last].filter((each) => each !== undefined);
@@ -89,8 +92,9 @@ const certifiedMembers = (statuses: Statuses): CertifiedMember[] =>
   statuses.flatMap(([name, { authorities, unloaded }]) => (authorities ? [{ name, authorities, unloaded }] : []));
 
 /**
- * Which members first come to trust all wanted authorities, and which then get a certificate of the first of these.
- * `last` says what is left for the step after that, and `dropped` names the authorities that go with it.
+ * Splits a CA rotation into stages. `trusting` lists the members that must first trust all desired CAs, and `signing`
+ * the members that then need a certificate from the new signer. `last` describes the work left for the final step, and
+ * `dropped` names the CAs that it removes.
  */
 function stagesOf(wanted: string[], members: CertifiedMember[]) {
   const [signer = ""] = wanted;
@@ -114,11 +118,11 @@ const stage = (argument: string, on: string[], note: string): Step<"configure">[
   together("configure" as const, on).map((step) => ({ ...step, argument, note }));
 const trusts = (wanted: string[]) =>
   wanted.length === 1 ? `trusts authority ${wanted[0]}` : `trusts authorities ${wanted.join(", ")}`;
-const signs = (signer: string) => `certificates by authority ${signer}`;
+const signs = (signer: string) => `certificates signed by authority ${signer}`;
 
 /**
- * What the state keeps of a member's sight. Where a cluster names no authorities, theirs are left out: states that were
- * stored before authorities had names have none either.
+ * Returns a status for storage, without its `authorities` if they are the default. That keeps it equal to the states
+ * that were stored before CAs had names.
  */
 export function kept<Status extends object>(status: Status): Status {
   const { authorities, unloaded, configured } = status as Certified & { configured?: boolean };
@@ -128,8 +132,8 @@ export function kept<Status extends object>(status: Status): Status {
 }
 
 /**
- * Adds the authorities that `kept` left out. Where nothing is remembered of a member, it is taken to have those that
- * were wanted then.
+ * Restores the CA names that `omitDefaultAuthorities` left out. A member without a stored status is assumed to have the
+ * previously desired CAs.
  */
 export function recalled<Status extends object>(status: Status, memory: object | undefined, was: string[]): Status {
   if ((status as Certified).authorities !== undefined || !(status as { configured?: boolean }).configured)

@@ -2,30 +2,30 @@ import { createHash, X509Certificate } from "node:crypto";
 import { ofAnotherRun, type Certified } from "./authorities";
 import type { Authority } from "../document/inputs";
 
-/** Each of them, in the order of their names: the first signs, and all are trusted. */
+/** Returns a cluster's CAs as a list, in the order of `authorities`. All are trusted, and the first signs. */
 export const each = ({ trusted = [], ...signer }: Authority): Authority[] => [signer, ...trusted];
 
-/** Of these the first signs. */
+/** Combines a list of CAs into one `Authority`, in which the first signs and the others are only trusted. */
 export const ofThese = ([signer, ...trusted]: Authority[]): Authority => ({
   ...signer!,
   ...(trusted.length > 0 && { trusted }),
 });
 
-/** What members verify each other by, and clients verify members. */
+/** Returns the PEM bundle of CA certificates with which members and clients verify members. */
 export const bundle = ({ certificate, trusted = [] }: Pick<Authority, "certificate" | "trusted">): string =>
   [certificate, ...trusted.map((other) => other.certificate)]
     .map((text, index, all) => (index < all.length - 1 ? `${text.trimEnd()}\n` : text))
     .join("");
 
-/** The certificates in a bundle. */
+/** Splits a PEM bundle into its certificates. */
 export const certificatesIn = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 
 export const isSame = (some: string, other: string): boolean => some.trim() === other.trim();
 
 /**
- * The name under which an authority was made; one that a run has made which was cut may have the name of one that is
- * wanted.
+ * Returns the name in the subject of a CA that this run does not know. If a desired CA has the same name, this one was
+ * left by an interrupted run and is named as such.
  */
 function nameOf(pem: string, names: string[]): string {
   const [, name = "1"] = /^CN=\S+ authority(?: (\S+))?$/m.exec(new X509Certificate(pem).subject) ?? [];
@@ -33,8 +33,8 @@ function nameOf(pem: string, names: string[]): string {
 }
 
 /**
- * What a guest tells of a member's certificates: its bundle, and the sum of that which its server has taken as the
- * options file says.
+ * Builds a member's certificate status from its CA bundle, the checksum of the bundle that its server has loaded
+ * (`record`), and the checksums of removed CAs that the server still trusts (`dropped`).
  */
 export function certified(
   names: string[],
@@ -57,8 +57,9 @@ const sha256 = (text: string): string => createHash("sha256").update(text).diges
 export const sumOf = (certificate: string): string => sha256(certificate.trim());
 
 /**
- * The authorities that a member has after a step, of those in its bundle and those that are wanted. Of one that is no
- * part of this run the key is not known: it signs nothing, and is kept for as long as others may show its certificates.
+ * Returns the CAs that a member has after a rotation stage, given the desired CAs and its current bundle. A CA in the
+ * bundle that this run does not know has no key. It signs nothing, and stays trusted while other members may still
+ * present its certificates.
  */
 export function afterStep(what: string | undefined, wanted: Authority, present: string): Authority {
   if (what !== "trust" && what !== "sign") return wanted;

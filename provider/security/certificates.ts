@@ -1,7 +1,7 @@
 import { createPrivateKey, KeyObject, randomBytes, webcrypto } from "node:crypto";
 import type { Authority } from "../document/inputs";
 
-/** Loaded when something is signed or looked at: a preview with nothing to do would wait for it in vain. */
+/** Loads the X.509 library on first use, so that a preview without changes does not have to wait for it. */
 async function signer(): Promise<typeof import("@peculiar/x509")> {
   await import("reflect-metadata");
   return import("@peculiar/x509");
@@ -10,7 +10,7 @@ async function signer(): Promise<typeof import("@peculiar/x509")> {
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const day = 24 * 60 * 60 * 1000;
 const lifetime = 10 * 365 * day;
-/** A leaf that ends sooner than this is made anew at the next run. */
+/** The renewal window. The next run reissues a leaf certificate that expires within it. */
 const renewBefore = 365 * day;
 
 const pair = () =>
@@ -29,8 +29,8 @@ const importKey = (text: string) =>
   ) as Promise<webcrypto.CryptoKey>;
 
 /**
- * Makes a certificate authority for one cluster, under one of the names in `authorities`. Its key stays in the state,
- * encrypted; guests get only certificates that it has signed.
+ * Creates a certificate authority for one cluster, under one of the names in `authorities`. Its key stays encrypted in
+ * Pulumi's state. Guests receive the certificates that it signs, but never its key.
  */
 export async function newAuthority(cluster: string, name = "1"): Promise<Authority> {
   const x509 = await signer();
@@ -51,14 +51,14 @@ export async function newAuthority(cluster: string, name = "1"): Promise<Authori
   return { certificate: certificate.toString("pem"), key: exportKey(keys.privateKey) };
 }
 
-/** A member by the two things that its certificate names. */
+/** The name and address of a member, which its certificate lists as subject alternative names. */
 type Named = Record<"name" | "address", string>;
 
-/** A member's certificate, for both ends of a connection: members are servers and clients of each other. */
+/** Issues a member's certificate for server and client authentication, because members also connect to each other. */
 export const newLeaf = async (authority: Authority, name: string, address: string) =>
   leafOf(authority, name, [{ name, address }], await pair());
 
-/** One certificate with an RSA key for all members of a cluster, for a database that takes no other. */
+/** Issues one RSA certificate for all members of a cluster, for a database that supports nothing else. */
 export async function newSharedLeaf(authority: Authority, cluster: string, members: Named[]) {
   const rsa = {
     name: "RSASSA-PKCS1-v1_5",
@@ -95,7 +95,7 @@ async function leafOf(authority: Authority, name: string, members: Named[], keys
   return { certificate: certificate.toString("pem"), key: exportKey(keys.privateKey) };
 }
 
-/** Whether `certificate` is a leaf of `authority` for this member that stays valid for a year. */
+/** Checks that `certificate` was signed by `authority`, names this member, and is valid for at least another year. */
 export async function isLeaf(
   certificate: string,
   authority: Authority,

@@ -1,23 +1,23 @@
 import { isUnknown } from "../document/unknowns";
 
-/** Stands behind each key that is let in here, so that one which no run wants any more is known as ours. */
+/** The comment on each key that this package authorizes. It identifies keys to remove once they are no longer used. */
 const ours = "pulumi-openstack-datastores";
 
-/** What is the same of a public key however it is written: without options before it, and a comment behind. */
+/** Returns the base64 part of a public key, without the options before it and the comment after it. */
 const blobOf = (text: string): string | undefined =>
   text.trimStart().startsWith("#") ? undefined : /(?:^|\s)(AAAA[\w+/]+=*)(?=\s|$)/.exec(text)?.[1];
 
 export const isSameKey = (some: string, other: string): boolean =>
   blobOf(some) !== undefined && blobOf(some) === blobOf(other);
 
-/** A line that begins with the key itself lets it in without conditions. */
+/** Checks whether a line authorizes the key unconditionally, that is, without options before it. */
 const letsIn = (line: string, key: string): boolean => isSameKey(line, key) && /^\s*(ssh|ecdsa|sk)-/.test(line);
 
 const linesOf = (file: string): string[] =>
   file.split("\n").filter((line, index, all) => line !== "" || index < all.length - 1);
 const fileOf = (lines: string[]): string => lines.map((line) => `${line}\n`).join("");
 
-/** Pure: authorized_keys that let a key in beside all that they let in already. */
+/** Returns the contents of an `authorized_keys` file with `key` added, unless it is already authorized. */
 export function admitting(file: string, key: string): string {
   const lines = linesOf(file);
   if (lines.some((line) => letsIn(line, key))) return file;
@@ -26,13 +26,16 @@ export function admitting(file: string, key: string): string {
 }
 
 /**
- * Pure: the same without the former keys, and without what an earlier run let in that is wanted no more. Who is let in
- * by other hands stays. Without the present one nobody would come in again.
+ * Returns the contents of an `authorized_keys` file without the previous keys and any other stale keys that this
+ * package added. Keys added by others stay. Throws if the current key is not authorized, because that would lock the
+ * provider out.
  */
 export function dismissing(file: string, former: string[], present: string): string {
   const lines = linesOf(file);
   if (!lines.some((line) => letsIn(line, present)))
-    throw new Error("the former key is kept, for the new one is not let in");
+    throw new Error(
+      "cannot remove the previous SSH key, because the new key is missing from `authorized_keys`. Run `pulumi up` again to add it",
+    );
   const goes = (line: string) =>
     !isSameKey(line, present) &&
     blobOf(line) !== undefined &&
@@ -45,11 +48,11 @@ interface Known {
   formerKeys?: string[];
 }
 
-/** Private keys that members may let in of runs before this one: none of them is proven to be out. */
+/** Returns the private keys of earlier runs that members may still accept, because their removal is not confirmed. */
 export const formerKeys = (present: string, olds?: Known): string[] =>
   olds ? [...new Set([olds.access.privateKey, ...(olds.formerKeys ?? [])])].filter((key) => key !== present) : [];
 
-/** Whether members are to let in another key than they may do now. While it is not known yet it is none. */
+/** Checks whether the SSH key is changing, or an earlier change is unfinished. An unknown key counts as unchanged. */
 export const changesKey = (
   olds: { servers: Record<string, unknown>; formerKeys?: string[] },
   { servers }: { servers: Record<string, unknown> },
@@ -58,9 +61,10 @@ export const changesKey = (
   ([olds.servers, servers].every((each) => typeof each.publicKey === "string" && !isUnknown(each.publicKey)) &&
     !isSameKey(olds.servers.publicKey as string, servers.publicKey as string));
 
-/**
- * In words, what comes before all other steps and what after them. The former key goes last: until then a run that was
- * cut comes in by either.
- */
+/** Returns the plan line for authorizing the new key, which comes before all other steps. */
 export const admission = (members: string[]): string => `admit ${members.join(" ")} (new key)`;
-export const dismissal = (members: string[]): string => `dismiss ${members.join(" ")} (former key)`;
+/**
+ * Returns the plan line for revoking the previous key. That step comes last, so that either key works after an
+ * interrupted run.
+ */
+export const dismissal = (members: string[]): string => `dismiss ${members.join(" ")} (previous key)`;

@@ -4,15 +4,15 @@ import { hasUnknown } from "../document/unknowns";
 
 export type Passwords = Pick<Inputs, "rootPassword" | "formerPasswords">;
 
-/** All passwords that work, the present one first. */
+/** Returns all valid passwords, with the current one first. */
 export const passwordsOf = ({
   rootPassword,
   formerPasswords = [],
 }: Passwords): [present: string, ...former: string[]] => [rootPassword, ...formerPasswords];
 
 /**
- * Says what changes about the passwords, without naming any; undefined where the same ones work as before. A present
- * password that is left out stays as it was.
+ * Describes a password change without revealing any password, or returns undefined if nothing changes. If
+ * `rootPassword` is omitted, the current password stays.
  */
 export function rotation(
   was: Passwords,
@@ -20,13 +20,13 @@ export function rotation(
 ): string | undefined {
   const [olds, news] = [passwordsOf(was), passwordsOf({ rootPassword, formerPasswords })];
   if (isDeepStrictEqual(olds, news)) return undefined;
-  if (hasUnknown(news)) return "password";
+  if (hasUnknown(news)) return "password may change";
   const ended = olds.filter((password) => !news.includes(password)).length;
   const former = news.length - 1;
   const clauses = [
     olds[0] !== news[0] && "new password",
-    ended > 0 && `${ended} former ${ended === 1 ? "ends" : "end"}`,
-    former > 0 && `${former} former ${former === 1 ? "works" : "work"} on`,
+    ended > 0 && `${ended} former ${ended === 1 ? "password" : "passwords"} revoked`,
+    former > 0 && `${former} former ${former === 1 ? "password" : "passwords"} still valid`,
   ];
   return clauses.filter(Boolean).join(", ");
 }

@@ -1,31 +1,32 @@
 import type { MachineSight, Needs } from "../../guest/machine";
 import type { Member } from "../../planning/spec";
 
-/** An error keeps a run from its first change; a warning is printed, and the run goes on. */
+/** An error stops a run before its first change. A warning is printed, and the run continues. */
 export type Severity = "error" | "warning";
 
-/** A member's machine as it was seen. */
+/** A member's host, with its requirements and its observed status. */
 export interface Machine extends Member {
   needs: Needs;
-  /** GiB that its volume was asked to hold. */
+  /** The requested size of the data volume, in GiB. */
   volumeSize?: number;
-  /** How grave a finding on a machine that is new to the cluster may be; left out where it is not new. */
+  /** The highest severity that a finding on this host may have. Set only if the host is new to the cluster. */
   newcomer?: Severity;
   sight: MachineSight;
 }
 
+/** A problem that a preflight check found on a host. */
 export interface Complaint {
-  /** Going on would fail, or do harm. */
+  /** Whether the problem is fatal: continuing would fail or cause damage. */
   grave?: boolean;
-  /** What a machine must be. */
+  /** The requirement that the host does not meet. */
   rule: string;
-  /** How it is not. */
+  /** The observation that violates the requirement. */
   saw: string;
   wayForward: string;
 }
 
 /**
- * Says what is wrong with a machine, beside the others; undefined where nothing is, or nothing is known. `reference` is
- * the one of them that it has to be like.
+ * Checks one host and returns its problem, or undefined if there is none or the facts are unavailable. `reference` is
+ * the one of the `others` whose setup the host must match.
  */
 export type PreflightCheck = (machine: Machine, others: Machine[], reference?: Machine) => Complaint | undefined;

@@ -1,41 +1,39 @@
 import type { Complaint, PreflightCheck, Machine } from "./check";
 import { duration } from "./duration";
 
-/**
- * How far a clock is ahead of another, in milliseconds: at least, and at most. An answer over the network takes time.
- */
+/** The bounds of the offset between two clocks, in milliseconds. Network latency makes the exact offset unknown. */
 type Interval = [least: number, most: number];
 
 /**
- * Seconds ahead of ours at which certificates begin: they are valid from a day before they were made. A member whose
- * clock is earlier trusts nobody.
+ * The start of a certificate's validity, in seconds relative to the local clock. Certificates are backdated by one day,
+ * and a member whose clock is further behind rejects all of them.
  */
 const certificatesStart = -24 * 3600;
 
-/** Seconds that a member's clock may be off ours, and off that of another member. */
+/** The tolerated clock offsets in seconds: from the machine that runs Pulumi, and between members. */
 const oursApart = 30;
 const membersApart = 1;
 
-const mendClock = "`sudo timedatectl set-ntp true`, or mend the time service that is there";
+const mendClock = "run `sudo timedatectl set-ntp true`, or fix the installed time service";
 
 /**
- * Members' clocks agree with ours and with each other: `NOW()` is the clock of the member that a client wrote to.
- * Clocks are taken to be apart by the least that is certain.
+ * Checks that a member's clock agrees with the local clock and with the other members. `NOW()` uses the clock of
+ * whichever member a client writes to. The check uses the smallest offset that the measurement proves.
  */
 export const clock: PreflightCheck = ({ sight: { ahead } }, _, reference) => {
   const ours = secondsAhead(ahead);
   if (ours <= certificatesStart)
     return {
       grave: true,
-      rule: "a member's clock is not before the day on which its certificate begins",
-      saw: `${duration(ours)} behind ours`,
+      rule: "cannot use a host whose clock is a day or more behind, because its certificate would not be valid yet",
+      saw: `${duration(ours)} behind the local clock`,
       wayForward: mendClock,
     };
   if (Math.abs(ours) > oursApart)
     return {
-      rule: `clocks are within ${oursApart} s of ours`,
-      saw: `${apart(ours)} ours`,
-      wayForward: `${mendClock}; if all members say so, mend the clock where \`pulumi\` runs`,
+      rule: `members' clocks should be within ${oursApart} s of the local clock`,
+      saw: `${apart(ours)} the local clock`,
+      wayForward: `${mendClock}. If all members are affected, fix the clock of the machine that runs \`pulumi\``,
     };
   return reference && otherThan(reference, ahead);
 };
@@ -44,7 +42,7 @@ function otherThan({ name, sight: status }: Machine, ahead: Interval | undefined
   const seconds = secondsAhead(difference(ahead, status.ahead));
   if (Math.abs(seconds) <= membersApart) return undefined;
   return {
-    rule: `members' clocks are within ${membersApart} s of each other`,
+    rule: `members' clocks should be within ${membersApart} s of each other`,
     saw: `${apart(seconds)} ${name}`,
     wayForward: mendClock,
   };
@@ -56,7 +54,8 @@ const difference = (one?: Interval, other?: Interval): Interval | undefined =>
   one && other && [one[0] - other[1], one[1] - other[0]];
 
 /**
- * The least number of seconds that a clock is surely ahead; negative where it is behind, and 0 where that is unsure.
+ * Returns the smallest certain offset in seconds: positive if the clock is ahead, negative if it is behind, and 0 if
+ * the direction is uncertain.
  */
 function secondsAhead(interval: Interval | undefined): number {
   if (!interval) return 0;
@@ -65,35 +64,41 @@ function secondsAhead(interval: Interval | undefined): number {
   return most < 0 ? most / 1000 : 0;
 }
 
-/** Seconds from a boot to the first answer of a time server. */
+/** The seconds after a boot that a time service may take to synchronize. */
 const settles = 120;
 
 /**
- * A time service keeps a member's clock: clocks that agree today drift apart without one. In a container the host has
- * it.
+ * Checks that a time service synchronizes a member's clock, because clocks drift apart without one. Containers are
+ * skipped, because they use their host's clock.
  */
 export const timeService: PreflightCheck = ({ sight: { container, synchronised, timeService: runs, uptime = 0 } }) => {
   const isNew = runs !== false && uptime <= settles;
   if (container || synchronised !== false || isNew) return undefined;
-  const rule = "a time service keeps a member's clock";
-  if (!runs) return { rule, saw: "none runs", wayForward: "`sudo apt-get install systemd-timesyncd`, or chrony" };
+  const rule = "a time service should synchronize each member's clock";
+  if (!runs)
+    return {
+      rule,
+      saw: "no time service is running",
+      wayForward: "run `sudo apt-get install systemd-timesyncd`, or install chrony",
+    };
   return {
     rule,
-    saw: `it runs, and has reached no server in ${duration(uptime)}`,
-    wayForward: "let it reach its servers (UDP 123), or name others that it can reach",
+    saw: `the service is running, but has not reached a time server in ${duration(uptime)}`,
+    wayForward: "allow traffic to its time servers (UDP port 123), or configure servers that it can reach",
   };
 };
 
 /**
- * Members have one time zone. A session's is the system's unless a client sets one: the same statement would mean
- * another time on another member.
+ * Checks that all members have the same time zone. Sessions default to the system time zone, so the same statement
+ * could otherwise mean different times on different members.
  */
 export const zone: PreflightCheck = ({ sight: status }, _, reference) => {
   const desired = reference?.sight.zone;
   if (status.zone === undefined || desired === undefined || status.zone === desired) return undefined;
   return {
-    rule: "members have one time zone",
-    saw: `${status.zone}, where ${reference!.name} has ${desired}`,
-    wayForward: "`sudo timedatectl set-timezone Etc/UTC` on all; a server that runs takes it with its next start",
+    rule: "all members should have the same time zone",
+    saw: `${status.zone}, but ${reference!.name} has ${desired}`,
+    wayForward:
+      "run `sudo timedatectl set-timezone Etc/UTC` on all members. A running database picks up the change when it restarts",
   };
 };

@@ -1,4 +1,4 @@
-/** A time in words for people, in the largest unit that fits. */
+/** Formats a duration for a message, in the largest unit that fits. */
 export function duration(seconds: number): string {
   const length = Math.abs(seconds);
   if (length < 120) return `${length.toFixed(1)} s`;

@@ -7,7 +7,7 @@ import { booted, confined, debian, oneRelease, tested, xfs } from "./system";
 
 export type { Complaint, PreflightCheck, Machine, Severity } from "./check";
 
-/** What is demanded of new members alone, in the order in which a person mends it. */
+/** The checks that run only on new hosts, in the order in which their problems should be fixed. */
 export const ofNewcomers: PreflightCheck[] = [
   debian,
   tested,
@@ -25,5 +25,5 @@ export const ofNewcomers: PreflightCheck[] = [
   apter,
 ];
 
-/** What is demanded of all members. */
+/** The checks that run on every host. */
 export const ofAll: PreflightCheck[] = [space, clock, timeService, zone, resolved, resolver, mtu, swap, restarts];

@@ -1,21 +1,21 @@
 import type { PreflightCheck } from "./check";
 
 /**
- * A member's host name is its own: state transfers ask for the host's own full name, and /etc/hosts will have the
- * members' names alone.
+ * Checks that a host's name equals its member name. State transfers look up the host's own fully qualified name, and
+ * /etc/hosts will list only the member names.
  */
 export const hostname: PreflightCheck = ({ name, sight: status }) => {
   if (status.hostname === undefined || status.hostname.split(".")[0] === name) return undefined;
   return {
-    rule: "a member's host name is its own",
+    rule: "a member's host name should match its member name",
     saw: `its host name is ${status.hostname}`,
-    wayForward: `\`sudo hostnamectl set-hostname ${name}\``,
+    wayForward: `run \`sudo hostnamectl set-hostname ${name}\``,
   };
 };
 
 /**
- * Members' names stand for the members' addresses, or for none. /etc/hosts will be right on the members, but a client
- * that goes by such a name would reach another machine.
+ * Checks that member names resolve to the members' addresses, or not at all. /etc/hosts will be correct on the members,
+ * but a client that uses a wrong DNS record would reach another machine.
  */
 export const resolved: PreflightCheck = ({ sight: status }, others) => {
   const wrong = others.filter(({ name, address }) => {
@@ -24,59 +24,61 @@ export const resolved: PreflightCheck = ({ sight: status }, others) => {
   });
   if (wrong.length === 0) return undefined;
   const saw = wrong.map(
-    ({ name, address }) => `${name} stands for ${status.names[name]!.join(", ")}, and is ${address}`,
+    ({ name, address }) => `${name} resolves to ${status.names[name]!.join(", ")}, but its address is ${address}`,
   );
   return {
-    rule: "members' names stand for the members' addresses, or for none",
+    rule: "member names should resolve to the members' addresses, or not at all",
     saw: saw.join("; "),
-    wayForward: "mend the records of the name server, or give the cluster another name",
-  };
-};
-
-/** A name server answers at once. State transfers look names up: one that hangs makes each join take minutes. */
-export const resolver: PreflightCheck = ({ sight: status }) => {
-  if (status.resolver !== "hangs") return undefined;
-  return {
-    rule: "a name server answers at once, be it that it knows nothing",
-    saw: "a look-up took longer than 2 s",
-    wayForward:
-      "see which of those that `resolvectl dns` or /etc/resolv.conf names does not answer, and mend it or take it out",
+    wayForward: "fix the DNS records, or give the cluster a different name",
   };
 };
 
 /**
- * Packets of a member's size reach the others, and all members send one size. Else small packets come through and a
- * state transfer hangs, whether members differ or the network between them is narrower.
+ * Checks that DNS responds promptly. State transfers resolve names, so a hanging resolver delays each join by minutes.
+ */
+export const resolver: PreflightCheck = ({ sight: status }) => {
+  if (status.resolver !== "hangs") return undefined;
+  return {
+    rule: "DNS should respond promptly, even for unknown names",
+    saw: "a lookup took longer than 2 s",
+    wayForward: "find the unresponsive name server in `resolvectl dns` or /etc/resolv.conf, and fix or remove it",
+  };
+};
+
+/**
+ * Checks that full-size packets reach the other members, and that all members have the same MTU. Otherwise small
+ * packets get through but a state transfer hangs.
  */
 export const mtu: PreflightCheck = ({ sight: status }, _, reference) => {
   if (status.cut.length > 0)
     return {
-      rule: "the network carries packets as large as members send",
+      rule: "the network should carry packets as large as the members' MTU",
       saw: `packets of ${status.mtu} bytes do not reach ${status.cut.join(", ")}`,
       wayForward:
-        "set the guest to what `openstack network show -c mtu …` says, as DHCP would: `sudo ip link set dev … mtu …`",
+        "read the network's MTU with `openstack network show -c mtu …`, and set it on the guest with `sudo ip link set dev … mtu …`",
     };
   const desired = reference?.sight.mtu;
   if (status.mtu === undefined || desired === undefined || status.mtu === desired) return undefined;
   return {
-    rule: "members send packets of one size",
-    saw: `MTU ${status.mtu}, where ${reference!.name} has ${desired}`,
-    wayForward: "put the members on networks of one MTU, or set one on the guests: `sudo ip link set dev … mtu …`",
+    rule: "all members should have the same MTU",
+    saw: `MTU ${status.mtu}, but ${reference!.name} has ${desired}`,
+    wayForward:
+      "put the members on networks with the same MTU, or set the MTU on the guests with `sudo ip link set dev … mtu …`",
   };
 };
 
-/** What comes of a call that does not reach a machine. Any other outcome tells nothing of the way to it. */
+/** The connection outcomes which mean that a host is unreachable. Other outcomes do not indicate a network problem. */
 const unreached = ["silent", "No route to host", "Network is unreachable", "Connection timed out"];
 
-/** The ports that a call did not reach, each with what came of it. */
+/** Returns the ports that a connection attempt did not reach, each with its outcome. */
 const closedPorts = (calls: Record<string, string> = {}): string[] =>
   Object.entries(calls)
     .filter(([, outcome]) => unreached.includes(outcome))
     .map(([port, outcome]) => `${port} (${outcome === "silent" ? "no answer" : outcome})`);
 
 /**
- * Members reach each other's ports. A machine that is reached answers, whether a process listens there or not (Galera:
- * Firewall Settings). Only a newcomer is called.
+ * Checks that the other members can reach a new host's ports (Galera: Firewall Settings). A reachable host accepts or
+ * rejects the connection, so no process has to listen yet. Only new hosts are probed.
  */
 export const isReached: PreflightCheck = ({ name }, others) => {
   const callers = others
@@ -85,24 +87,24 @@ export const isReached: PreflightCheck = ({ name }, others) => {
   if (callers.length === 0) return undefined;
   return {
     grave: true,
-    rule: "members reach each other's ports",
-    saw: callers.map(({ caller, closed }) => `${caller} does not reach its ${closed.join(", ")}`).join("; "),
+    rule: "cannot use a host whose ports the other members cannot reach",
+    saw: callers.map(({ caller, closed }) => `${caller} cannot reach port ${closed.join(", ")}`).join("; "),
     wayForward:
-      "let members reach each other: see the security groups of the ports (`openstack port show`), and a firewall on the guest (`sudo nft list ruleset`, `sudo ufw status`)",
+      "allow traffic between the members. Check the security groups of their ports (`openstack port show`) and the guest's firewall (`sudo nft list ruleset`, `sudo ufw status`)",
   };
 };
 
 /**
- * The server's ports are free on a new member. A listener of systemd's own is no hindrance: it is a socket unit, which
- * the installation sees to.
+ * Checks that the database's ports are free on a new host. Ports held by systemd are ignored, because they belong to a
+ * socket unit, which the installation handles.
  */
 export const ports: PreflightCheck = ({ sight: status, needs }) => {
   const held = Object.entries(status.listeners).filter(([, holder]) => !holder.startsWith("systemd "));
   if (held.length === 0) return undefined;
   return {
     grave: true,
-    rule: `the ports of ${needs.server} are free on a new member`,
-    saw: held.map(([port, holder]) => `${port} is held by ${holder}`).join("; "),
-    wayForward: "stop that program and keep it from starting, or give the member a server of its own",
+    rule: `cannot use a host on which the ports of ${needs.server} are already in use`,
+    saw: held.map(([port, holder]) => `port ${port} is used by ${holder}`).join("; "),
+    wayForward: "stop and disable that program, or give the member a dedicated server",
   };
 };

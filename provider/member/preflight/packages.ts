@@ -2,42 +2,42 @@ import type { PreflightCheck, Machine } from "./check";
 import { duration } from "./duration";
 
 /**
- * A member has no other database server. apt would remove the packages of another vendor's; one that runs from
- * elsewhere only takes its share of the machine.
+ * Checks that a host has no other database server. Conflicting packages are fatal, because apt would remove them. A
+ * server that was installed some other way only competes for resources.
  */
 export const rivals: PreflightCheck = ({ sight: status, needs }) => {
-  const rule = `a member's machine has no other database server than its ${needs.server}`;
+  const rule = `must not have another database server on a host that runs ${needs.server}`;
   if (status.rivals.length > 0) {
     const packages = status.rivals.map((rival) => rival.split(" ")[0]).join(" ");
     return {
       grave: true,
       rule,
       saw: `apt would remove ${status.rivals.join(", ")}`,
-      wayForward: `save its data, then \`sudo apt-get remove ${packages}\``,
+      wayForward: `back up its data, then run \`sudo apt-get remove ${packages}\``,
     };
   }
   if (status.process === undefined) return undefined;
-  return { rule, saw: `${status.process} runs`, wayForward: "move it to another machine" };
+  return { rule, saw: `${status.process} is running`, wayForward: "move it to another machine" };
 };
 
-/** Seconds for which apt's daily work may hold its locks. */
+/** The seconds for which apt's daily job may be expected to hold the apt locks. */
 const daily = 120;
 
-/** No process holds apt for long: the installation waits for it ten minutes, and no longer. */
+/** Checks that no long-running process holds the apt locks. The installation waits at most ten minutes for them. */
 export const apter: PreflightCheck = ({ sight: { apter: holder } }) => {
   if (holder === undefined || holder.seconds <= daily) return undefined;
   return {
-    rule: "nobody holds apt for long",
-    saw: `${holder.who} holds it, and has run for ${duration(holder.seconds)}`,
+    rule: "no process should hold the apt lock for long",
+    saw: `${holder.who} holds the lock and has been running for ${duration(holder.seconds)}`,
     wayForward:
-      "the installation waits for it, ten minutes at most: see whether it asks somebody a question, and answer or end it",
+      "check whether the process is waiting for input, and answer or stop it. The installation waits up to ten minutes for the lock",
   };
 };
 
 /**
- * No member restarts by itself. Each machine upgrades by its own timer: the server restarts with its package, or the
- * machine reboots, while another's still transfers its state. On a new member the packages are spared as they are
- * installed; when it reboots is for those to say who made the image.
+ * Checks that unattended-upgrades neither upgrades the database nor reboots the host. Each host has its own timer, so
+ * one member could restart while another is still in a state transfer. On a new host the installation protects the
+ * packages, but automatic reboots are left to the image's owner.
  */
 export const restarts: PreflightCheck = (machine) => {
   const { sight: status, needs } = machine;
@@ -52,13 +52,13 @@ export const restarts: PreflightCheck = (machine) => {
   ].filter((cause) => cause !== false);
   if (causes.length === 0) return undefined;
   return {
-    rule: "members restart one after another, when somebody says so",
-    saw: `unattended-upgrades ${causes.map(({ what }) => what).join(" and ")} by itself`,
-    wayForward: causes.map(({ remedy }) => remedy).join("; "),
+    rule: "members should restart only on request, one at a time",
+    saw: `unattended-upgrades automatically ${causes.map(({ what }) => what).join(" and ")}`,
+    wayForward: `run ${causes.map(({ remedy }) => remedy).join(" and ")}`,
   };
 };
 
-/** Whether unattended-upgrades leaves the server's packages alone, or will once they are installed. */
+/** Checks whether unattended-upgrades skips the server's packages, or will once they are installed. */
 function isSpared({ newcomer, sight: status, needs }: Machine): boolean {
   if (newcomer !== undefined) return true;
   const patterns = status.spared.split(/\s+/).filter(Boolean);
@@ -66,6 +66,6 @@ function isSpared({ newcomer, sight: status, needs }: Machine): boolean {
   return needs.packages.every((name) => beginnings.some((beginning) => name.startsWith(beginning)));
 }
 
-/** The command that gives unattended-upgrades an option. */
+/** Returns the shell command that sets an unattended-upgrades option. */
 const setOption = (option: string, file: string): string =>
   `\`echo 'Unattended-Upgrade::${option};' | sudo tee /etc/apt/apt.conf.d/${file}\``;

@@ -1,89 +1,89 @@
 import type { PreflightCheck } from "./check";
 
 /**
- * A member's memory holds what the server asks for. A server that asks for more ends by the kernel's hand, in the
- * middle of a state transfer as soon as at its start.
+ * Checks that a host has enough memory for the database. Otherwise the kernel kills the server, either at startup or in
+ * the middle of a state transfer.
  */
 export const memory: PreflightCheck = ({ sight: status, needs }) => {
   if (!status.memory) return undefined;
   const { total, available } = status.memory;
   const { room, ...least } = needs.memory;
   const fits = least.mib <= Math.min(available, total * 0.9);
-  // A machine keeps some of its flavor's memory for itself.
+  // The kernel reserves part of the flavor's memory, so allow a 10% margin.
   if (fits && (room === undefined || room.mib * 0.9 <= total)) return undefined;
   const { mib, by } = fits && room !== undefined ? room : least;
   return {
     grave: least.mib > total,
-    rule: `a member's memory holds ${needs.server}`,
-    saw: `${by} are ${mib} MiB, of ${total} MiB ${available} are free`,
+    rule: `must have enough memory for ${needs.server}`,
+    saw: `${available} of ${total} MiB are free, but ${mib} MiB are needed (${by})`,
     wayForward:
-      "ask for less in `configuration`, end what else takes memory, or make the cluster anew with a larger flavor",
+      "lower the memory settings in `configuration`, stop other processes that use memory, or recreate the cluster with a larger flavor",
   };
 };
 
 /**
- * A database's memory is not swapped out while there is other. With swap, an idle buffer pool is written out while the
- * page cache grows (MariaDB: Configuring Linux for MariaDB).
+ * Checks that a host with swap has a low swappiness. Otherwise the kernel swaps out an idle buffer pool to grow the
+ * page cache (MariaDB: Configuring Linux for MariaDB).
  */
 export const swap: PreflightCheck = ({ sight: { container, memory: present, swappiness = 0 } }) => {
   const size = present?.swap ?? 0;
   if (container || size === 0 || swappiness <= 10) return undefined;
   return {
-    rule: "a database's memory is not swapped out while there is other",
+    rule: "the kernel should not swap out database memory while other memory is available",
     saw: `${size} MiB of swap, vm.swappiness = ${swappiness}`,
-    wayForward: "`echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf`, then `sudo sysctl --system`",
+    wayForward: "run `echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf`, then `sudo sysctl --system`",
   };
 };
 
 /**
- * A server may open the files that it asks for. What counts is the limit of its unit, as systemd may give it: what a
- * shell says by `ulimit` is nothing to a service (MariaDB: Configuring MariaDB for systemd).
+ * Checks that the database may open as many files as it needs. The limit of its systemd unit applies, not the shell's
+ * `ulimit` (MariaDB: Configuring MariaDB for systemd).
  */
 export const files: PreflightCheck = ({ sight: status, needs }) => {
   if (!status.files) return undefined;
   const { wanted: desired, by, packaged } = needs.files;
   const most = Math.min(status.files.most, status.files.unit ?? packaged);
   if (most >= desired) return undefined;
-  const kernel = status.files.most < desired ? " and fs.nr_open no lower" : "";
+  const kernel = status.files.most < desired ? ". Also raise fs.nr_open to at least that value" : "";
   return {
-    rule: "a server may open the files that it asks for",
-    saw: `${by} ask for ${desired} files, and ${needs.unit} may open ${most}`,
-    wayForward: `ask for less in \`configuration\`, or \`sudo systemctl edit ${needs.unit}\` with LimitNOFILE=${desired}${kernel}`,
+    rule: "the open file limit should be as high as the database needs",
+    saw: `${needs.unit} may open ${most} files, but needs ${desired} (${by})`,
+    wayForward: `lower the settings in \`configuration\`, or run \`sudo systemctl edit ${needs.unit}\` and set LimitNOFILE=${desired}${kernel}`,
   };
 };
 
-/** MiB without which a system's logs end, and with them what tells of its failures. */
+/** The free space, in MiB, that a host needs to keep writing the logs that explain its failures. */
 const logSpace = 500;
 
 /**
- * The root file system has room for packages, their indexes, and what their installation writes; and it is not
- * read-only, as it is after a failure of its disk.
+ * Checks that the root file system is writable and has space for the packages, their indexes and the files that the
+ * installation writes. A disk failure can leave it read-only.
  */
 export const space: PreflightCheck = ({ newcomer, needs, sight: { readOnly, space: free } }) => {
   if (readOnly !== undefined)
     return {
       grave: true,
-      rule: "a member's root file system takes writes",
+      rule: "cannot use a host whose root file system is read-only",
       saw: `${readOnly} is read-only`,
-      wayForward: "see why: `findmnt /`, `sudo dmesg`; an image that is meant to be so cannot be used",
+      wayForward: "find the cause with `findmnt /` and `sudo dmesg`. Images with a read-only root are not supported",
     };
   const desired = newcomer ? needs.space : logSpace;
   if (free === undefined || free.mib >= desired) return undefined;
   return {
     grave: true,
-    rule: `a member's root file system has ${desired} MiB free`,
-    saw: `${free.mib} MiB on ${free.at}`,
+    rule: `must have ${desired} MiB free on the root file system`,
+    saw: `${free.mib} MiB free on ${free.at}`,
     wayForward:
-      "make room: `sudo apt-get clean`, `sudo journalctl --vacuum-size=100M`; or make the cluster anew with a flavor that has a larger root disk",
+      "free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk",
   };
 };
 
-/** The part of an encrypted volume that is left for data: some MiB are its header. */
+/** The smallest usable fraction of a volume. An encrypted volume loses a few MiB to its header. */
 const withoutHeader = 0.95;
 
 /**
- * A member's volume takes writes, and is as large as it was asked to be. It is found by its id, so one that is smaller
- * is the cloud's doing. A larger one was extended.
+ * Checks that a member's volume is writable and at least as large as requested. The volume is found by its ID, so a
+ * smaller one is the cloud's fault. A larger one has been extended, which is fine.
  */
 export const volume: PreflightCheck = ({ sight: status, volumeSize, volume: id }) => {
   if (!status.volume) return undefined;
@@ -91,15 +91,15 @@ export const volume: PreflightCheck = ({ sight: status, volumeSize, volume: id }
   if (readOnly)
     return {
       grave: true,
-      rule: "a member's volume takes writes",
+      rule: "cannot use a read-only data volume",
       saw: "its volume is read-only",
-      wayForward: `\`openstack volume set --read-write ${id}\`, then \`openstack server reboot --hard\``,
+      wayForward: `run \`openstack volume set --read-write ${id}\`, then \`openstack server reboot --hard\``,
     };
   if (volumeSize === undefined || mib >= volumeSize * 1024 * withoutHeader) return undefined;
   return {
     grave: true,
-    rule: "a member's volume is as large as `volume.size` asked for",
-    saw: `${mib} MiB of ${volumeSize * 1024}`,
+    rule: "cannot use a data volume that is smaller than `volume.size`",
+    saw: `${mib} MiB instead of ${volumeSize * 1024} MiB`,
     wayForward: `compare \`openstack volume show ${id}\` with \`lsblk\` on the guest`,
   };
 };

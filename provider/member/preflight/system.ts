@@ -1,101 +1,98 @@
 import type { PreflightCheck } from "./check";
 
-/** A member has apt, by which its packages come, and systemd, whose services they are: no step works without them. */
+/** Checks that a host has apt and systemd. Every step depends on them. */
 export const debian: PreflightCheck = ({ sight: { apt, init, title }, needs }) => {
   const hasOtherInit = init !== undefined && init !== "systemd";
   if (apt !== false && !hasOtherInit) return undefined;
-  const lack = apt === false ? "without apt" : `whose process 1 is ${init}`;
+  const lack = apt === false ? "without apt" : `with ${init} as process 1`;
   return {
     grave: true,
-    rule: "a member's system has apt and systemd",
+    rule: "cannot use a host that lacks apt or systemd",
     saw: `${title ?? "an unknown system"}, ${lack}`,
-    wayForward: `give \`image\` one of Debian ${needs.release}, in a cluster made anew`,
+    wayForward: `recreate the cluster with \`image\` set to a Debian ${needs.release} image`,
   };
 };
 
 /**
- * A member runs what the full tests ran on. Other releases bring other versions of the database, of systemd and of the
- * tools that steps use.
+ * Checks that a host runs the platform that the end-to-end tests ran on. Other releases have different versions of the
+ * database, of systemd and of the tools that the steps use.
  */
 export const tested: PreflightCheck = ({ sight: { apt, release, title, architecture }, needs }) => {
   if (apt === false || release === undefined) return undefined;
   const isTested = release === `debian ${needs.release}` && (architecture === undefined || architecture === "amd64");
   if (isTested) return undefined;
   return {
-    rule: `${needs.server} was tested on Debian ${needs.release} on amd64`,
+    rule: `${needs.server} has been tested only on Debian ${needs.release} on amd64`,
     saw: `${title ?? release} on ${architecture}`,
-    wayForward: `take an image of Debian ${needs.release} on amd64, or try a cluster that nobody needs first`,
+    wayForward: `use a Debian ${needs.release} image for amd64, or try this image on a disposable cluster first`,
   };
 };
 
 /**
- * Members run one release of the system, for one release brings one version of the database. A state transfer copies
- * files, which an older version cannot read (MariaDB: Upgrading Galera Cluster).
+ * Checks that all members run the same OS release, because the release determines the database version. A state
+ * transfer copies files that an older version cannot read (MariaDB: Upgrading Galera Cluster).
  */
 export const oneRelease: PreflightCheck = ({ sight: { apt, release, title } }, _, reference) => {
   const desired = reference?.sight.release;
   if (apt === false || release === undefined || desired === undefined || release === desired) return undefined;
   return {
     grave: true,
-    rule: "members run one release of the system, whose packages are one version of the database",
-    saw: `${title ?? release}, where ${reference!.name} runs ${reference!.sight.title ?? desired}`,
+    rule: "must run the same OS release on all members, because the release determines the database version",
+    saw: `${title ?? release}, but ${reference!.name} runs ${reference!.sight.title ?? desired}`,
     wayForward:
-      "let the image's name stand for what the others were made of, delete the server with `openstack server delete`, then `pulumi refresh` and `pulumi up`",
+      "make the image name refer to the image that the other members use. Then delete this server with `openstack server delete`, and run `pulumi refresh` and `pulumi up`",
   };
 };
 
-/** Units without which a machine lacks its disks, its network or what its first boot should have given it. */
+/** The units that provide a host's disks, network and first-boot setup. */
 const mattering =
   /\.(mount|swap)$|^(cloud-(init|init-local|init-main|init-network|config|final)|networking|systemd-networkd|NetworkManager|dbus|systemd-udevd)\.service$/;
 
-/** A member has booted as its image means it to, and is not about to go down. */
+/** Checks that a host has booted successfully and is not shutting down. */
 export const booted: PreflightCheck = ({ sight: { state, failed } }) => {
   if (state === "stopping" || state === "maintenance")
     return {
       grave: true,
-      rule: "a member's machine is up to stay",
-      saw: `systemd says ${state}`,
+      rule: "cannot use a host that is shutting down or in maintenance mode",
+      saw: `systemd reports the state ${state}`,
       wayForward: "wait until it has booted, then run `pulumi up` again",
     };
   const broken = failed.filter((unit) => mattering.test(unit));
   if (broken.length === 0) return undefined;
   return {
-    rule: "a member's machine has booted without failures of its disks, network or first boot",
+    rule: "a host should boot without failures in its disk, network or cloud-init units",
     saw: `${broken.join(", ")} failed`,
-    wayForward: `see why: \`systemctl status ${broken.join(" ")}\``,
+    wayForward: `find the cause with \`systemctl status ${broken.join(" ")}\``,
   };
 };
 
 /**
- * Nothing confines the server that was not made for it. Its packages bring no profile: one that is there was made for
- * another server, and denies this one the data volume (Galera: System Configuration).
+ * Checks that neither AppArmor nor SELinux confines the database. Its packages ship no profile, so an existing one was
+ * written for another server and denies access to the data volume (Galera: System Configuration).
  */
 export const confined: PreflightCheck = ({ sight: { profile, selinux }, needs }) => {
-  const rule = `nothing confines ${needs.server} that was not made for it`;
+  const rule = `${needs.server} should not be confined by a security policy that was not written for it`;
   if (profile !== undefined)
     return {
       rule,
       saw: `AppArmor enforces ${profile}`,
-      wayForward: `\`sudo aa-disable ${profile.split(" ")[0]}\`, or let it read and write /var/lib/datastore`,
+      wayForward: `run \`sudo aa-disable ${profile.split(" ")[0]}\`, or make the profile allow reading and writing /var/lib/datastore`,
     };
   if (!selinux) return undefined;
   return {
     rule,
     saw: "SELinux is enforcing",
-    wayForward: "`sudo setenforce 0`, or bring a policy that knows /var/lib/datastore",
+    wayForward: "run `sudo setenforce 0`, or install a policy that allows access to /var/lib/datastore",
   };
 };
 
-/**
- * A member's kernel knows the file system of its volume: the tools for it come with the packages, the kernel does not.
- */
+/** Checks that the kernel supports XFS, the data volume's file system. The packages provide only the XFS tools. */
 export const xfs: PreflightCheck = ({ sight: status }) => {
   if (status.xfs !== false) return undefined;
   return {
     grave: true,
-    rule: "a member's kernel knows xfs",
-    saw: "neither built in nor a module",
-    wayForward:
-      "make the cluster anew with an image that has the distribution's common kernel, not one that was cut down",
+    rule: "cannot use a host whose kernel does not support XFS",
+    saw: "XFS is neither built in nor available as a module",
+    wayForward: "recreate the cluster with an image that has the distribution's standard kernel, not a minimal one",
   };
 };
