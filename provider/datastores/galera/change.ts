@@ -12,29 +12,29 @@ import type { Status } from "./status";
  * members affects every member, because each option file lists all of them.
  */
 export function withPendingChange(status: Status, { passwords, ...change }: Change<Options>): Status {
-  const now = reconfigured(status, change);
-  return passwords === undefined || now.is !== "up" ? now : { ...now, secured: false, passwords };
+  const updated = withPendingConfiguration(status, change);
+  return passwords === undefined || updated.is !== "up" ? updated : { ...updated, secured: false, passwords };
 }
 
-function reconfigured(status: Status, { members, options }: Change<Options>): Status {
-  const settings = options ? changed(options.was, options.wanted) : [];
+function withPendingConfiguration(status: Status, { members, options }: Change<Options>): Status {
+  const changedKeys = options ? changedSettings(options.was, options.wanted) : [];
   if (!("configured" in status)) return status;
-  const now = withVersion(status, options?.was);
-  if (!(members || settings.length > 0)) return now;
+  const updated = withVersion(status, options?.was);
+  if (!(members || changedKeys.length > 0)) return updated;
   const vendor = options?.wanted.vendor;
-  const words = settings.map((key) => `${key} ${needsRestart(key, vendor) ? "at a restart" : "live"}`).join(", ");
+  const summary = changedKeys.map((key) => `${key} ${needsRestart(key, vendor) ? "at a restart" : "live"}`).join(", ");
   return {
-    ...now,
+    ...updated,
     configured: false,
-    ...(words !== "" && { settings: words }),
+    ...(summary !== "" && { settings: summary }),
     ...(status.is === "up" && {
-      current: status.current !== false && !settings.some((key) => needsRestart(key, vendor)),
+      current: status.current !== false && !changedKeys.some((key) => needsRestart(key, vendor)),
     }),
   };
 }
 
 /** Returns the normalized line of each setting, by option name, so that a different spelling is not a change. */
-function settingsOf({ configuration }: Options): Record<string, string> {
+function normalizedSettings({ configuration }: Options): Record<string, string> {
   const { settings, parts } = apart(configuration);
   return Object.fromEntries([
     ...settings.map(([key, value]) => [optionOf(key), normalized(settingLine(key, value))]),
@@ -42,7 +42,7 @@ function settingsOf({ configuration }: Options): Record<string, string> {
   ]);
 }
 
-const changed = (was: Options, wanted: Options): string[] => [
-  ...differing(settingsOf(was), settingsOf(wanted)).sort(),
-  ...(["gcacheSize", "restartTrigger", "upgradeTrigger"] as const).filter((key) => was[key] !== wanted[key]),
+const changedSettings = (previous: Options, wanted: Options): string[] => [
+  ...differing(normalizedSettings(previous), normalizedSettings(wanted)).sort(),
+  ...(["gcacheSize", "restartTrigger", "upgradeTrigger"] as const).filter((key) => previous[key] !== wanted[key]),
 ];

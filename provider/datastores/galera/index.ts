@@ -18,7 +18,7 @@ import { handlers } from "./actions/handlers";
 import { withVendor } from "./vendors/vendor";
 
 /** Returns a run context whose guests are tagged with the cluster's database vendor. */
-const served = (cluster: Galera): Galera => ({
+const withVendorGuests = (cluster: Galera): Galera => ({
   ...cluster,
   guest: async (name) => withVendor(await cluster.guest(name), cluster.spec.options.vendor),
 });
@@ -33,23 +33,24 @@ export const galera: Datastore<Options, Status, Action> = {
     withPendingChange,
   },
   requirements: needs,
-  observe: (cluster, member) => observe(served(cluster), member),
+  observe: (cluster, member) => observe(withVendorGuests(cluster), member),
   model,
   plan,
   disruption: { maxUnavailable: disruptionLimit },
   actions: {
     handlers: Object.fromEntries(
-      Object.entries(handlers).map(([act, step]): [string, ActionHandler] => [
-        act,
-        (cluster, ...rest) => step(served(cluster), ...rest),
+      Object.entries(handlers).map(([action, handler]): [string, ActionHandler] => [
+        action,
+        (cluster, ...rest) => handler(withVendorGuests(cluster), ...rest),
       ]),
     ) as typeof handlers,
     approval,
     pauseRecovery,
   },
   cli: {
-    report: (cluster, member) => report(served(cluster), member),
-    command: (cluster, guest, words) => command(cluster, withVendor(guest, cluster.spec.options.vendor), words),
+    report: (cluster, member) => report(withVendorGuests(cluster), member),
+    command: (cluster, guest, statementWords) =>
+      command(cluster, withVendor(guest, cluster.spec.options.vendor), statementWords),
     stdinCommand: (cluster, guest) => reads(cluster, withVendor(guest, cluster.spec.options.vendor)),
   },
 };

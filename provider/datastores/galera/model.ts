@@ -2,45 +2,49 @@ import { fieldsOf, lastingOf, marksOnVolume, prepared, unprepared, type Model } 
 import { sightsWhere } from "../../member/status";
 import { differingAccounts, historyOf, newerThanCluster, runs, type Data, type Status, type Statuses } from "./status";
 
-const blank: Status = { is: "down", data: { is: "none" }, ...unprepared };
+const newServerStatus: Status = { is: "down", data: { is: "none" }, ...unprepared };
 
 /** The preview model of Galera's members. */
 export const model: Model<Status> = {
-  newServer: blank,
-  healthy: (_name, _members, last) => well(last),
-  stopped,
-  afterServerReplaced: underNew,
+  newServer: newServerStatus,
+  healthy: (_name, _members, last) => healthyStatus(last),
+  stopped: stoppedStatus,
+  afterServerReplaced: statusAfterReplacement,
   isServing: runs,
   // A member that is up outside the primary component has already had time to rejoin it.
   recoversByItself: (status) => status.is === "starting" || (status.is === "up" && status.primary),
   holdsData: (status) => status.is !== "down" || status.data.is !== "none" || status.hasHadData,
   volatileFields,
-  settle,
+  settle: alignClusterViews,
 };
 
 /** Makes the running members agree on the cluster's size and state UUID. */
-function settle(now: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
-  const names = now.map(([name]) => name);
-  const ran = names.flatMap((name) => (observed[name]?.is === "up" && runs(observed[name]) ? [observed[name]] : []));
+function alignClusterViews(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
+  const names = statuses.map(([name]) => name);
+  const observedServing = names.flatMap((name) =>
+    observed[name]?.is === "up" && runs(observed[name]) ? [observed[name]] : [],
+  );
   // A size above the number of known members is not stale: an interrupted run added the extra members.
-  const most = Math.max(0, ...ran.map(({ size }) => size));
-  const size = most > names.length ? most : sightsWhere(now, runs).length;
-  const uuid = ran.map(historyOf).find((history) => history !== undefined) ?? "known";
-  return Object.fromEntries(now.map(([name, status]) => [name, runs(status) ? { ...status, size, uuid } : status]));
+  const largestObservedSize = Math.max(0, ...observedServing.map(({ size }) => size));
+  const size = largestObservedSize > names.length ? largestObservedSize : sightsWhere(statuses, runs).length;
+  const uuid = observedServing.map(historyOf).find((stateUuid) => stateUuid !== undefined) ?? "known";
+  return Object.fromEntries(
+    statuses.map(([name, status]) => [name, runs(status) ? { ...status, size, uuid } : status]),
+  );
 }
 
-function well(status: Status | undefined): Status {
-  const up = status?.is === "up" ? status : undefined;
+function healthyStatus(status: Status | undefined): Status {
+  const upStatus = status?.is === "up" ? status : undefined;
   return {
     is: "up",
     primary: true,
     state: "Synced",
     size: 0,
     uuid: "known",
-    secured: !(up && runs(up) && !up.secured),
-    ...(up && fieldsOf(up, ["accounts"])),
+    secured: !(upStatus && runs(upStatus) && !upStatus.secured),
+    ...(upStatus && fieldsOf(upStatus, ["accounts"])),
     current: !(status && "current" in status && status.current === false),
-    ...(up && fieldsOf(up, ["committed"])),
+    ...(upStatus && fieldsOf(upStatus, ["committed"])),
     ...prepared,
     ...(status &&
       "installed" in status &&
@@ -49,31 +53,31 @@ function well(status: Status | undefined): Status {
 }
 
 /** Positions are stored only while they block a plan, and accounts only while the members disagree on them. */
-function volatileFields(_: Status, all: Statuses): string[] {
-  if (newerThanCluster(sightsWhere(all, runs), all).length > 0) return [];
+function volatileFields(_: Status, allStatuses: Statuses): string[] {
+  if (newerThanCluster(sightsWhere(allStatuses, runs), allStatuses).length > 0) return [];
   const positions = ["committed", "written"];
-  return differingAccounts(all) ? positions : [...positions, "accounts"];
+  return differingAccounts(allStatuses) ? positions : [...positions, "accounts"];
 }
 
 /**
  * Returns the status of a member after its server is replaced and its volume is kept. A database that was running
  * counts as not shut down cleanly. If the volume's content is unknown, returns the status of a new server.
  */
-function underNew(status: Status): Status {
-  if (!("installed" in status)) return status.is === "foreign" ? status : blank;
-  const data = dataUnderNew(status);
-  if (data === undefined) return blank;
+function statusAfterReplacement(status: Status): Status {
+  if (!("installed" in status)) return status.is === "foreign" ? status : newServerStatus;
+  const data = dataAfterReplacement(status);
+  if (data === undefined) return newServerStatus;
   return { is: "down", data, ...marksOnVolume(status), ...fieldsOf(status, ["tables"]) };
 }
 
-function dataUnderNew(status: Status): Data | undefined {
+function dataAfterReplacement(status: Status): Data | undefined {
   if (status.is === "down") return status.data;
   const uuid = historyOf(status);
   return uuid === undefined ? undefined : { is: "whole", uuid, seqno: -1, safeToBootstrap: false };
 }
 
 /** Returns a member's status after a clean shutdown. Only the member that stopped last is safe to bootstrap from. */
-function stopped(name: string, members: string[]): Status {
+function stoppedStatus(name: string, members: string[]): Status {
   const data: Data = { is: "whole", uuid: "known", seqno: 0, safeToBootstrap: name === members.at(-1) };
   return { is: "down", data, ...prepared, held: true };
 }

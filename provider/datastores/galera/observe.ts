@@ -30,28 +30,28 @@ import { vendorOf } from "./vendors/vendor";
 /** Seconds that members get to re-form the primary component by themselves, for example after a power loss. */
 export const reformSeconds = 60;
 /** Seconds without progress allowed while InnoDB replays its log to recover the Galera position. */
-const positionSeconds = 900;
+const positionTimeoutSeconds = 900;
 
 /** Observes a member's packages, volume, data and database server, without changing them. */
 export async function observe(cluster: Galera, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const server = await (cluster.passive ? serverOf(guest) : settled(guest));
-  const down = isDown(server.state);
+  const server = await (cluster.passive ? observeServer(guest) : waitForSettledServer(guest));
+  const isServerDown = isDown(server.state);
   const volume = await lookAtOwnVolume(guest, cluster, member, {
     below: lookAtData,
-    ...(!down && { server: `${vendorOf(guest).title} is ${server.state}` }),
+    ...(!isServerDown && { server: `${vendorOf(guest).title} is ${server.state}` }),
   });
   if ("is" in volume) return volume;
-  const { running, wanted, upgraded, ...installed } = await software(guest, cluster, member);
+  const { running, wanted, upgraded, ...installed } = await observeSoftware(guest, cluster, member);
   const files = assignments(volume.answer);
-  const tables = tablesIn(files, guest);
+  const tables = systemTablesVersion(files, guest);
   const prepared: Prepared = { ...installed, ...volume.marks, ...(tables && { tables }) };
-  if (down) {
+  if (isServerDown) {
     const data = dataOf(files, prepared.hasHadData);
-    return { is: "down", data: await positioned(guest, data, prepared, cluster.passive), ...prepared };
+    return { is: "down", data: await withRecoveredPosition(guest, data, prepared, cluster.passive), ...prepared };
   }
   const options = { running: running ?? wanted, wanted, upgraded };
-  if (!server.view) return unanswered(vendorOf(guest).title, server, prepared, options);
+  if (!server.view) return unresponsiveStatus(vendorOf(guest).title, server, prepared, options);
   const { secured, accounts, keptOut } = await accountsOf(guest, cluster.passwords);
   if (keptOut !== undefined)
     return {
@@ -62,22 +62,22 @@ export async function observe(cluster: Galera, member: Member): Promise<Status> 
     };
   return {
     is: "up",
-    ...viewed(server.view),
+    ...clusterFieldsOf(server.view),
     secured: files.fresh === undefined && secured,
     ...(accounts !== undefined && { accounts }),
     committed: Number(server.view.last_committed),
     written: Number(server.view.replicated_bytes),
     ...prepared,
-    ...(await upToDate(guest, options, prepared)),
+    ...(await checkPendingChanges(guest, options, prepared)),
   };
 }
 
 /** Returns the major version of a member's system tables, or undefined if the server upgrades them by itself. */
-const tablesIn = ({ tables = "" }: Files, guest: Guest): string | undefined =>
+const systemTablesVersion = ({ tables = "" }: Files, guest: Guest): string | undefined =>
   vendorOf(guest).upgradesItself ? undefined : majorOf(tables);
 
 /** Converts a server's wsrep status variables into the fields of a member status. */
-const viewed = (view: Wsrep): { primary: boolean; state: string; size: number; uuid: string } => ({
+const clusterFieldsOf = (view: Wsrep): { primary: boolean; state: string; size: number; uuid: string } => ({
   primary: view.cluster_status === "Primary",
   state: view.local_state_comment,
   size: Number(view.cluster_size),
@@ -85,14 +85,19 @@ const viewed = (view: Wsrep): { primary: boolean; state: string; size: number; u
 });
 
 /** The options that a server runs with, the options that it should have, and whether its packages are up to date. */
-interface Software {
+interface SoftwareState {
   running: string;
   wanted: string;
   upgraded: boolean;
 }
 
 /** Returns the status of a member whose server is running but does not respond to root. */
-function unanswered(title: string, { state, why }: Server, prepared: Prepared, { running, wanted }: Software): Status {
+function unresponsiveStatus(
+  title: string,
+  { state, why }: ServerState,
+  prepared: Prepared,
+  { running, wanted }: SoftwareState,
+): Status {
   if (["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
   // A server that has run out of connections is not starting, and may still be serving in the cluster.
   return {
@@ -108,17 +113,17 @@ function unanswered(title: string, { state, why }: Server, prepared: Prepared, {
  * Checks whether a running server needs a restart (`current` is false), or only lacks settings that can be applied at
  * runtime (`configured` is false).
  */
-async function upToDate(
+async function checkPendingChanges(
   guest: Guest,
-  { running, wanted, upgraded }: Software,
+  { running, wanted, upgraded }: SoftwareState,
   { configured }: Prepared,
 ): Promise<{ current: boolean; configured: boolean }> {
-  const others = differing(running, wanted);
-  const current = upgraded && (await fixedOf(guest, others)).length === 0;
-  return { current, configured: configured && (!current || others.length === 0) };
+  const changedOptions = differing(running, wanted);
+  const current = upgraded && (await fixedOf(guest, changedOptions)).length === 0;
+  return { current, configured: configured && (!current || changedOptions.length === 0) };
 }
 
-interface Server {
+interface ServerState {
   state: string;
   view?: Wsrep;
   /** The reason why `view` is missing. */
@@ -126,7 +131,7 @@ interface Server {
 }
 
 /** Returns the server's unit state and wsrep status, without waiting. */
-async function serverOf(guest: Guest): Promise<Server> {
+async function observeServer(guest: Guest): Promise<ServerState> {
   const state = await unitState(guest);
   return { state, ...(isDown(state) ? { why: "" } : await ask(guest)) };
 }
@@ -135,22 +140,22 @@ async function serverOf(guest: Guest): Promise<Server> {
  * Returns the server's state once it has settled. A server that is starting, unresponsive or outside the primary
  * component gets time to find the other members. After that time, returns the last observed state.
  */
-async function settled(guest: Guest): Promise<Server> {
-  let last: Server = { state: "", why: "" };
+async function waitForSettledServer(guest: Guest): Promise<ServerState> {
+  let lastObserved: ServerState = { state: "", why: "" };
   await eventually(
     `${vendorOf(guest).title} to join the cluster or stop`,
     { seconds: reformSeconds, log: guest.log },
     async () => {
-      last = await serverOf(guest);
-      const { state, view, why } = last;
-      if (isDown(state) || view?.cluster_status === "Primary" || saysLockedOut(last.why)) return true;
+      lastObserved = await observeServer(guest);
+      const { state, view, why } = lastObserved;
+      if (isDown(state) || view?.cluster_status === "Primary" || saysLockedOut(lastObserved.why)) return true;
       if (view) return `the server is up and its cluster status is ${view.cluster_status}`;
       return (await receives(guest)) ? true : `the server is ${state}: ${why}`;
     },
   ).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
   });
-  return last;
+  return lastObserved;
 }
 
 /**
@@ -158,21 +163,26 @@ async function settled(guest: Guest): Promise<Server> {
  * InnoDB's log, as any start would. It does so in a systemd unit, which survives a dropped connection. The result stays
  * valid until the next start of the server, which deletes it. A passive observation only reads an existing result.
  */
-async function positioned(guest: Guest, data: Data, { installed, mounted }: Prepared, passive = false): Promise<Data> {
+async function withRecoveredPosition(
+  guest: Guest,
+  data: Data,
+  { installed, mounted }: Prepared,
+  passive = false,
+): Promise<Data> {
   if (!tellsPosition(data) || data.seqno >= 0 || !installed || !mounted) return data;
   if (!passive) await letTell(guest);
-  const position = await toldPosition(guest);
+  const position = await readRecoveredPosition(guest);
   if (position !== undefined && (position.uuid === data.uuid || !isKnown(data.uuid))) return { ...data, ...position };
   return passive ? { ...data, asked: false } : data;
 }
 
 /** The log line `WSREP: Recovered position: 5a3a…-8b:42,0-1-7`. A GTID may precede or follow the position. */
-const recovered = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)/;
+const recoveredPositionPattern = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)/;
 
 /** Reads the state UUID and sequence number that the database recovered. Returns undefined if there are none. */
-async function toldPosition(guest: Guest): Promise<{ uuid: string; seqno: number } | undefined> {
-  const answer = await guest.probe(sh`cat ${positionFile} 2>/dev/null || true`);
-  const [, uuid = "", seqno] = recovered.exec(answer) ?? [];
+async function readRecoveredPosition(guest: Guest): Promise<{ uuid: string; seqno: number } | undefined> {
+  const output = await guest.probe(sh`cat ${positionFile} 2>/dev/null || true`);
+  const [, uuid = "", seqno] = recoveredPositionPattern.exec(output) ?? [];
   return isKnown(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
 }
 
@@ -184,7 +194,7 @@ export async function letTell(guest: Guest): Promise<void> {
   await guest.probe(askPosition(vendorOf(guest)));
   await eventually(
     `${vendorOf(guest).title} to recover its position`,
-    { seconds: positionSeconds, log: guest.log, progress: () => traffic(guest) },
+    { seconds: positionTimeoutSeconds, log: guest.log, progress: () => traffic(guest) },
     async () =>
       ["active", "activating"].includes((await guest.probe(sh`systemctl is-active ${positionUnit} || true`)).trim())
         ? "InnoDB is replaying its log"
@@ -196,15 +206,15 @@ export async function letTell(guest: Guest): Promise<void> {
  * Observes a member's packages, options and certificates. Detects an interrupted installation, packages that came with
  * the image, a wrong version and certificates from a different CA, so that the plan can fix each of them.
  */
-async function software(
+async function observeSoftware(
   guest: Guest,
   cluster: Galera,
   member: Member,
-): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & Omit<Software, "running"> & { running?: string }> {
+): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & Omit<SoftwareState, "running"> & { running?: string }> {
   const { spec, authority } = cluster;
   const vendor = vendorOf(guest);
   const missing = await missingPackages(guest, vendor.packages);
-  const answer = await guest.probe(
+  const output = await guest.probe(
     [
       tellInstalled(vendor.server),
       `! ${hasOlderDefaults} || echo older=yes`,
@@ -217,18 +227,18 @@ async function software(
       `[ ! -e ${runningFile} ] || { echo ---; cat ${runningFile}; }`,
     ].join("\n"),
   );
-  const [head = "", running] = answer.split(/^---\n([^]*)/m);
-  const answers = assignments(head);
-  const present = Buffer.from(answers.options ?? "", "base64").toString();
-  const wanted = optionsText(spec, member, authority, present);
+  const [head = "", running] = output.split(/^---\n([^]*)/m);
+  const facts = assignments(head);
+  const currentOptions = Buffer.from(facts.options ?? "", "base64").toString();
+  const wanted = optionsText(spec, member, authority, currentOptions);
   return {
     wanted,
-    upgraded: isUpgraded(answers, cluster),
-    ...packagesIn(answers, missing, cluster),
-    ...(answers.older === "yes" && { olderDefaults: true as const }),
-    ...(answers.recovery === "off" && { recoveryOff: true as const }),
-    configured: present === wanted && !answers.keyless,
+    upgraded: isUpgraded(facts, cluster),
+    ...packagesIn(facts, missing, cluster),
+    ...(facts.older === "yes" && { olderDefaults: true as const }),
+    ...(facts.recovery === "off" && { recoveryOff: true as const }),
+    configured: currentOptions === wanted && !facts.keyless,
     ...(running !== undefined && { running }),
-    ...certificatesIn(answers, cluster),
+    ...certificatesIn(facts, cluster),
   };
 }

@@ -6,7 +6,7 @@ import { container, wrongParts } from "./settings/replication";
 import { optionOf, unquoted } from "./settings/spelling";
 
 /** Settings reserved for this package, each with the reason why a different value would break the cluster. */
-const ours: [string, string][] = [
+const reservedSettings: [string, string][] = [
   ...[
     "datadir",
     "innodb_data_home_dir",
@@ -42,7 +42,7 @@ const ours: [string, string][] = [
 ];
 
 /** The wsrep settings that are safe with any value. */
-const harmless = [
+const allowedWsrepSettings = [
   "applier_threads",
   "applier_uk_checks",
   "auto_increment_control",
@@ -66,7 +66,7 @@ const harmless = [
 ].map((name) => `wsrep_${name}`);
 
 /** Patterns for the remaining wsrep settings, each with the reason why they are reserved. */
-const galeras: [RegExp, string][] = [
+const reservedWsrepPatterns: [RegExp, string][] = [
   [/^wsrep_(sst|start_position|data_home|recover)/, "this package controls how a member receives its data"],
   [
     /^wsrep_(desync|reject|dirty_reads|ignore_apply|slave_fk|applier_fk|certif|osu|forced|convert|gtid)/,
@@ -82,32 +82,35 @@ const galeras: [RegExp, string][] = [
  * MariaDB does: dashes equal underscores, prefixes such as `loose_` can be chained, and a name can be abbreviated.
  */
 export function whyOurs(key: string): string | undefined {
-  const bare = key
+  const normalizedName = key
     .toLowerCase()
     .replaceAll("-", "_")
     .replace(/^((loose|skip|disable|enable|maximum|autoset)_)+/, "");
-  if (harmless.includes(bare) || bare === "plugin_load_add") return undefined;
-  return galeras.find(([pattern]) => pattern.test(bare))?.[1] ?? ours.find(([name]) => name.startsWith(bare))?.[1];
+  if (allowedWsrepSettings.includes(normalizedName) || normalizedName === "plugin_load_add") return undefined;
+  return (
+    reservedWsrepPatterns.find(([pattern]) => pattern.test(normalizedName))?.[1] ??
+    reservedSettings.find(([name]) => name.startsWith(normalizedName))?.[1]
+  );
 }
 
 export const isOurs = (key: string): boolean => whyOurs(key) !== undefined;
 
-const none = /(?!)/;
+const matchesNothing = /(?!)/;
 /**
  * Options with values that the server accepts but that break a cluster, each with its allowed values and an
  * explanation. The server reports some bad values only when it initializes data or a member joins, and others never.
  * Verified on real members.
  */
-const bounds: Record<string, [RegExp, string]> = {
+const restrictedValues: Record<string, [RegExp, string]> = {
   innodb_page_size: [
     /^(4k|8k|16k|32k|64k|4096|8192|16384|32768|65536)$/i,
     "4K, 8K, 16K, 32K or 64K, because the data directory cannot be initialized with any other size",
   ],
   aria_block_size: [/^(8k|8192)$/i, "8K, because state transfers fail with any other size"],
-  binlog_do_db: [none, "removed, because Galera would not replicate writes to unlisted databases"],
-  binlog_ignore_db: [none, "removed, because Galera would not replicate writes to the listed databases"],
+  binlog_do_db: [matchesNothing, "removed, because Galera would not replicate writes to unlisted databases"],
+  binlog_ignore_db: [matchesNothing, "removed, because Galera would not replicate writes to the listed databases"],
   replicate_rewrite_db: [
-    none,
+    matchesNothing,
     "removed, because members that apply writes to a different database are evicted from the cluster",
   ],
   slave_exec_mode: [/^strict$/i, "STRICT, because otherwise a member silently skips writes that it cannot apply"],
@@ -123,15 +126,15 @@ const bounds: Record<string, [RegExp, string]> = {
  * (`mysys/my_default.c`), and would treat the rest of a longer line as a new line. Values are measured with JSON
  * quoting, which is never shorter than the quoting in an option file.
  */
-const valueBytes = 4000;
+const maxValueBytes = 4000;
 /**
  * Characters that would end a value early, because two tools print values without escaping. This package uses `mariadbd
  * --help --verbose` to apply settings to a running server, and would lose the lines after the first. The state transfer
  * scripts use `my_print_defaults`, and would treat each further line as a separate option.
  */
-const ending = /[\0\r\n]/;
+const valueTerminators = /[\0\r\n]/;
 
-const size = must('a string in Galera\'s size notation, such as "512M" or "2G"');
+const sizeError = must('a string in Galera\'s size notation, such as "512M" or "2G"');
 
 export const options = z
   .strictObject({
@@ -141,8 +144,8 @@ export const options = z
     vendor: z.enum(["mariadb", "percona"], must('"mariadb" or "percona"')),
     version: majorVersion("10.11"),
     gcacheSize: z
-      .string(size)
-      .regex(/^[1-9]\d*[MG]$/, size)
+      .string(sizeError)
+      .regex(/^[1-9]\d*[MG]$/, sizeError)
       .optional(),
     configuration: z
       .record(
@@ -158,12 +161,12 @@ export const options = z
           [
             z
               .string()
-              .refine((value) => !ending.test(value), {
+              .refine((value) => !valueTerminators.test(value), {
                 error:
                   "cannot contain a NUL or a line break, because the database's tools would end the value there. Write it on one line",
               })
-              .refine((value) => Buffer.byteLength(JSON.stringify(value)) <= valueBytes, {
-                error: `must be at most ${valueBytes} bytes when quoted, to fit on one line of an option file. Shorten it`,
+              .refine((value) => Buffer.byteLength(JSON.stringify(value)) <= maxValueBytes, {
+                error: `must be at most ${maxValueBytes} bytes when quoted, to fit on one line of an option file. Shorten it`,
               }),
             z.number(),
             z.boolean(),
@@ -182,19 +185,20 @@ export const options = z
             });
         for (const [key, value] of Object.entries(configuration)) {
           // MariaDB accepts abbreviated option names.
-          const [like, words] = Object.entries(bounds).find(([name]) => name.startsWith(optionOf(key)))?.[1] ?? [];
-          if (like && !like.test(unquoted(String(value))))
-            context.addIssue({ code: "custom", path: [key], message: `must be ${words}` });
+          const [allowedValues, requirement] =
+            Object.entries(restrictedValues).find(([name]) => name.startsWith(optionOf(key)))?.[1] ?? [];
+          if (allowedValues && !allowedValues.test(unquoted(String(value))))
+            context.addIssue({ code: "custom", path: [key], message: `must be ${requirement}` });
         }
       })
       .default({}),
   })
-  .superRefine(({ version: wanted, configuration }, context) => {
-    for (const key of Object.keys(configuration).filter((option) => isDropped(option, wanted)))
+  .superRefine(({ version: desiredVersion, configuration }, context) => {
+    for (const key of Object.keys(configuration).filter((option) => isDropped(option, desiredVersion)))
       context.addIssue({
         code: "custom",
         path: ["configuration", key],
-        message: `cannot be set, because MariaDB ${wanted} no longer has this option and would not start. Remove it`,
+        message: `cannot be set, because MariaDB ${desiredVersion} no longer has this option and would not start. Remove it`,
       });
   })
   .superRefine(({ vendor, version, configuration }, context) => {

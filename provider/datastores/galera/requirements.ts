@@ -8,13 +8,13 @@ import { vendors } from "./vendors/vendor";
  * Disk space in MiB for Debian's packages, apt's archives and indexes, and the unused data directory that the package
  * creates.
  */
-const space = 700;
+const diskSpaceMib = 700;
 
 /** The TCP port on which the members' recovery agents report to each other. */
 export const agentPort = 4570;
 
 /** Server packages that conflict with the cluster's server: apt would remove them to install it. */
-const rivals = [
+const conflictingPackages = [
   "mariadb-server*",
   "mysql-server*",
   "mysql-community-server*",
@@ -25,33 +25,35 @@ const rivals = [
 /** Returns the requirements that a member's host must meet. */
 export function needs({ vendor: name, version, configuration }: Options): Needs {
   const vendor = vendors[name];
-  const set = new Map(Object.entries(configuration).map(([key, value]) => [optionOf(key), unquoted(String(value))]));
-  const number = (option: string, otherwise: number) => bytesOf(set.get(option)) ?? otherwise;
-  const pool = set.get("innodb_buffer_pool_size") ?? "128M";
-  const connections = number("max_connections", 151);
+  const settings = new Map(
+    Object.entries(configuration).map(([key, value]) => [optionOf(key), unquoted(String(value))]),
+  );
+  const numericSetting = (option: string, fallback: number) => bytesOf(settings.get(option)) ?? fallback;
+  const bufferPoolSize = settings.get("innodb_buffer_pool_size") ?? "128M";
+  const connections = numericSetting("max_connections", 151);
   return {
     server: vendor.title,
     release: version === "11.8" ? "13" : "12",
     unit: `${vendor.unit}.service`,
     processes: ["mariadbd", "mysqld"],
     packages: vendor.families,
-    rivals: rivals.filter((each) => !each.startsWith(vendor.server)),
+    rivals: conflictingPackages.filter((pattern) => !pattern.startsWith(vendor.server)),
     ports: { clients: [3306], members: [4444, 4567, 4568, agentPort] },
     memory: {
-      mib: Math.ceil((bytesOf(pool) ?? 0) / 2 ** 20) + vendor.memory,
-      by: `innodb_buffer_pool_size = ${pool} and ${vendor.memory} MiB of overhead`,
+      mib: Math.ceil((bytesOf(bufferPoolSize) ?? 0) / 2 ** 20) + vendor.memory,
+      by: `innodb_buffer_pool_size = ${bufferPoolSize} and ${vendor.memory} MiB of overhead`,
     },
     // The same formula as MariaDB's (see Server System Variables: open_files_limit).
     files: {
       wanted: Math.max(
-        number("open_files_limit", 0),
+        numericSetting("open_files_limit", 0),
         5 * connections,
-        10 + connections + 2 * number("table_open_cache", 2000),
+        10 + connections + 2 * numericSetting("table_open_cache", 2000),
       ),
       by: "max_connections, table_open_cache and open_files_limit",
       packaged: mostFiles,
     },
-    space,
+    space: diskSpaceMib,
   };
 }
 

@@ -4,7 +4,7 @@ import type { Recovery } from "../../planning/spec";
 import { isGivenUp, orDecide } from "./recovery/decision";
 import { allAreSeen, firstRefusal, noVolumeIsForeign, othersServe, type Rule as RuleOf } from "../../member/rules";
 import { namesOf, namesWhere, sightsWhere } from "../../member/status";
-import type { Membership as SituationOf } from "../../member/membership";
+import type { Membership as MembershipOf } from "../../member/membership";
 import {
   describeMembers,
   historiesOf,
@@ -22,7 +22,7 @@ export const markerFile = "/var/lib/datastore/.datastore.json";
 /** Instructions for the operator to move a member's data aside, so that the member can start empty. */
 export const setAside = `stop the database, run \`mv /var/lib/datastore/mysql /var/lib/datastore/mysql.aside\`, and set hasHadData to false in ${markerFile}`;
 
-interface Membership extends SituationOf<Status> {
+interface Membership extends MembershipOf<Status> {
   /** Members whose server is about to be replaced. */
   replaced: string[];
   recovery?: Recovery;
@@ -35,26 +35,27 @@ type Rule = RuleOf<Membership>;
 /** Checks the safety rules in the order in which the operator should fix them, and returns the first refusal. */
 export function checkSafety(observed: Omit<Membership, "running">): Refused | undefined {
   const membership = { ...observed, running: sightsWhere(observed.counted, runs) };
-  const rules = membership.running.length > 0 ? whileOneRuns : whileNoneRuns;
-  return firstRefusal([...always, ...rules, ...ofReplacing], membership);
+  const rules = membership.running.length > 0 ? runningClusterRules : stoppedClusterRules;
+  return firstRefusal([...commonRules, ...rules, ...replacementRules], membership);
 }
 
 /** Returns the members whose data matters. While no cluster is running, a leaving member may have the newest data. */
-const holdersOf = ({ running, counted, staying }: Membership): Statuses => (running.length > 0 ? staying : counted);
+const membersWithRelevantData = ({ running, counted, staying }: Membership): Statuses =>
+  running.length > 0 ? staying : counted;
 
 /** Filters out the members whose data a forced recovery abandoned. Their data no longer blocks a plan. */
-const notGivenUp = (among: Statuses, running: Statuses): Statuses =>
-  among.filter(([name, status]) => !isGivenUp(running, name, status));
+const withoutAbandonedMembers = (statuses: Statuses, running: Statuses): Statuses =>
+  statuses.filter(([name, status]) => !isGivenUp(running, name, status));
 
 /**
  * Refuses while a member that once had data has none. If all members are down, `recovery` overrides this, because only
  * the operator can know that a volume is lost. A running cluster loses nothing by waiting for the volume.
  */
-const noDataVanished: Rule = (membership) => {
+const checkNoDataVanished: Rule = (membership) => {
   const { counted, running, recovery } = membership;
   if (recovery !== undefined && counted.every(([, { is }]) => is === "down")) return undefined;
   const emptied = sightsWhere(
-    notGivenUp(holdersOf(membership), running),
+    withoutAbandonedMembers(membersWithRelevantData(membership), running),
     (status) => status.is === "down" && status.hasHadData && status.data.is === "none",
   );
   if (emptied.length === 0) return undefined;
@@ -70,7 +71,7 @@ const noDataVanished: Rule = (membership) => {
  * Refuses to start a cluster while a member is in a primary component. This cannot be overridden, because the member
  * may be accepting writes.
  */
-const nobodyIsInACluster: Rule = ({ counted: statuses }) =>
+const checkNoPrimaryComponent: Rule = ({ counted: statuses }) =>
   sightsWhere(statuses, (status) => status.is === "up" && status.primary).length > 0 &&
   new Refused(
     "cannot bootstrap a cluster while a member is already in a primary component",
@@ -82,7 +83,7 @@ const nobodyIsInACluster: Rule = ({ counted: statuses }) =>
  * Refuses to forget a member while no cluster is running. This cannot be overridden, because a member that the operator
  * has given up on may still be running.
  */
-const nobodyIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
+const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
   forgotten.length > 0 &&
   new Refused(
     "cannot forget a member while no cluster is running",
@@ -94,9 +95,10 @@ const nobodyIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
  * Refuses a member with a different cluster state UUID. While a cluster is running, neither this rule nor the ones
  * below can be overridden, because choosing other data would stop a cluster that is accepting writes.
  */
-const thereIsOneHistory: Rule = ({ counted: statuses, running }) =>
-  historiesOf(sightsWhere(notGivenUp(statuses, running), (status) => !(status.is === "down" && status.left))).size >
-    1 &&
+const checkSingleStateUuid: Rule = ({ counted: statuses, running }) =>
+  historiesOf(
+    sightsWhere(withoutAbandonedMembers(statuses, running), (status) => !(status.is === "down" && status.left)),
+  ).size > 1 &&
   new Refused(
     "cannot join a member with a different cluster state UUID, because joining would erase its data",
     describeMembers(statuses),
@@ -111,7 +113,7 @@ export function nobodyIsNewer({
   sights: Statuses;
   running: Statuses;
 }): Refused | undefined {
-  const newer = newerThanCluster(running, notGivenUp(statuses, running));
+  const newer = newerThanCluster(running, withoutAbandonedMembers(statuses, running));
   if (newer.length === 0) return undefined;
   const names = namesOf(newer).join(", ");
   return new Refused(
@@ -126,48 +128,48 @@ export function nobodyIsNewer({
  * between versions. A joiner that has its own data is not affected: it receives only the writes that it missed.
  */
 export function noFullTransfer(
-  desired: string | undefined,
+  desiredVersion: string | undefined,
   running: string[],
   joining: string[],
   statuses: ReadonlyMap<string, Status>,
 ): Refused | undefined {
-  const marksOf = (name: string) => statuses.get(name) as Partial<Prepared>;
-  const givers = running.filter((name) => marksOf(name).version !== undefined);
-  const takers = joining.filter((name) => {
+  const preparedStatusOf = (name: string) => statuses.get(name) as Partial<Prepared>;
+  const donors = running.filter((name) => preparedStatusOf(name).version !== undefined);
+  const emptyJoiners = joining.filter((name) => {
     const status = statuses.get(name)!;
     return status.is === "down" && (status.data.is === "none" || status.data.is === "partial");
   });
-  if (desired === undefined || givers.length === 0 || takers.length === 0) return undefined;
-  if (givers.some((name) => marksOf(name).version === desired)) return undefined;
+  if (desiredVersion === undefined || donors.length === 0 || emptyJoiners.length === 0) return undefined;
+  if (donors.some((name) => preparedStatusOf(name).version === desiredVersion)) return undefined;
 
-  const versions = givers.map((name) => `${name} runs ${marksOf(name).version}`).join(", ");
+  const versions = donors.map((name) => `${name} runs ${preparedStatusOf(name).version}`).join(", ");
   const wayForward =
     "join the member first, with the `version` and `image` that the other members have. Then change both in a separate `pulumi up`";
-  const isOpened = takers.some((name) => marksOf(name).writtenBy === desired);
+  const wasOpenedByNewVersion = emptyJoiners.some((name) => preparedStatusOf(name).writtenBy === desiredVersion);
   return new Refused(
     "cannot join a member without data unless a donor runs the same major version",
-    `${takers.join(", ")} would run ${desired}, but ${versions}`,
-    isOpened
-      ? `${wayForward}. Version ${desired} has already opened the member's data, so after reverting both arguments, ${madeAnew}`
+    `${emptyJoiners.join(", ")} would run ${desiredVersion}, but ${versions}`,
+    wasOpenedByNewVersion
+      ? `${wayForward}. Version ${desiredVersion} has already opened the member's data, so after reverting both arguments, ${madeAnew}`
       : wayForward,
   );
 }
 
 /** Refuses while the serving members disagree on the cluster's size, or the cluster includes an unknown member. */
-const theyAreOneCluster: Rule = ({ counted, staying, running, forgotten }) => {
+const checkSingleCluster: Rule = ({ counted, staying, running, forgotten }) => {
   const sizes = new Set(running.flatMap(([, status]) => (status.is === "up" ? [status.size] : [])));
   const [size = 0] = sizes;
   // An unreachable member can be forgotten only after the cluster has stopped counting it.
-  const mayCount = (status: Status, name: string) =>
+  const mayBeCounted = (status: Status, name: string) =>
     forgotten.length > 0 ? isAlive(status) : namesOf(staying).includes(name) || mayRun(status);
-  const most = sightsWhere(counted, mayCount).length;
-  if (forgotten.length === 0 && size > most)
+  const maxSize = sightsWhere(counted, mayBeCounted).length;
+  if (forgotten.length === 0 && size > maxSize)
     return new Refused(
       "cannot change a cluster that includes unknown members",
       describeMembers(counted),
       "an interrupted run may have added them. If so, restore the arguments of that run and let `pulumi up` finish before you change them again. Otherwise, stop the database on the hosts that do not belong to the cluster",
     );
-  if (sizes.size === 1 && size >= running.length && size <= most) return undefined;
+  if (sizes.size === 1 && size >= running.length && size <= maxSize) return undefined;
   return new Refused(
     "cannot continue unless the running members form a single cluster with no other members",
     describeMembers(counted),
@@ -178,7 +180,7 @@ const theyAreOneCluster: Rule = ({ counted, staying, running, forgotten }) => {
 };
 
 /** Refuses to replace a server in a two-member cluster, because the remaining member would lose quorum. */
-const othersKeepTheirMajority: Rule = ({ counted, staying, replaced }) =>
+const checkQuorumDuringReplacement: Rule = ({ counted, staying, replaced }) =>
   replaced.length > 0 &&
   staying.length === 2 &&
   new Refused(
@@ -188,22 +190,22 @@ const othersKeepTheirMajority: Rule = ({ counted, staying, replaced }) =>
   );
 
 /** Refuses to replace a server while another member is not serving. */
-const allOthersRun: Rule = ({ counted, staying, replaced }) => {
-  const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !runs(status));
-  return replaced.length > 0 && othersServe(idle, describeMembers(counted));
+const checkOtherMembersServe: Rule = ({ counted, staying, replaced }) => {
+  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !runs(status));
+  return replaced.length > 0 && othersServe(notServing, describeMembers(counted));
 };
 
-const always: Rule[] = [
+const commonRules: Rule[] = [
   // An unresponsive member does not block the plan if the plan repairs it. A locked-out member gets its accounts back.
   // A member whose options change is started as at boot, which neither bootstraps a cluster nor discards any data.
   (membership) => allAreSeen(membership, describeMembers, isLockedOut),
-  (membership) => noVolumeIsForeign(holdersOf(membership), describeMembers),
-  noDataVanished,
+  (membership) => noVolumeIsForeign(membersWithRelevantData(membership), describeMembers),
+  checkNoDataVanished,
 ];
-const whileNoneRuns: Rule[] = [nobodyIsInACluster, nobodyIsForgotten];
-const whileOneRuns: Rule[] = [
-  thereIsOneHistory,
+const stoppedClusterRules: Rule[] = [checkNoPrimaryComponent, checkNoMemberIsForgotten];
+const runningClusterRules: Rule[] = [
+  checkSingleStateUuid,
   ({ counted, running }) => nobodyIsNewer({ sights: counted, running }),
-  theyAreOneCluster,
+  checkSingleCluster,
 ];
-const ofReplacing: Rule[] = [othersKeepTheirMajority, allOthersRun];
+const replacementRules: Rule[] = [checkQuorumDuringReplacement, checkOtherMembersServe];

@@ -37,8 +37,8 @@ export const execute = (guest: Guest, statements: string): Promise<string> =>
   guest.run(`${clientOn(guest)} --connect-timeout=5`, statements);
 
 /** Runs a statement from the CLI as root, and returns the result formatted as a table. */
-export const command = async (_: RunContext<unknown>, guest: Guest, words: string[]): Promise<string> =>
-  (await guest.run(`${vendorOf(guest).client} --table --connect-timeout=5`, words.join(" "))).trimEnd();
+export const command = async (_: RunContext<unknown>, guest: Guest, statementWords: string[]): Promise<string> =>
+  (await guest.run(`${vendorOf(guest).client} --table --connect-timeout=5`, statementWords.join(" "))).trimEnd();
 
 /**
  * Returns the command that loads an SQL dump from standard input. It allows the largest packets that a server can
@@ -79,12 +79,13 @@ export const unitState = (guest: Guest): Promise<string> => stateOf(guest, vendo
 
 /** Checks whether the database's unit has become active since its latest start began. */
 export async function hasStarted(guest: Guest): Promise<boolean> {
-  const { ActiveEnterTimestampMonotonic: ready = 0, InactiveExitTimestampMonotonic: begun = 0 } = assignments(
-    await guest.probe(
-      `systemctl show -p ActiveEnterTimestampMonotonic -p InactiveExitTimestampMonotonic ${vendorOf(guest).unit}`,
-    ),
-  );
-  return Number(ready) > Number(begun);
+  const { ActiveEnterTimestampMonotonic: activeSince = 0, InactiveExitTimestampMonotonic: startBeganAt = 0 } =
+    assignments(
+      await guest.probe(
+        `systemctl show -p ActiveEnterTimestampMonotonic -p InactiveExitTimestampMonotonic ${vendorOf(guest).unit}`,
+      ),
+    );
+  return Number(activeSince) > Number(startBeganAt);
 }
 
 /** Checks whether a member is receiving a state transfer. If so, it has found the cluster, but may need hours. */

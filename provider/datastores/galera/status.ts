@@ -5,7 +5,7 @@ import {
   sightsWhere,
   type UnknownStatus,
   type Prepared as PreparedMember,
-  type Statuses as SightsOf,
+  type Statuses as StatusesOf,
 } from "../../member/status";
 
 /**
@@ -62,7 +62,7 @@ export type Status =
       written?: number;
     } & Prepared);
 
-export type Statuses = SightsOf<Status>;
+export type Statuses = StatusesOf<Status>;
 
 /** Checks whether a wsrep state counts as serving. This includes a donor, while it sends data to a joiner or backup. */
 export const inCluster = (primary: boolean, state = ""): boolean =>
@@ -103,15 +103,16 @@ export const historiesOf = (statuses: Statuses) =>
  * restored, because that fills the account tables of only one member.
  */
 export function differingAccounts(statuses: Statuses): boolean {
-  const known = statuses.flatMap(([, status]) =>
+  const withAccounts = statuses.flatMap(([, status]) =>
     status.is === "up" && runs(status) && status.accounts !== undefined ? [status] : [],
   );
   return (
-    new Set(known.map(({ version }) => version)).size === 1 && new Set(known.map(({ accounts }) => accounts)).size > 1
+    new Set(withAccounts.map(({ version }) => version)).size === 1 &&
+    new Set(withAccounts.map(({ accounts }) => accounts)).size > 1
   );
 }
 
-const committedBy = (status: Status): number | undefined => (status.is === "up" ? status.committed : undefined);
+const lastCommittedOf = (status: Status): number | undefined => (status.is === "up" ? status.committed : undefined);
 
 /**
  * Returns the members outside the running cluster that have its state UUID and newer writes than any serving member. A
@@ -120,17 +121,22 @@ const committedBy = (status: Status): number | undefined => (status.is === "up" 
  */
 export function newerThanCluster(running: Statuses, statuses: Statuses): Statuses {
   if (running.length === 0) return [];
-  const last = Math.max(...running.map(([, status]) => committedBy(status) ?? Infinity));
-  const history = historyOf(running[0]![1]);
-  const isInCluster = (status: Status) =>
-    status.is === "up" && status.primary && running.every(([, each]) => each.is === "up" && each.size === status.size);
+  const newestCommitted = Math.max(...running.map(([, status]) => lastCommittedOf(status) ?? Infinity));
+  const clusterUuid = historyOf(running[0]![1]);
+  const isClusterMember = (status: Status) =>
+    status.is === "up" &&
+    status.primary &&
+    running.every(([, servingStatus]) => servingStatus.is === "up" && servingStatus.size === status.size);
   const isNewer = (status: Status): boolean => {
-    if (status.is === "up") return status.uuid === history && (status.committed ?? -1) > last;
+    if (status.is === "up") return status.uuid === clusterUuid && (status.committed ?? -1) > newestCommitted;
     return (
-      status.is === "down" && status.data.is !== "none" && status.data.uuid === history && status.data.seqno > last
+      status.is === "down" &&
+      status.data.is !== "none" &&
+      status.data.uuid === clusterUuid &&
+      status.data.seqno > newestCommitted
     );
   };
-  return sightsWhere(statuses, (status) => !isInCluster(status) && isNewer(status));
+  return sightsWhere(statuses, (status) => !isClusterMember(status) && isNewer(status));
 }
 
 /** Summarizes the members' states for a message. */
@@ -143,10 +149,10 @@ function describeMember(status: Status): string {
     return `up (${component}, ${status.state}, size ${status.size}, ${status.uuid}${position})`;
   }
   if (status.is !== "down") return describeUncertainState(status);
-  return `down ${dataWords(status.data, status.hasHadData)}${describeMarker(status)}`;
+  return `down ${describeData(status.data, status.hasHadData)}${describeMarker(status)}`;
 }
 
-function dataWords(data: Data, hasHadData: boolean): string {
+function describeData(data: Data, hasHadData: boolean): string {
   if (data.is === "none") return hasHadData ? "without data (data lost)" : "without data";
   const position = isKnown(data.uuid) ? ` ${data.uuid}:${data.seqno}` : "";
   const flag = data.safeToBootstrap ? " (safe to bootstrap)" : "";

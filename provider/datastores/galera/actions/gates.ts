@@ -18,7 +18,7 @@ export type Galera = RunContext<Options>;
  * Seconds without progress allowed for an operation that may take hours, such as a state transfer. The wait fails
  * immediately if the server fails to start.
  */
-const stillSeconds = 1800;
+const stallTimeoutSeconds = 1800;
 /** Seconds without progress allowed for an operation that transfers no data. */
 export const startSeconds = 300;
 /** Seconds allowed for a server to stop, which includes flushing a large buffer pool. systemd has the same limit. */
@@ -27,33 +27,33 @@ export const stopSeconds = 930;
 export const abortSeconds = 30;
 
 /** Seconds allowed for a started server to begin responding. */
-const silentSeconds = 60;
+const responseTimeoutSeconds = 60;
 
 /** Returns wait options that extend the deadline for as long as there is activity on the member's volume. */
 export const whileItMoves = (guest: Guest): WaitOptions => ({
-  seconds: stillSeconds,
+  seconds: stallTimeoutSeconds,
   log: guest.log,
-  progress: () => ownTraffic(guest),
+  progress: () => trafficUntilServing(guest),
 });
 
 /**
  * Returns the traffic on a member's volume as progress, until the member serves clients. After that, the traffic comes
  * from clients and never ends, so it does not count.
  */
-const ownTraffic = async (guest: Guest): Promise<Progress> => {
+const trafficUntilServing = async (guest: Guest): Promise<Progress> => {
   const view = await wsrep(guest);
   return inCluster(view?.cluster_status === "Primary", view?.local_state_comment) ? {} : traffic(guest);
 };
 
 /** Returns those of the given members that are serving in the cluster. Unreachable members are left out. */
-export async function running(cluster: Galera, among: string[]): Promise<string[]> {
-  const views = await Promise.all(among.map(async (name) => cluster.guest(name).then(wsrep, () => undefined)));
-  return among.filter((_, index) =>
+export async function running(cluster: Galera, memberNames: string[]): Promise<string[]> {
+  const views = await Promise.all(memberNames.map(async (name) => cluster.guest(name).then(wsrep, () => undefined)));
+  return memberNames.filter((_, index) =>
     inCluster(views[index]?.cluster_status === "Primary", views[index]?.local_state_comment),
   );
 }
 
-interface Gate {
+interface SyncWaitOptions {
   /** Seconds without progress after which the wait fails. */
   seconds?: number;
   /**
@@ -72,50 +72,50 @@ export async function gate(
   cluster: Galera,
   on: string[],
   starting: Guest,
-  { seconds = stillSeconds, exactly = false, started = true }: Gate = {},
+  { seconds = stallTimeoutSeconds, exactly = false, started = true }: SyncWaitOptions = {},
 ): Promise<void> {
-  const most = exactly ? on.length : allMemberNames(cluster).length;
+  const maxSize = exactly ? on.length : allMemberNames(cluster).length;
   const donors = on.filter((name) => name !== starting.name);
-  const refuseSilence = silenceLimit(starting);
-  const began = Date.now();
-  let views: View[] = [];
-  let busy: [string, BusyWrite][] = [];
+  const throwIfUnresponsive = createResponseCheck(starting);
+  const startedAt = Date.now();
+  let views: MemberView[] = [];
+  let busyWrites: [string, BusyWrite][] = [];
   const progress = async (): Promise<Progress> => {
-    busy = await busyOf(cluster, views);
-    return { ...(started && (await ownTraffic(starting))), ...advanceOf(views, busy) };
+    busyWrites = await findBusyWrites(cluster, views);
+    return { ...(started && (await trafficUntilServing(starting))), ...catchUpProgress(views, busyWrites) };
   };
   const check = async (): Promise<true | string> => {
-    if (started) await failedToStart(starting, () => wordsOfDonors(cluster, donors, began));
+    if (started) await failedToStart(starting, () => readDonorErrors(cluster, donors, startedAt));
     views = await Promise.all(on.map(async (name) => [name, await wsrep(await cluster.guest(name))] as const));
-    if (started) await refuseSilence(views);
-    const disagreement = disagreementOf(views, most);
+    if (started) await throwIfUnresponsive(views);
+    const disagreement = describeDisagreement(views, maxSize);
     if (disagreement === undefined) return true;
-    return [disagreement, ...busy.map(([name, write]) => wordsOf(name, write))].join("; ");
+    return [disagreement, ...busyWrites.map(([name, write]) => wordsOf(name, write))].join("; ");
   };
-  const what = `${on.join(", ")} to be Synced in one cluster`;
-  await eventually(what, { seconds, steady: 3, log: starting.log, progress }, check);
+  const description = `${on.join(", ")} to be Synced in one cluster`;
+  await eventually(description, { seconds, steady: 3, log: starting.log, progress }, check);
 }
 
 /**
  * Waits until the cluster consists of exactly these members, none of which is being started. Progress is logged through
  * `logGuest`.
  */
-export const onlyThese = (cluster: Galera, members: string[], teller: Guest): Promise<void> =>
-  gate(cluster, members, teller, { seconds: startSeconds, exactly: true, started: false });
+export const onlyThese = (cluster: Galera, members: string[], logGuest: Guest): Promise<void> =>
+  gate(cluster, members, logGuest, { seconds: startSeconds, exactly: true, started: false });
 
-type View = readonly [name: string, view: Wsrep | undefined];
+type MemberView = readonly [name: string, view: Wsrep | undefined];
 
 /**
  * Returns a check to call on every poll of a wait. The check throws once the server has been active for too long
  * without responding to root.
  */
-function silenceLimit(starting: Guest): (views: View[]) => Promise<void> {
+function createResponseCheck(starting: Guest): (views: MemberView[]) => Promise<void> {
   let silentSince: number | undefined;
   return async (views) => {
     const isSilent =
       views.some(([name, view]) => name === starting.name && !view) && (await unitState(starting)) === "active";
     silentSince = isSilent ? (silentSince ?? Date.now()) : undefined;
-    if (silentSince === undefined || Date.now() - silentSince <= silentSeconds * 1000) return;
+    if (silentSince === undefined || Date.now() - silentSince <= responseTimeoutSeconds * 1000) return;
     throw new Error(
       `${vendorOf(starting).title} on ${starting.name} has started but does not respond to root: ${(await ask(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
     );
@@ -126,26 +126,24 @@ function silenceLimit(starting: Guest): (views: View[]) => Promise<void> {
  * Describes why the members are not yet one Synced cluster that includes all of them and has at most `maxSize` members.
  * Returns undefined if they are.
  */
-function disagreementOf(views: View[], most: number): string | undefined {
-  const isApart = (view: Wsrep): boolean =>
+function describeDisagreement(views: MemberView[], maxSize: number): string | undefined {
+  const isOutOfSync = (view: Wsrep): boolean =>
     view.cluster_status !== "Primary" ||
     view.local_state_comment !== "Synced" ||
     view.ready !== "ON" ||
     Number(view.cluster_size) < views.length ||
-    Number(view.cluster_size) > most;
-  const lagging = views.filter(([, view]) => !view || isApart(view));
-  if (lagging.length > 0) return lagging.map(([name, view]) => `${name} is ${stateOf(view)}`).join("; ");
-  const histories = new Set(views.map(([, view]) => `${view!.cluster_state_uuid}/${view!.cluster_conf_id}`));
-  return histories.size === 1
-    ? undefined
-    : `the members report different cluster views: ${[...histories].join(" and ")}`;
+    Number(view.cluster_size) > maxSize;
+  const lagging = views.filter(([, view]) => !view || isOutOfSync(view));
+  if (lagging.length > 0) return lagging.map(([name, view]) => `${name} is ${describeView(view)}`).join("; ");
+  const viewIds = new Set(views.map(([, view]) => `${view!.cluster_state_uuid}/${view!.cluster_conf_id}`));
+  return viewIds.size === 1 ? undefined : `the members report different cluster views: ${[...viewIds].join(" and ")}`;
 }
 
-const stateOf = (view: Wsrep | undefined): string =>
+const describeView = (view: Wsrep | undefined): string =>
   view ? `${view.local_state_comment}, ${view.cluster_status}, size ${view.cluster_size}` : "not responding yet";
 
 /** Returns the writes that are blocking members. A failed query, as when the write has just ended, is ignored. */
-async function busyOf(cluster: Galera, views: View[]): Promise<[string, BusyWrite][]> {
+async function findBusyWrites(cluster: Galera, views: MemberView[]): Promise<[string, BusyWrite][]> {
   const writes = await Promise.all(
     views.map(async ([name, view]) => view && busyWrite(await cluster.guest(name)).catch(() => undefined)),
   );
@@ -156,21 +154,21 @@ async function busyOf(cluster: Galera, views: View[]): Promise<[string, BusyWrit
  * Returns the progress of the members that are catching up. Commits on the other members do not count, because clients
  * can write to them at any time.
  */
-function advanceOf(views: View[], busy: [string, BusyWrite][]): Progress {
-  const newest = Math.max(...views.map(([, view]) => Number(view?.cluster_conf_id ?? 0)));
+function catchUpProgress(views: MemberView[], busyWrites: [string, BusyWrite][]): Progress {
+  const newestViewId = Math.max(...views.map(([, view]) => Number(view?.cluster_conf_id ?? 0)));
   const behind = views.flatMap(([name, view]) =>
-    view && (/^Join/.test(view.local_state_comment) || Number(view.cluster_conf_id) < newest)
+    view && (/^Join/.test(view.local_state_comment) || Number(view.cluster_conf_id) < newestViewId)
       ? [[name, view] as const]
       : [],
   );
   return {
     ...Object.fromEntries(behind.map(([name, view]) => [`writes committed on ${name}`, Number(view.last_committed)])),
-    ...Object.fromEntries(busy.map(([name, { rows }]) => [`rows changed on ${name} by the current write`, rows])),
+    ...Object.fromEntries(busyWrites.map(([name, { rows }]) => [`rows changed on ${name} by the current write`, rows])),
   };
 }
 
 /** Returns the state transfer errors that the donors have logged since the given time. */
-async function wordsOfDonors(cluster: Galera, names: string[], since: number): Promise<string> {
+async function readDonorErrors(cluster: Galera, names: string[], since: number): Promise<string> {
   const minutes = Math.ceil((Date.now() - since) / 60_000) + 1;
   return (
     await Promise.all(names.map(async (name) => whyNotGiven(await cluster.guest(name), minutes).catch(() => "")))
@@ -178,38 +176,38 @@ async function wordsOfDonors(cluster: Galera, names: string[], since: number): P
 }
 
 /** Throws if the server has failed to start. `donorErrors` returns the donors' errors to add to the message. */
-export async function failedToStart(guest: Guest, donors: () => Promise<string> = async () => ""): Promise<void> {
+export async function failedToStart(guest: Guest, donorErrors: () => Promise<string> = async () => ""): Promise<void> {
   const { ActiveState, Result, Job, NRestarts } = assignments(
     await guest.probe(`systemctl show -p ActiveState -p Result -p Job -p NRestarts ${vendorOf(guest).unit}`),
   );
-  const skipped = ActiveState === "inactive" && Result === "exec-condition" && !Job;
-  const again = ActiveState === "activating" && Number(NRestarts) >= 2 && !(await receives(guest));
-  if (ActiveState !== "failed" && !skipped && !again) return;
+  const wasSkipped = ActiveState === "inactive" && Result === "exec-condition" && !Job;
+  const isInRestartLoop = ActiveState === "activating" && Number(NRestarts) >= 2 && !(await receives(guest));
+  if (ActiveState !== "failed" && !wasSkipped && !isInRestartLoop) return;
   // The root cause is logged first. Lines written before the server opens its log have no timestamp. The error about
   // the plugin table is left out, because every server that has not received its data yet logs it.
   const log = await guest.probe(
     `journalctl -q -o cat -n 60 -u ${vendorOf(guest).unit} | grep -E 'ERROR|not started|Failed|^([^ ]*/)?(mariadbd|mysqld): ' | grep -v 'mysql.plugin table' | tail -n 10 || true`,
   );
-  const why = log.trim() === "" ? `result ${Result}` : log.trim().split("\n").join(" | ");
-  const more = `${await donors()}${await fullness(guest)}`;
+  const cause = log.trim() === "" ? `result ${Result}` : log.trim().split("\n").join(" | ");
+  const details = `${await donorErrors()}${await fullVolumeAdvice(guest)}`;
   throw new Error(
-    `${vendorOf(guest).title} failed to start on ${guest.name}: ${why}${more === "" ? damage(guest, why) : more}`,
+    `${vendorOf(guest).title} failed to start on ${guest.name}: ${cause}${details === "" ? corruptionAdvice(guest, cause) : details}`,
   );
 }
 
 /** Returns advice if InnoDB cannot open its data. Only the operator can determine whether the data is corrupt. */
-const damage = ({ name }: Guest, why: string): string =>
-  why.includes("Plugin 'InnoDB' registration as a STORAGE ENGINE failed")
+const corruptionAdvice = ({ name }: Guest, cause: string): string =>
+  cause.includes("Plugin 'InnoDB' registration as a STORAGE ENGINE failed")
     ? `. Way forward: if a setting is the cause, revert it in \`configuration\`. If the data is corrupt and other members have a copy, delete the server and the volume of ${name}, then run \`pulumi refresh\` and \`pulumi up\``
     : "";
 
 /** Returns advice if the member's volume is full. The server's own errors rarely name that as the cause. */
-async function fullness(guest: Guest): Promise<string> {
+async function fullVolumeAdvice(guest: Guest): Promise<string> {
   const { used = 0, size = Infinity } = (await usage(guest).catch(() => undefined)) ?? {};
-  const mib = (bytes: number) => Math.floor(bytes / 2 ** 20);
+  const toMib = (bytes: number) => Math.floor(bytes / 2 ** 20);
   return used / size < 0.99
     ? ""
-    : `. Its volume is full: ${mib(used)} of ${mib(size)} MiB. Way forward: find large files with \`sudo du -xh --max-depth=2 ${mountPoint}\`. Free some space, then run \`pulumi up\` again`;
+    : `. Its volume is full: ${toMib(used)} of ${toMib(size)} MiB. Way forward: find large files with \`sudo du -xh --max-depth=2 ${mountPoint}\`. Free some space, then run \`pulumi up\` again`;
 }
 
 /**
@@ -217,11 +215,11 @@ async function fullness(guest: Guest): Promise<string> {
  * member became Synced. Clients are writing by then, so only a new minimum of unflushed data counts as progress.
  */
 export async function onDisk(guest: Guest): Promise<void> {
-  let first: number | undefined;
+  let initialMib: number | undefined;
   const progress = async (): Promise<Progress> => {
-    const left = await unwritten(guest);
-    first ??= left;
-    return { "MiB less to flush": first - left };
+    const remainingMib = await unflushedMib(guest);
+    initialMib ??= remainingMib;
+    return { "MiB less to flush": initialMib - remainingMib };
   };
   await eventually(
     `${guest.name} to flush the received data to disk`,
@@ -231,7 +229,7 @@ export async function onDisk(guest: Guest): Promise<void> {
 }
 
 /** Returns the MiB that a guest has not yet flushed to disk, rounded up to a multiple of 64 to hide noise. */
-async function unwritten(guest: Guest): Promise<number> {
+async function unflushedMib(guest: Guest): Promise<number> {
   const { Dirty = "0", Writeback = "0" } = assignments(
     await guest.probe("grep -E '^(Dirty|Writeback):' /proc/meminfo | sed 's/: */=/; s/ kB$//'"),
   );

@@ -25,16 +25,16 @@ import { vendorOf } from "../vendors/vendor";
 /** Creates the managed accounts on one member, which replicates them to the others. Clients can then log in. */
 const secure: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
-  await secureAccounts(guest, await othersThatServe(cluster, name), cluster.passwords);
+  await secureAccounts(guest, await otherServingGuests(cluster, name), cluster.passwords);
   await guest.run(sh`rm -f ${dataPath}/${unsecured}; sync -f ${dataPath}`);
 };
 
 /** Returns the other members that are in the primary component, or that may be but reject root's login. */
-async function othersThatServe(cluster: Galera, name: string): Promise<Guest[]> {
+async function otherServingGuests(cluster: Galera, name: string): Promise<Guest[]> {
   const guests = await Promise.all(otherGuests(cluster, name));
-  const answers = await Promise.all(guests.map(ask));
+  const statuses = await Promise.all(guests.map(ask));
   return guests.filter((_, index) => {
-    const { view, why } = answers[index]!;
+    const { view, why } = statuses[index]!;
     return view?.cluster_status === "Primary" || saysLockedOut(why);
   });
 }

@@ -13,18 +13,18 @@ import { stop } from "./stop";
  */
 export const hold: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  const present = await running(cluster, allMemberNames(cluster));
-  const isPresent = present.includes(member.name);
-  if (isPresent) await onlyThese(cluster, await notHeld(cluster, present), guest);
+  const serving = await running(cluster, allMemberNames(cluster));
+  const isMemberServing = serving.includes(member.name);
+  if (isMemberServing) await onlyThese(cluster, await membersNotYetHeld(cluster, serving), guest);
   await guarded(guest);
   await holdVolume(guest, cluster.spec.owner, member);
   await stop(cluster, member);
-  const others = present.filter((name) => name !== member.name);
-  if (isPresent && others.length > 0) await onlyThese(cluster, others, guest);
+  const others = serving.filter((name) => name !== member.name);
+  if (isMemberServing && others.length > 0) await onlyThese(cluster, others, guest);
 };
 
 /** Returns the desired members that should still be in the cluster: all except those that are held and stopped. */
-async function notHeld(cluster: Galera, present: string[]): Promise<string[]> {
+async function membersNotYetHeld(cluster: Galera, serving: string[]): Promise<string[]> {
   const held = await Promise.all(names(cluster.spec).map(async (name) => isHeld(await cluster.guest(name))));
-  return names(cluster.spec).filter((name, index) => !held[index] || present.includes(name));
+  return names(cluster.spec).filter((name, index) => !held[index] || serving.includes(name));
 }

@@ -15,16 +15,16 @@ import { vendorOf } from "../vendors/vendor";
  */
 export const leave: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  const wanted = names(cluster.spec);
-  const present = await running(cluster, allMemberNames(cluster));
+  const desired = names(cluster.spec);
+  const serving = await running(cluster, allMemberNames(cluster));
   const staying = allMemberNames(cluster).filter(
-    (name) => name !== member.name && (present.includes(name) || wanted.includes(name)),
+    (name) => name !== member.name && (serving.includes(name) || desired.includes(name)),
   );
-  const isPresent = present.includes(member.name);
+  const isMemberServing = serving.includes(member.name);
   // The cluster also counts a member that is still receiving a state transfer, which may take hours. If all remaining
   // members are serving, such a member is stopped without waiting.
-  if (isPresent || !wanted.every((name) => present.includes(name)))
-    await onlyThese(cluster, isPresent ? [...staying, member.name] : staying, guest);
+  if (isMemberServing || !desired.every((name) => serving.includes(name)))
+    await onlyThese(cluster, isMemberServing ? [...staying, member.name] : staying, guest);
   await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);
   await stop(cluster, member);
   await onlyThese(cluster, staying, guest);

@@ -14,7 +14,7 @@ import { isDown } from "../../../guest/unit";
 import { allMemberNames } from "../../../member/runContext";
 import { installVersion } from "../../../member/prepare";
 import { versionToInstall } from "../../../member/versions";
-import type { Step as Planned } from "../../../planning/step";
+import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { noteMembershipChange } from "../recovery/agent";
 import { makeAlike } from "../upgrade/alike";
@@ -46,7 +46,7 @@ import { unitOf } from "../vendors/perconaUnit";
 import { vendorOf, vendors } from "../vendors/vendor";
 
 /** A function that performs a step on one member. */
-export type ActionHandler = (cluster: Galera, member: Member, step?: Planned<Action>) => Promise<void>;
+export type ActionHandler = (cluster: Galera, member: Member, step?: Step<Action>) => Promise<void>;
 
 /**
  * Installs the database. The unit's guards are installed before the package, which would otherwise start the server.
@@ -59,21 +59,21 @@ export type ActionHandler = (cluster: Galera, member: Member, step?: Planned<Act
 export const install: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await refuseOtherVendor(guest);
-  const before = (await unitState(guest)) === "active" ? await running(cluster, allMemberNames(cluster)) : [];
+  const servingBefore = (await unitState(guest)) === "active" ? await running(cluster, allMemberNames(cluster)) : [];
   const vendor = vendorOf(guest);
-  const own = ownPackages(guest);
+  const serverPackages = ownPackages(guest);
   await guest.run(sh`systemctl mask --quiet ${vendor.masked}`);
-  await sparePackages(guest, own.families);
-  await spareUnit(guest, own.unit);
+  await sparePackages(guest, serverPackages.families);
+  await spareUnit(guest, serverPackages.unit);
   await guarded(guest);
-  await offerVendor(cluster, member);
+  await addVendorRepository(cluster, member);
   await installVersion(cluster, member, {
-    ...own,
+    ...serverPackages,
     packages: (version) => ofVersion(vendor, version),
-    prefer: (to, version) => preferVersion(to, vendor.related, `1:${version}.*`),
-    offers: async (from) => [(await from.probe(offeredVersion(vendor.server))).trim()].filter(Boolean),
+    prefer: (target, version) => preferVersion(target, vendor.related, `1:${version}.*`),
+    offers: async (source) => [(await source.probe(offeredVersion(vendor.server))).trim()].filter(Boolean),
   });
-  if (before.length > 0) await gate(cluster, before, guest, { seconds: startSeconds });
+  if (servingBefore.length > 0) await gate(cluster, servingBefore, guest, { seconds: startSeconds });
 };
 
 /**
@@ -81,17 +81,17 @@ export const install: ActionHandler = async (cluster, member) => {
  * this too, but after a failed run the state does not record which vendor was installed.
  */
 async function refuseOtherVendor(guest: Guest): Promise<void> {
-  const other = Object.values(vendors).find(({ name }) => name !== vendorOf(guest).name)!;
-  if (!(await textOf(guest, other.optionsFile)).includes("[mysqld]")) return;
+  const otherVendor = Object.values(vendors).find(({ name }) => name !== vendorOf(guest).name)!;
+  if (!(await readFileOrEmpty(guest, otherVendor.optionsFile)).includes("[mysqld]")) return;
   throw new Refused(
     "cannot change the `vendor` of an existing cluster",
-    `${guest.name} has ${other.title}`,
-    `set \`vendor\` back to "${other.name}". To switch vendors, create a new cluster and load a dump into it`,
+    `${guest.name} has ${otherVendor.title}`,
+    `set \`vendor\` back to "${otherVendor.name}". To switch vendors, create a new cluster and load a dump into it`,
   );
 }
 
 /** Adds the vendor's apt repository, unless the user or the image already provides a package source. */
-async function offerVendor(cluster: Galera, member: Member): Promise<void> {
+async function addVendorRepository(cluster: Galera, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   const { repository, server } = vendorOf(guest);
   if (!repository || cluster.spec.options.packages || (await guest.probe(offeredVersion(server))).trim() !== "") return;
@@ -130,7 +130,7 @@ export const configure: ActionHandler = async (cluster, member, step) => void (a
  * not the case if it is down or unresponsive. The option file is written last, so an up-to-date file proves that
  * everything else was done.
  */
-export async function configured(cluster: Galera, member: Member, step?: Planned<Action>): Promise<boolean> {
+export async function configured(cluster: Galera, member: Member, step?: Step<Action>): Promise<boolean> {
   const { spec } = cluster;
   const guest = await cluster.guest(member.name);
   await eventually("the server to finish starting", whileItMoves(guest), async () =>
@@ -138,7 +138,7 @@ export async function configured(cluster: Galera, member: Member, step?: Planned
   );
   await guest.run(sh`mkdir -p ${certificates} /etc/cloud/cloud.cfg.d /run/datastores`);
   await noteMembershipChange(guest, spec, member);
-  if (step?.argument === "drop") await noteDropped(guest, cluster);
+  if (step?.argument === "drop") await recordDroppedAuthorities(guest, cluster);
   const trust = await writeCertificates(
     guest,
     member,
@@ -151,19 +151,19 @@ export async function configured(cluster: Galera, member: Member, step?: Planned
   await guest.write("/etc/cloud/cloud.cfg.d/99-datastore.cfg", "manage_etc_hosts: false\n");
   await guest.write("/etc/hosts", hostsText(spec));
   const { optionsFile } = vendorOf(guest);
-  const before = await textOf(guest, optionsFile);
+  const before = await readFileOrEmpty(guest, optionsFile);
   const options = optionsText(spec, member, trust.authority, before);
-  await provideFor(guest, before, options, before === "" ? await optionsOfOthers(cluster, member) : "");
+  await provideFor(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
   await makeAlike(cluster, member, (await wsrep(guest)) !== undefined);
   await judge(cluster, guest, before, options);
-  const isTold = await tellServer(guest, member, { before, options, ...trust });
+  const wasApplied = await applyToRunningServer(guest, member, { before, options, ...trust });
   await writeOptions(guest, optionsFile, options);
   await noteRead(guest, certificates);
-  return isTold;
+  return wasApplied;
 }
 
 /** The configuration change to apply to a running server. */
-interface News {
+interface ConfigurationChange {
   /** The content of the member's current option file. `options` is the new content. */
   before: string;
   options: string;
@@ -176,18 +176,22 @@ interface News {
  * Applies the runtime settings to a running server, and reloads its certificates for new connections. Returns false if
  * the server is down or unresponsive. For an unresponsive server, records the options that it is running with.
  */
-async function tellServer(guest: Guest, member: Member, { before, options, authority, anew }: News): Promise<boolean> {
+async function applyToRunningServer(
+  guest: Guest,
+  member: Member,
+  { before, options, authority, anew }: ConfigurationChange,
+): Promise<boolean> {
   const state = await unitState(guest);
-  const running = (await textOf(guest, runningFile)) || before;
+  const running = (await readFileOrEmpty(guest, runningFile)) || before;
   if (!(await wsrep(guest))) {
     if (!isDown(state)) await writeOptions(guest, runningFile, running);
     return false;
   }
   await execute(guest, vendorOf(guest).name === "percona" ? readCertificatesInPercona : readCertificates);
-  await reconfigure(guest, running, options);
-  const ends = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
+  await applyRuntimeSettings(guest, running, options);
+  const endpoints = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
   if (anew || !before.includes(sha256(bundle(authority))))
-    await showsCertificate(guest, authority, ends, { folder: certificates });
+    await showsCertificate(guest, authority, endpoints, { folder: certificates });
   return true;
 }
 
@@ -195,29 +199,32 @@ async function tellServer(guest: Guest, member: Member, { before, options, autho
  * Records the removed CAs that the running server still trusts. Galera drops a CA only when it restarts, which is a
  * separate step.
  */
-async function noteDropped(
+async function recordDroppedAuthorities(
   guest: Guest,
-  { authority, spec: { authorities: wanted = defaultAuthorities } }: Galera,
+  { authority, spec: { authorities: desiredAuthorities = defaultAuthorities } }: Galera,
 ): Promise<void> {
   const present = certificatesIn(await presentBundle(guest, { folder: certificates }));
-  const dropped = present.filter((each) => drops(wanted, certified(wanted, authority, { bundle: each })));
-  const before = (await textOf(guest, droppedFile)).split("\n").filter(Boolean);
-  const sums = [...new Set([...before, ...dropped.map(sumOf)])];
-  await guest.write(droppedFile, `${sums.join("\n")}\n`);
+  const dropped = present.filter((certificate) =>
+    drops(desiredAuthorities, certified(desiredAuthorities, authority, { bundle: certificate })),
+  );
+  const recorded = (await readFileOrEmpty(guest, droppedFile)).split("\n").filter(Boolean);
+  const checksums = [...new Set([...recorded, ...dropped.map(sumOf)])];
+  await guest.write(droppedFile, `${checksums.join("\n")}\n`);
 }
 
 /** Returns the option file of another serving member, or an empty string if there is none. */
-async function optionsOfOthers(cluster: Galera, { name }: Member): Promise<string> {
-  const [other] = await running(
+async function readPeerOptions(cluster: Galera, { name }: Member): Promise<string> {
+  const [peer] = await running(
     cluster,
     allMemberNames(cluster).filter((each) => each !== name),
   );
-  if (other === undefined) return "";
-  const guest = await cluster.guest(other);
-  return textOf(guest, vendorOf(guest).optionsFile);
+  if (peer === undefined) return "";
+  const guest = await cluster.guest(peer);
+  return readFileOrEmpty(guest, vendorOf(guest).optionsFile);
 }
 
-const textOf = (guest: Guest, file: string): Promise<string> => guest.probe(sh`cat ${file} 2>/dev/null || true`);
+const readFileOrEmpty = (guest: Guest, file: string): Promise<string> =>
+  guest.probe(sh`cat ${file} 2>/dev/null || true`);
 const writeOptions = (guest: Guest, file: string, text: string): Promise<boolean> =>
   guest.write(file, text, { mode: "640", owner: "root:mysql" });
 
@@ -225,11 +232,11 @@ const writeOptions = (guest: Guest, file: string, text: string): Promise<boolean
  * Applies the settings that a running server can change at runtime. The resulting options are recorded first, because a
  * setting may block all further connections. The record then shows which setting has to be reverted.
  */
-async function reconfigure(guest: Guest, running: string, options: string): Promise<void> {
-  const fixed = await fixedOf(guest, differing(running, options));
-  await writeOptions(guest, runningFile, withoutFixed(running, options, fixed));
+async function applyRuntimeSettings(guest: Guest, running: string, options: string): Promise<void> {
+  const restartOnlySettings = await fixedOf(guest, differing(running, options));
+  await writeOptions(guest, runningFile, withoutFixed(running, options, restartOnlySettings));
   await setLive(guest, running, options).catch((error) => {
-    if (fixed.length === 0)
+    if (restartOnlySettings.length === 0)
       throw new Error(
         `cannot apply a setting while ${vendorOf(guest).title} is running on ${guest.name}: ${reason(error)}. Fix the setting in \`configuration\`. Or also change \`restartTrigger\`, to apply it with a restart`,
       );
@@ -242,13 +249,13 @@ async function reconfigure(guest: Guest, running: string, options: string): Prom
  * checked before the start: a server exits on an unknown option, but by then its data counts as opened by the new
  * version. The check loads the other member's plugins, because their options would otherwise be unknown too.
  */
-async function hasDropped(cluster: Galera, guest: Guest, other: string, options: string): Promise<boolean> {
+async function versionLacksOption(cluster: Galera, guest: Guest, peer: string, options: string): Promise<boolean> {
   const versions = await Promise.all(
-    [guest, await cluster.guest(other)].map((each) => majorAmong([Promise.resolve(each)], vendorOf(each).server)),
+    [guest, await cluster.guest(peer)].map((each) => majorAmong([Promise.resolve(each)], vendorOf(each).server)),
   );
   if (versions[0] === versions[1]) return false;
-  const refused = await judgeOptions(guest, await withPlugins(await cluster.guest(other), options));
-  return refused !== undefined && /unknown (variable|option)/.test(refused);
+  const rejection = await judgeOptions(guest, await withPlugins(await cluster.guest(peer), options));
+  return rejection !== undefined && /unknown (variable|option)/.test(rejection);
 }
 
 /**
@@ -257,14 +264,14 @@ async function hasDropped(cluster: Galera, guest: Guest, other: string, options:
  * server may recognize more options once it has its data, which lists its plugins.
  */
 export async function judge(cluster: Galera, guest: Guest, before: string, options: string): Promise<void> {
-  const refused = await judgeOptions(guest, options);
-  if (refused === undefined) return;
+  const rejection = await judgeOptions(guest, options);
+  if (rejection === undefined) return;
   const others = before === "" ? await running(cluster, allMemberNames(cluster)) : [];
-  if (others.length > 0 && (await hasDropped(cluster, guest, others[0]!, options)))
+  if (others.length > 0 && (await versionLacksOption(cluster, guest, others[0]!, options)))
     throw new Error(
-      `${refused}. Or revert \`version\` and \`image\`, because the new version has not opened the data yet`,
+      `${rejection}. Or revert \`version\` and \`image\`, because the new version has not opened the data yet`,
     );
-  const isKnown = before === "" ? others.length > 0 : (await judgeOptions(guest, before)) === refused;
-  if (!isKnown) throw new Error(refused);
-  guest.log(refused);
+  const isTolerated = before === "" ? others.length > 0 : (await judgeOptions(guest, before)) === rejection;
+  if (!isTolerated) throw new Error(rejection);
+  guest.log(rejection);
 }

@@ -7,11 +7,11 @@ import { execute, query } from "../sql";
  * state UUID are kept, but client connections are closed. One statement sets both the name and the address, so that a
  * dropped connection cannot leave only one of them changed.
  */
-export async function openGroup({ guest: reach, spec }: Galera, running: string[]): Promise<void> {
+export async function openGroup({ guest: connectTo, spec }: Galera, running: string[]): Promise<void> {
   const { cluster } = spec.owner;
-  const [alone, ...others] = running;
-  if (groupOf(cluster) === cluster || alone === undefined || others.length > 0) return;
-  const guest = await reach(alone);
+  const [onlyMember, ...others] = running;
+  if (groupOf(cluster) === cluster || onlyMember === undefined || others.length > 0) return;
+  const guest = await connectTo(onlyMember);
   const group = (await query(guest, "SELECT @@GLOBAL.wsrep_cluster_name")).trim();
   if (group !== cluster) return;
   guest.log(

@@ -5,7 +5,7 @@ import { tookSettings } from "../../../guest/silent";
 import { allMemberNames } from "../../../member/runContext";
 import { inTurn, once } from "../../../member/turns";
 import { fetchUpgrade } from "../../../member/upgrade";
-import type { Step as Planned } from "../../../planning/step";
+import type { Step } from "../../../planning/step";
 import { names, type Member } from "../../../planning/spec";
 import { ownPackages } from "../settings/configuration";
 import { gate, onlyThese, running, startSeconds, type Galera } from "./gates";
@@ -26,9 +26,9 @@ import { vendorOf } from "../vendors/vendor";
  * restart. If that fails, the restart restores root's access.
  */
 export const restart: ActionHandler = async (cluster, member, step) => {
-  if (step?.argument !== "locked") return startAnew(cluster, member, step);
+  if (step?.argument !== "locked") return stopAndStart(cluster, member, step);
   const guest = await cluster.guest(member.name);
-  if (!(await letsRootIn(guest, cluster.passwords))) await withWayIn(guest, () => startAnew(cluster, member, step));
+  if (!(await letsRootIn(guest, cluster.passwords))) await withWayIn(guest, () => stopAndStart(cluster, member, step));
 };
 
 /** Changes the flavor of a member's server during a restart, or directly if its database is not running. */
@@ -42,13 +42,13 @@ export const resize: ActionHandler = async (cluster, member, step) =>
  * Members that restart in parallel rejoin one at a time, so that each has a donor to itself. After one fails to rejoin,
  * the rest stay down.
  */
-const startAnew: ActionHandler = async (cluster, member, step = { do: "restart", on: [member.name] }) => {
+const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restart", on: [member.name] }) => {
   const guest = await cluster.guest(member.name);
   if (step.argument === "silent" && (await needsNoRestart(cluster, member))) return;
-  const isSilent = step.argument === "silent" || (await answersNobody(guest));
+  const isSilent = step.argument === "silent" || (await isUnresponsive(guest));
   const present = isSilent
-    ? await allThatAnswer(cluster, guest)
-    : await once(step, "serving members", () => allMembers(cluster, guest));
+    ? await waitForServingMembers(cluster, guest)
+    : await once(step, "serving members", () => waitForAllMembers(cluster, guest));
   await tellWhatItMayMiss(cluster, member);
   // The unit may be from an older release, which does not record the options that the server starts with.
   await guarded(guest);
@@ -56,20 +56,20 @@ const startAnew: ActionHandler = async (cluster, member, step = { do: "restart",
   const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, ownPackages(guest));
   await stop(cluster, member);
   const failure = await upgrade?.();
-  if (step.do === "resize") await giveFlavor(cluster, member);
-  await comeBack(cluster, member, step, { present, isSilent });
+  if (step.do === "resize") await resizeStoppedServer(cluster, member);
+  await rejoinCluster(cluster, member, step, { present, isSilent });
   if (failure) throw failure;
 };
 
 /** Starts a member that was just stopped, and waits until it is back in the cluster with the `present` members. */
-async function comeBack(
+async function rejoinCluster(
   cluster: Galera,
   member: Member,
-  step: Planned<Action>,
+  step: Step<Action>,
   { present, isSilent }: { present: string[]; isSilent: boolean },
 ): Promise<void> {
   const others = present.filter((name) => name !== member.name);
-  if (others.length === 0 && allMemberNames(cluster).length > 1) return startAmongSilent(cluster, member);
+  if (others.length === 0 && allMemberNames(cluster).length > 1) return startWithoutServingPeers(cluster, member);
   if (others.length === 0) await startOnlyMember(cluster, member);
   else await inTurn(step, member.name, () => join(cluster, member));
   // In a batch, the last member to rejoin has already waited for all the others.
@@ -92,16 +92,16 @@ async function needsNoRestart(cluster: Galera, member: Member): Promise<boolean>
 }
 
 /** Checks whether a server is running but does not respond to root. */
-const answersNobody = async (guest: Guest): Promise<boolean> =>
+const isUnresponsive = async (guest: Guest): Promise<boolean> =>
   (await unitState(guest)) === "active" && !(await wsrep(guest));
 
 /**
  * Waits until all members are in the cluster, and returns those that were serving before the wait. Progress is logged
  * through `logGuest`.
  */
-async function allMembers(cluster: Galera, teller: Guest): Promise<string[]> {
+async function waitForAllMembers(cluster: Galera, logGuest: Guest): Promise<string[]> {
   const present = await running(cluster, allMemberNames(cluster));
-  await onlyThese(cluster, [...new Set([...present, ...names(cluster.spec)])], teller);
+  await onlyThese(cluster, [...new Set([...present, ...names(cluster.spec)])], logGuest);
   return present;
 }
 
@@ -109,9 +109,9 @@ async function allMembers(cluster: Galera, teller: Guest): Promise<string[]> {
  * Waits until the serving members form one cluster, and returns them. This is enough to restart an unresponsive member:
  * its old options may be the cause, and the restart leaves the other members no worse off.
  */
-async function allThatAnswer(cluster: Galera, teller: Guest): Promise<string[]> {
+async function waitForServingMembers(cluster: Galera, logGuest: Guest): Promise<string[]> {
   const present = await running(cluster, allMemberNames(cluster));
-  if (present.length > 0) await gate(cluster, present, teller, { seconds: startSeconds, started: false });
+  if (present.length > 0) await gate(cluster, present, logGuest, { seconds: startSeconds, started: false });
   return present;
 }
 
@@ -119,7 +119,7 @@ async function allThatAnswer(cluster: Galera, teller: Guest): Promise<string[]> 
  * Changes the flavor of a stopped member's server. The unit is disabled first, so that the reboot does not start the
  * database: a single member has to bootstrap the cluster instead.
  */
-async function giveFlavor(cluster: Galera, member: Member): Promise<void> {
+async function resizeStoppedServer(cluster: Galera, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);
   await cluster.resize!(member);
@@ -129,7 +129,7 @@ async function giveFlavor(cluster: Galera, member: Member): Promise<void> {
  * Starts a member as at boot, while no other member is serving. It either finds the cluster of the unresponsive
  * members, or stays non-Primary, which shows that they have none.
  */
-async function startAmongSilent(cluster: Galera, { name }: Member): Promise<void> {
+async function startWithoutServingPeers(cluster: Galera, { name }: Member): Promise<void> {
   // A resize reboots the server, so the earlier connection to the guest is no longer valid.
   const guest = await cluster.guest(name);
   await guest.run(startAsAtBoot(guest));
@@ -146,18 +146,18 @@ async function startAmongSilent(cluster: Galera, { name }: Member): Promise<void
  */
 export const rebuild: ActionHandler = async (cluster, member, step = { do: "rebuild", on: [member.name] }) => {
   const guest = await cluster.guest(member.name);
-  const getsVersion = await changesVersion(cluster, member);
+  const isMajorUpgrade = await changesVersion(cluster, member);
   if (step.argument !== "idle") {
-    await once(step, "serving members", () => allMembers(cluster, guest));
+    await once(step, "serving members", () => waitForAllMembers(cluster, guest));
     await tellWhatItMayMiss(cluster, member);
-    if (getsVersion) await refuseToMissMore(cluster, member);
+    if (isMajorUpgrade) await refuseToMissMore(cluster, member);
     await guarded(guest);
     await stop(cluster, member);
-  } else if (getsVersion) {
+  } else if (isMajorUpgrade) {
     const status = await observe(cluster, member);
     await refuseToHaveMissed(cluster, member, status, await running(cluster, allMemberNames(cluster)));
     await guarded(guest);
   }
-  if (getsVersion) await guest.run(vendorOf(guest).upgradesItself ? signed : `${signed}\n${noteTables}`);
+  if (isMajorUpgrade) await guest.run(vendorOf(guest).upgradesItself ? signed : `${signed}\n${noteTables}`);
   await cluster.rebuild!(member);
 };

@@ -6,7 +6,7 @@ import { hasEnded } from "../../../guest/unit";
 import { lookAtVolume, mark, release } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { Member } from "../../../planning/spec";
-import { dataPath as data, differs, noHistory, positionFile, unsecured } from "../settings/configuration";
+import { dataPath, differs, noHistory, positionFile, unsecured } from "../settings/configuration";
 import { gate, startSeconds, type Galera } from "./gates";
 import { makeData } from "../settings/lasting";
 import type { ActionHandler } from "./prepare";
@@ -15,41 +15,41 @@ import { unitState } from "../sql";
 import { upgradeTables } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
-const newData = `${data}.new`;
+const newDataPath = `${dataPath}.new`;
 
 /**
  * Returns a script that initializes a new cluster's data directory under a temporary name and then renames it, so that
  * the directory is either complete or absent.
  */
-const makeNewData = (guest: Guest): string =>
+const initializeDataScript = (guest: Guest): string =>
   [
     sh`
-if [ ! -e ${data} ]; then
-  rm -rf ${newData}`,
-    makeData(guest, newData),
+if [ ! -e ${dataPath} ]; then
+  rm -rf ${newDataPath}`,
+    makeData(guest, newDataPath),
     sh`
-  touch ${newData}/${unsecured}; sync -f ${newData}; mv -T ${newData} ${data}
+  touch ${newDataPath}/${unsecured}; sync -f ${newDataPath}; mv -T ${newDataPath} ${dataPath}
 fi
 ${settle}`,
   ].join("");
 
-const refuseWithoutData = sh`
-[ -s ${data}/ibdata1 ] || { echo "no data in ${data}" >&2; exit 1; }`;
+const requireDataScript = sh`
+[ -s ${dataPath}/ibdata1 ] || { echo "no data in ${dataPath}" >&2; exit 1; }`;
 
 /**
  * A shell script that repairs grastate.dat after a crash during DDL, using the state UUID that InnoDB reported. Without
  * it, the bootstrap would generate a new UUID. It also deletes Galera's write-set cache: such data may be one statement
  * ahead of its position, so no member may join from it by incremental transfer.
  */
-export const restoreHistory = `if [ ! -e ${data}/${unsecured} ] && ${noHistory}; then
+export const restoreHistory = `if [ ! -e ${dataPath}/${unsecured} ] && ${noHistory}; then
   history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${positionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
-  printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   -1\\nsafe_to_bootstrap: 1\\n' "$history" >${data}/grastate.dat
-  chown mysql:mysql ${data}/grastate.dat
-  rm -f ${data}/galera.cache
+  printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   -1\\nsafe_to_bootstrap: 1\\n' "$history" >${dataPath}/grastate.dat
+  chown mysql:mysql ${dataPath}/grastate.dat
+  rm -f ${dataPath}/galera.cache
 fi`;
 
 /** A shell command that sets `safe_to_bootstrap`, without which Galera refuses to bootstrap from the data. */
-export const allowBootstrap = `[ ! -s ${data}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${data}/grastate.dat`;
+export const allowBootstrap = `[ ! -s ${dataPath}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${dataPath}/grastate.dat`;
 
 /**
  * Shell commands that clear the flags left by a killed bootstrap. Until a reboot, they make a start bootstrap again.
@@ -60,7 +60,7 @@ export const forgetBootstrap = "rm -f /run/mariadb-wsrep-new-cluster; systemctl 
  * Returns a script that bootstraps a single-member cluster. It runs in a transient unit, which survives a dropped
  * connection. The bootstrap flag is never persisted, so a later boot cannot bootstrap again.
  */
-const startAlone = (
+const bootstrapScript = (
   guest: Guest,
 ): string => sh`systemctl reset-failed ${vendorOf(guest).unit} ${bootstrapUnit} 2>/dev/null || true
 timeout ${startSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
@@ -73,11 +73,11 @@ export function startAsAtBoot(guest: Guest): string {
 
 /** Starts a new cluster. */
 export const bootstrap: ActionHandler = (cluster, member, step) =>
-  startCluster(cluster, member, makeNewData, step?.argument);
+  startCluster(cluster, member, initializeDataScript, step?.argument);
 
 /** Restarts the cluster from the member with the newest data, or from the member that the operator chose. */
 export const recover: ActionHandler = (cluster, member, step) =>
-  startCluster(cluster, member, () => refuseWithoutData, step?.argument);
+  startCluster(cluster, member, () => requireDataScript, step?.argument);
 
 /** Restarts a cluster whose only member was just stopped. */
 export const startOnlyMember = (cluster: Galera, member: Member): Promise<void> =>
@@ -90,32 +90,32 @@ export const startOnlyMember = (cluster: Galera, member: Member): Promise<void> 
 async function startCluster(
   cluster: Galera,
   member: Member,
-  prepare: (guest: Guest) => string,
-  decision?: string,
+  prepareDataScript: (guest: Guest) => string,
+  abandonedJson?: string,
 ): Promise<void> {
   const guest = await cluster.guest(member.name);
-  await refuseWhileUp(cluster);
+  await refuseIfAnyMemberIsUp(cluster);
   await upgradeTables(guest);
   await takeOverRecovery(cluster);
   // The upgrade may have taken hours, in which another member may have started.
-  await refuseWhileUp(cluster);
+  await refuseIfAnyMemberIsUp(cluster);
   await release(guest, cluster.spec.owner, member);
-  if (decision !== undefined) await writeDown(cluster, member, decision);
+  if (abandonedJson !== undefined) await recordForcedRecovery(cluster, member, abandonedJson);
   const commands = [
-    prepare(guest),
+    prepareDataScript(guest),
     letStart,
     restoreHistory,
-    `rm -f ${data}/${differs}`,
+    `rm -f ${dataPath}/${differs}`,
     allowBootstrap,
     startedAtBoots(vendorOf(guest).unit),
-    startAlone(guest),
+    bootstrapScript(guest),
   ];
   await guest.run(commands.join("\n"));
   await gate(cluster, [member.name], guest, { seconds: startSeconds });
 }
 
 /** Refuses to bootstrap while any member is up, because writes accepted by a second cluster would be lost. */
-async function refuseWhileUp(cluster: Galera): Promise<void> {
+async function refuseIfAnyMemberIsUp(cluster: Galera): Promise<void> {
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name);
     const state = await unitState(guest);
@@ -133,9 +133,9 @@ async function refuseWhileUp(cluster: Galera): Promise<void> {
  * data to move aside. Until that data is moved, its members do not start at boot, because joining the cluster would
  * erase it.
  */
-async function writeDown(cluster: Galera, member: Member, decision: string): Promise<void> {
+async function recordForcedRecovery(cluster: Galera, member: Member, abandonedJson: string): Promise<void> {
   const { spec, leaving } = cluster;
-  const chosenOver: Record<string, string> = JSON.parse(decision);
+  const chosenOver: Record<string, string> = JSON.parse(abandonedJson);
   for (const other of [...spec.members, ...leaving].filter(({ name }) => name in chosenOver)) {
     const guest = await cluster.guest(other.name);
     const [{ disk, mounted, hasHadData }] = await lookAtVolume(guest, spec.owner, other, ":");

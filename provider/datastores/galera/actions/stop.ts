@@ -17,15 +17,15 @@ export const stop: ActionHandler = async (cluster, { name }) => {
   if ((await wsrep(guest))?.local_state_comment === "Inconsistent") await guest.run(noteExclusion);
   await guest.run(`systemctl stop --no-block ${vendorOf(guest).unit}`);
   try {
-    await toHaveStopped(guest, abortSeconds);
+    await waitUntilStopped(guest, abortSeconds);
   } catch (error) {
     if (!(error instanceof TimedOut)) throw error;
     await killUnlessStarted(guest);
-    await toHaveStopped(guest, stopSeconds);
+    await waitUntilStopped(guest, stopSeconds);
   }
 };
 
-const toHaveStopped = (guest: Guest, seconds: number): Promise<void> =>
+const waitUntilStopped = (guest: Guest, seconds: number): Promise<void> =>
   eventually(`${vendorOf(guest).title} on ${guest.name} to stop`, { seconds, log: guest.log }, async () => {
     const state = await unitState(guest);
     return hasEnded(state) ? true : `the server is ${state}`;

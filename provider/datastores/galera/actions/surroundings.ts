@@ -10,7 +10,7 @@ import { clientOn, query, unitState } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /** Settings whose value is a file path, or a prefix for file paths. */
-const files = new Set(
+const fileSettings = new Set(
   `
   general_log_file log_bin log_bin_index log_error log_slow_query_file relay_log relay_log_index relay_log_info_file
   server_audit_file_path slow_query_log_file
@@ -19,32 +19,32 @@ const files = new Set(
     .split(/\s+/),
 );
 /** Settings whose value is a folder. */
-const folders = new Set("aria_log_dir_path innodb_tmpdir slave_load_tmpdir tmpdir".split(" "));
+const folderSettings = new Set("aria_log_dir_path innodb_tmpdir slave_load_tmpdir tmpdir".split(" "));
 
 /** The locations below which a missing folder is created: the system's log folder and the data volume. */
-const ownPlaces = ["/var/log", mountPoint];
+const managedLocations = ["/var/log", mountPoint];
 /** The locations that Debian's unit makes unwritable for MariaDB, whatever their permissions. */
-const closed = ["/boot", "/etc", "/home", "/root", "/run/user", "/usr"];
+const unwritableLocations = ["/boot", "/etc", "/home", "/root", "/run/user", "/usr"];
 
-const isBelow = (places: string[], path: string): boolean => places.some((place) => path.startsWith(`${place}/`));
+const isBelow = (parents: string[], path: string): boolean => parents.some((place) => path.startsWith(`${place}/`));
 
 /** The folder with the system's time zone files. */
-const zones = "/usr/share/zoneinfo";
+const zoneinfoFolder = "/usr/share/zoneinfo";
 
 /**
  * Settings whose folder must exist for the server to start. If the folder of any other setting is missing, the server
  * only disables that log.
  */
-const needed = new Set("aria_log_dir_path log_bin log_bin_index tmpdir".split(" "));
+const settingsRequiringFolder = new Set("aria_log_dir_path log_bin log_bin_index tmpdir".split(" "));
 
 /** Returns the file and folder that each setting refers to. Paths directly in the data directory are skipped. */
-function placesIn(options: string): { setting: string; file: string; folder: string }[] {
+function pathsInOptions(options: string): { setting: string; file: string; folder: string }[] {
   return [...settingsIn(options).keys()]
-    .filter((setting) => files.has(setting) || folders.has(setting))
+    .filter((setting) => fileSettings.has(setting) || folderSettings.has(setting))
     .flatMap((setting) => {
       const value = valueIn(options, setting);
       if (value === undefined || !value.startsWith("/") || posix.dirname(posix.resolve(value)) === dataPath) return [];
-      if (folders.has(setting))
+      if (folderSettings.has(setting))
         return value.split(":").map((path) => ({ setting, file: "", folder: posix.resolve(path) }));
       return [{ setting, file: posix.resolve(value), folder: posix.dirname(posix.resolve(value)) }];
     });
@@ -54,21 +54,21 @@ function placesIn(options: string): { setting: string; file: string; folder: str
  * Creates the folders that the settings refer to. MariaDB does not create them: it silently disables the log, or fails
  * to start. Returns a description of the problem for each setting whose folder MariaDB cannot write to.
  */
-async function makeFolders(guest: Guest, options: string): Promise<Map<string, string>> {
-  const wrong = new Map<string, string>();
-  for (const { setting, file, folder } of placesIn(options)) {
-    const isOwn = isBelow(ownPlaces, folder) && !isBelow([dataPath], `${folder}/`);
-    const answer = await guest.run(sh`folder=${folder} file=${file}
-${isOwn ? "true" : "false"} && [ ! -e "$folder" ] && install -d -o mysql -g mysql -m 2750 "$folder" || true
+async function createFolders(guest: Guest, options: string): Promise<Map<string, string>> {
+  const problems = new Map<string, string>();
+  for (const { setting, file, folder } of pathsInOptions(options)) {
+    const isManaged = isBelow(managedLocations, folder) && !isBelow([dataPath], `${folder}/`);
+    const output = await guest.run(sh`folder=${folder} file=${file}
+${isManaged ? "true" : "false"} && [ ! -e "$folder" ] && install -d -o mysql -g mysql -m 2750 "$folder" || true
 if [ ! -d "$folder" ]; then echo "has no folder $folder"
 elif [ -f "$file" ]; then runuser -u mysql -- test -w "$file" || echo "does not let the database write to $file"
 elif ! runuser -u mysql -- test -w "$folder"; then echo "does not let the database write to $folder"
 fi`);
-    if (answer !== "") wrong.set(setting, `${guest.name} ${answer.trim()}`);
-    else if (isBelow(closed, `${folder}/`))
-      wrong.set(setting, `the systemd unit does not let the database write to ${folder}`);
+    if (output !== "") problems.set(setting, `${guest.name} ${output.trim()}`);
+    else if (isBelow(unwritableLocations, `${folder}/`))
+      problems.set(setting, `the systemd unit does not let the database write to ${folder}`);
   }
-  return wrong;
+  return problems;
 }
 
 /**
@@ -76,62 +76,64 @@ fi`);
  * has its own time zone tables, which are loaded from the system's files if the server is running. A stopped member
  * whose tables lack the zone would not start again, unless it has no data and will receive it from a donor.
  */
-async function knowZone(guest: Guest, zone: string, getsData: boolean): Promise<string | undefined> {
-  const file = posix.join(zones, zone);
+async function ensureTimeZone(guest: Guest, zone: string, willReceiveData: boolean): Promise<string | undefined> {
+  const file = posix.join(zoneinfoFolder, zone);
   const hasFile = (await guest.probe(sh`[ -e ${file} ] || echo missing`)) === "";
-  const missing = hasFile
+  const missingFileProblem = hasFile
     ? undefined
-    : `${guest.name} cannot load the time zone ${zone}, because there is no such file in ${zones}`;
+    : `${guest.name} cannot load the time zone ${zone}, because there is no such file in ${zoneinfoFolder}`;
   if (isDown(await unitState(guest))) {
-    const inData = await zoneInData(guest, zone);
-    if (inData === "known" || (inData === "none" && getsData)) return undefined;
-    if (inData === "none") return missing ?? zonesByHand(guest);
+    const inData = await findTimeZoneInData(guest, zone);
+    if (inData === "known" || (inData === "none" && willReceiveData)) return undefined;
+    if (inData === "none") return missingFileProblem ?? manualTimeZoneInstructions(guest);
     return `${guest.name} is down and its data does not have the time zone ${zone} yet. Start the member without this setting first`;
   }
-  if (await knowsZone(guest, zone)) return undefined;
-  const wrong = missing ?? zonesByHand(guest);
-  if (wrong !== undefined) return wrong;
+  if (await knowsTimeZone(guest, zone)) return undefined;
+  const problem = missingFileProblem ?? manualTimeZoneInstructions(guest);
+  if (problem !== undefined) return problem;
   guest.log("loading the time zone tables");
   await guest.run(
-    `mariadb-tzinfo-to-sql --skip-write-binlog ${zones} 2>/dev/null | ${clientOn(guest)} --connect-timeout=5 mysql`,
+    `mariadb-tzinfo-to-sql --skip-write-binlog ${zoneinfoFolder} 2>/dev/null | ${clientOn(guest)} --connect-timeout=5 mysql`,
   );
-  return (await knowsZone(guest, zone)) ? undefined : `MariaDB on ${guest.name} does not know the time zone ${zone}`;
+  return (await knowsTimeZone(guest, zone))
+    ? undefined
+    : `MariaDB on ${guest.name} does not know the time zone ${zone}`;
 }
 
 /**
  * Returns instructions for loading the time zones manually on Percona, or undefined on MariaDB. Percona replicates its
  * time zone tables, so members that loaded them in parallel would conflict.
  */
-const zonesByHand = (guest: Guest): string | undefined =>
+const manualTimeZoneInstructions = (guest: Guest): string | undefined =>
   vendorOf(guest).name === "percona"
-    ? `${guest.name} does not know this time zone. Start the cluster without this setting, then run \`mysql_tzinfo_to_sql ${zones} | sudo mysql mysql\` on one member`
+    ? `${guest.name} does not know this time zone. Start the cluster without this setting, then run \`mysql_tzinfo_to_sql ${zoneinfoFolder} | sudo mysql mysql\` on one member`
     : undefined;
 
 /**
  * Searches a stopped member's data for a time zone. Returns `known` if it is there, `none` if the member has no data,
  * and otherwise an empty string.
  */
-async function zoneInData(guest: Guest, zone: string): Promise<string> {
+async function findTimeZoneInData(guest: Guest, zone: string): Promise<string> {
   const table = `${dataPath}/${vendorOf(guest).zones.file}`;
   const row = vendorOf(guest).zones.row(zone);
-  const answer = await guest.probe(
+  const output = await guest.probe(
     sh`if [ ! -e ${table} ]; then echo none; elif LC_ALL=C grep -qaiP ${row} ${table}; then echo known; fi`,
   );
-  return answer.trim();
+  return output.trim();
 }
 
 /**
  * Checks whether a server knows a time zone. Returns true if the server does not respond, because it gets the setting
  * at its next start at the latest.
  */
-const knowsZone = (guest: Guest, zone: string): Promise<boolean> =>
+const knowsTimeZone = (guest: Guest, zone: string): Promise<boolean> =>
   query(guest, `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${zone.replace(/['\\]/g, "")}') IS NOT NULL`).then(
-    (answer) => answer.trim() !== "0",
+    (output) => output.trim() !== "0",
     () => true,
   );
 
 /** Throws if the member has data and an option changes that takes effect only when data is initialized. */
-async function refuseLastingChange(guest: Guest, before: string, options: string): Promise<void> {
+async function refuseImmutableChange(guest: Guest, before: string, options: string): Promise<void> {
   const change = lastingChange(
     (name) => valueIn(before, name),
     (name) => valueIn(options, name),
@@ -147,21 +149,22 @@ async function refuseLastingChange(guest: Guest, before: string, options: string
  * Two problems are only logged: a problem with a setting that the member already has, and a missing log folder on a new
  * disk (`before` is empty) if the serving members already use that setting. `peerOptions` is their option file.
  */
-export async function provideFor(guest: Guest, before: string, options: string, others = ""): Promise<void> {
-  if (before !== "") await refuseLastingChange(guest, before, options);
-  const wrong = await makeFolders(guest, options);
+export async function provideFor(guest: Guest, before: string, options: string, peerOptions = ""): Promise<void> {
+  if (before !== "") await refuseImmutableChange(guest, before, options);
+  const problems = await createFolders(guest, options);
   const zone = valueIn(options, "default_time_zone");
   const isNamed = zone !== undefined && !/^(system|[+-]\d+:\d+)$/i.test(zone);
-  const wrongZone = isNamed ? await knowZone(guest, zone, others !== "") : undefined;
-  if (wrongZone !== undefined) wrong.set("default_time_zone", wrongZone);
-  const [changed, newToAll] = [differing(before, options), differing(others, options)];
+  const zoneProblem = isNamed ? await ensureTimeZone(guest, zone, peerOptions !== "") : undefined;
+  if (zoneProblem !== undefined) problems.set("default_time_zone", zoneProblem);
+  const [changed, changedFromPeers] = [differing(before, options), differing(peerOptions, options)];
   const isRefused = (setting: string) =>
-    changed.includes(setting) && (newToAll.includes(setting) || needed.has(setting) || setting === "default_time_zone");
-  const wordsOf = ([setting, why]: [string, string]) => `configuration.${setting}: ${why}`;
-  for (const entry of wrong) if (!isRefused(entry[0])) guest.log(wordsOf(entry));
-  const refused = [...wrong].filter(([setting]) => isRefused(setting)).map(wordsOf);
+    changed.includes(setting) &&
+    (changedFromPeers.includes(setting) || settingsRequiringFolder.has(setting) || setting === "default_time_zone");
+  const formatProblem = ([setting, problem]: [string, string]) => `configuration.${setting}: ${problem}`;
+  for (const entry of problems) if (!isRefused(entry[0])) guest.log(formatProblem(entry));
+  const refused = [...problems].filter(([setting]) => isRefused(setting)).map(formatProblem);
   if (refused.length > 0)
     throw new Error(
-      `${refused.join("; ")}. Change the value, or create the folder on the member. Folders below ${ownPlaces.join(" or ")} are created automatically. A time zone must exist in ${zones}, which Debian's tzdata package provides`,
+      `${refused.join("; ")}. Change the value, or create the folder on the member. Folders below ${managedLocations.join(" or ")} are created automatically. A time zone must exist in ${zoneinfoFolder}, which Debian's tzdata package provides`,
     );
 }

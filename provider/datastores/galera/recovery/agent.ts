@@ -14,8 +14,8 @@ import { vendorOf } from "../vendors/vendor";
 
 const agentUnit = "datastores-recovery";
 export const agentFolder = "/usr/local/lib/datastores/recovery";
-const script = `${agentFolder}/member`;
-const modules = ["origin.py", "report.py", "protocol.py", "peers.py", "lease.py", "agent.py"];
+const scriptPath = `${agentFolder}/member`;
+const pythonModules = ["origin.py", "report.py", "protocol.py", "peers.py", "lease.py", "agent.py"];
 
 /** A file of the recovery agent on a member. */
 interface AgentFile {
@@ -24,7 +24,7 @@ interface AgentFile {
   mode?: string;
 }
 
-const unitText = (name: string): string => `[Unit]
+const agentUnitText = (name: string): string => `[Unit]
 Description=Restarts the Galera cluster after all of its members were down
 After=network.target local-fs.target
 StartLimitIntervalSec=0
@@ -41,23 +41,23 @@ WantedBy=multi-user.target
 `;
 
 /** A drop-in for the database's unit. The prefix `+` runs a command as root, and `-` ignores its failure. */
-const databaseUnitText = `[Service]
-ExecCondition=+${script} may-start
-ExecStartPost=-+${script} started
+const databaseDropInText = `[Service]
+ExecCondition=+${scriptPath} may-start
+ExecStartPost=-+${scriptPath} started
 `;
 
 /** The agent's files, in the order in which they are written: a unit comes after the programs that it calls. */
 export function agentFiles(guest: Guest, { name }: Pick<Member, "name">): AgentFile[] {
   const { unit } = vendorOf(guest);
-  const values = { port: agentPort, unit, script, certificates, leases: leaseFolder };
+  const values = { port: agentPort, unit, script: scriptPath, certificates, leases: leaseFolder };
   return [
-    ...modules.map((file) => ({
+    ...pythonModules.map((file) => ({
       path: `${agentFolder}/${file}`,
       text: render(dirname(__dirname), `recovery/${file}`, word, values),
     })),
-    { path: script, text: agentScript(guest), mode: "0755" },
-    { path: `/etc/systemd/system/${unit}.service.d/recovery.conf`, text: databaseUnitText },
-    { path: `/etc/systemd/system/${agentUnit}.service`, text: unitText(name) },
+    { path: scriptPath, text: agentScript(guest), mode: "0755" },
+    { path: `/etc/systemd/system/${unit}.service.d/recovery.conf`, text: databaseDropInText },
+    { path: `/etc/systemd/system/${agentUnit}.service`, text: agentUnitText(name) },
   ];
 }
 
@@ -72,23 +72,23 @@ export function membershipText({ owner, members }: ClusterSpec<unknown>, self: P
 }
 
 /** Returns a shell condition that is true if the files on the member have the expected content. */
-function haveTexts(files: AgentFile[]): string {
-  const sum = sha256(files.map(({ text }) => text).join(""));
-  return sh`[ "$(cat ${files.map(({ path }) => path)} 2>/dev/null | sha256sum)" = "${sum}  -" ]`;
+function filesMatchCondition(files: AgentFile[]): string {
+  const checksum = sha256(files.map(({ text }) => text).join(""));
+  return sh`[ "$(cat ${files.map(({ path }) => path)} 2>/dev/null | sha256sum)" = "${checksum}  -" ]`;
 }
 
-const isInstalled = (guest: Guest, member: Member): string =>
-  `${haveTexts(agentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
+const agentInstalledCondition = (guest: Guest, member: Member): string =>
+  `${filesMatchCondition(agentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
 
-const hasMembership = (spec: ClusterSpec<unknown>, member: Member): string =>
-  haveTexts([{ path: membershipFile, text: membershipText(spec, member) }]);
+const membershipMatchesCondition = (spec: ClusterSpec<unknown>, member: Member): string =>
+  filesMatchCondition([{ path: membershipFile, text: membershipText(spec, member) }]);
 
 /**
  * Returns a script that prints `recovery=off` unless the agent is up to date, is running, has the desired member list
  * and is not paused.
  */
 export const tellRecovery = (guest: Guest, spec: ClusterSpec<unknown>, member: Member): string =>
-  `${isInstalled(guest, member)} && ${hasMembership(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
+  `${agentInstalledCondition(guest, member)} && ${membershipMatchesCondition(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
 
 /**
  * Switches automatic recovery off before the member list changes. It stays off if the change is reverted, because
@@ -96,14 +96,15 @@ export const tellRecovery = (guest: Guest, spec: ClusterSpec<unknown>, member: M
  */
 export async function noteMembershipChange(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
   await guest.run(
-    `[ ! -e ${membershipFile} ] || ${hasMembership(spec, member)} || { rm ${membershipFile}; sync -f ${agentSettings}; }`,
+    `[ ! -e ${membershipFile} ] || ${membershipMatchesCondition(spec, member)} || { rm ${membershipFile}; sync -f ${agentSettings}; }`,
   );
 }
 
 /** Switches automatic recovery on, once the cluster has exactly the desired members. The database is not restarted. */
 export async function enableRecovery(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
   if ((await guest.probe(tellRecovery(guest, spec, member))).trim() !== "recovery=off") return;
-  if ((await guest.probe(`${isInstalled(guest, member)} || echo missing`)) !== "") await installAgent(guest, member);
+  if ((await guest.probe(`${agentInstalledCondition(guest, member)} || echo missing`)) !== "")
+    await installAgent(guest, member);
   await guest.run(`${closePromise}\nmkdir -p ${agentSettings}`);
   await guest.write(membershipFile, membershipText(spec, member));
   await guest.run(sh`rm -f ${pauseFile}; sync -f ${agentSettings}`);

@@ -18,13 +18,13 @@ const stopBeganFile = "/run/datastores/stop-began";
  * Seconds before the agent kills a server that was asked to stop while starting. MariaDB ignores SIGTERM while it waits
  * for a primary component, and has not opened its data at that point.
  */
-const abortSeconds = 2;
+const killAfterSeconds = 2;
 
 /**
  * Returns a script that prints the facts that report.py evaluates. It reads the promise, then the unit's state, then
  * the data. A stopped server with an open promise cannot start, so the data that is read afterwards cannot change.
  */
-function look(guest: Guest): string {
+function observeScript(guest: Guest): string {
   const { unit, daemon, optionsFile, upgradesItself } = vendorOf(guest);
   const guards = upgradesItself ? guard : `${guard} && { [ ! -e ${tablesGuard.path} ] || ${tablesGuard.path}; }`;
   return `show() { [ ! -e "$2" ] || echo "$1=$(tr '\\n' ' ' <"$2")"; }
@@ -58,24 +58,24 @@ root=${mountPoint}${lookAtData}`;
 }
 
 /** Returns a script that stops the server without waiting. The agent calls it until the server has stopped. */
-const stop = (unit: string): string => `touch ${parkedFile}; rm -f ${positionFile}
+const stopScript = (unit: string): string => `touch ${parkedFile}; rm -f ${positionFile}
 read -r now _ </proc/uptime; now=\${now%.*}
 if [ "$(systemctl show -P ActiveState ${unit})" != deactivating ] || [ ! -s ${stopBeganFile} ]; then
   echo "$now" >${stopBeganFile}
   systemctl stop --no-block ${unit}
-elif [ "$now" -ge "$(($(cat ${stopBeganFile}) + ${abortSeconds}))" ] &&
+elif [ "$now" -ge "$(($(cat ${stopBeganFile}) + ${killAfterSeconds}))" ] &&
   [ "$(systemctl show -P ActiveEnterTimestampMonotonic ${unit})" -lt "$(systemctl show -P InactiveExitTimestampMonotonic ${unit})" ]; then
   systemctl kill --signal=KILL ${unit}
 fi`;
 
-const promise = `echo "$2 $3" >${promiseFile}.new; sync ${promiseFile}.new
+const writePromiseScript = `echo "$2 $3" >${promiseFile}.new; sync ${promiseFile}.new
 mv ${promiseFile}.new ${promiseFile}; sync -f ${mountPoint}`;
 
 /**
  * Returns a script that bootstraps the cluster. It closes the promise first, so that the agent cannot bootstrap twice
  * in one round, even after a crash.
  */
-const bootstrap = (unit: string): string => `${closePromise}
+const bootstrapScript = (unit: string): string => `${closePromise}
 ${restoreHistory}
 ${allowBootstrap}
 systemctl unset-environment MYSQLD_OPTS
@@ -84,13 +84,13 @@ systemd-run --quiet --collect --unit=${bootstrapUnit} galera_new_cluster
 # A run that takes the lease next should see a server that is starting.
 for _ in $(seq 25); do [ "$(systemctl show -P ActiveState ${unit})" = inactive ] || break; sleep 0.2; done`;
 
-const join = (unit: string): string => `${forgetBootstrap}
+const joinScript = (unit: string): string => `${forgetBootstrap}
 systemctl unset-environment MYSQLD_OPTS
 systemctl reset-failed ${unit} 2>/dev/null || true
 systemctl start --no-block ${unit}
 rm -f ${parkedFile}`;
 
-const mayStart = `[ -e ${promiseFile} ] || exit 0
+const startConditionScript = `[ -e ${promiseFile} ] || exit 0
 read -r round candidate <${promiseFile} || true
 echo "not started: this member promised round $round of a recovery to $candidate. See journalctl -u datastores-recovery"
 exit 1`;
@@ -102,14 +102,14 @@ exit 1`;
 export function agentScript(guest: Guest): string {
   const vendor = vendorOf(guest);
   const commands = {
-    look: look(guest),
-    stop: stop(vendor.unit),
+    look: observeScript(guest),
+    stop: stopScript(vendor.unit),
     position: askPosition(vendor),
-    promise,
+    promise: writePromiseScript,
     release: closePromise,
-    bootstrap: bootstrap(vendor.unit),
-    join: join(vendor.unit),
-    "may-start": mayStart,
+    bootstrap: bootstrapScript(vendor.unit),
+    join: joinScript(vendor.unit),
+    "may-start": startConditionScript,
     started: `rm -f ${parkedFile}`,
   };
   const cases = Object.entries(commands).map(([name, text]) => `${name})\n${text}\n;;\n`);

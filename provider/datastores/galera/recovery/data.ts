@@ -23,16 +23,16 @@ export const isReplaying = `[[ $(systemctl is-active ${positionUnit} || true) = 
  * Returns a script that starts a unit in which the database recovers its position and writes it to the position file.
  * If a run and the recovery agent both request this, they share one unit.
  */
-export function askPosition({ optionsFile, recover: tell }: Vendor): string {
-  const [unit, answer] = [positionUnit, positionFile];
-  const recover = `[ ! -e ${take} ] || ${take} >&2 || exit; ${tell} >${answer}.log 2>&1; cat ${answer}.log >&2; grep 'Recovered position' ${answer}.log >${answer}.new; mv ${answer}.new ${answer}`;
-  const start = sh`systemd-run --quiet --collect --no-block --unit=${unit} --service-type=oneshot /bin/bash -c ${recover}`;
+export function askPosition({ optionsFile, recover: recoverCommand }: Vendor): string {
+  const [unit, resultFile] = [positionUnit, positionFile];
+  const recoverScript = `[ ! -e ${take} ] || ${take} >&2 || exit; ${recoverCommand} >${resultFile}.log 2>&1; cat ${resultFile}.log >&2; grep 'Recovered position' ${resultFile}.log >${resultFile}.new; mv ${resultFile}.new ${resultFile}`;
+  const startCommand = sh`systemd-run --quiet --collect --no-block --unit=${unit} --service-type=oneshot /bin/bash -c ${recoverScript}`;
   return `[ -e ${optionsFile} ] || exit 0; mkdir -p /run/datastores
-[ ! -s ${answer} ] || exit 0
-${isReplaying} || ${start} || ${isReplaying}`;
+[ ! -s ${resultFile} ] || exit 0
+${isReplaying} || ${startCommand} || ${isReplaying}`;
 }
 
-const unknown = "00000000-0000-0000-0000-000000000000";
+const unknownUuid = "00000000-0000-0000-0000-000000000000";
 
 /** The values read from a data directory's files, by name. */
 export type Files = Record<string, string | undefined>;
@@ -44,15 +44,15 @@ export function dataOf(files: Files, hasHadData: boolean): Data {
   const isUnused = fresh && !transfer && !isKnown(uuid) && !hasHadData;
   if ((!tablespace && !transfer) || isUnused) return { is: "none" };
   return {
-    is: conditionOf(files),
+    is: dataCondition(files),
     // An unfinished state transfer has overwritten the data, so the saved UUID no longer applies.
-    uuid: transfer || uuid === "" ? unknown : uuid,
+    uuid: transfer || uuid === "" ? unknownUuid : uuid,
     seqno: Number(files.seqno ?? -1),
     safeToBootstrap: files.safe_to_bootstrap === "1",
   };
 }
 
-function conditionOf({ transfer, cut, uuid = "" }: Files): "whole" | "torn" | "partial" {
-  if (transfer || cut) return "partial";
+function dataCondition({ transfer, cut: isUnflushed, uuid = "" }: Files): "whole" | "torn" | "partial" {
+  if (transfer || isUnflushed) return "partial";
   return isKnown(uuid) ? "whole" : "torn";
 }

@@ -9,23 +9,23 @@ import { describeMembers, isKnown, isPrepared, mayStart, tellsPosition, type Sta
  * operator cannot judge incomplete data, and a start without the UUID would generate a new one. An unprepared member
  * may still recover its UUID.
  */
-const mayBeChosen = (status: Status): boolean =>
+const isRecoveryCandidate = (status: Status): boolean =>
   status.is === "down" && mayStart(status.data) && (isKnown(status.data.uuid) || !isPrepared(status));
 
-const positionOf = (status: Status): number =>
+const seqnoOf = (status: Status): number =>
   status.is === "down" && status.data.is !== "none" ? status.data.seqno : -1;
 
 /**
  * Returns the sentences that explain how to force a recovery, including the `recovery` argument for the current state.
  * If some members are not down, asks to stop them first. Returns an empty string if no member is eligible.
  */
-function asArgument(statuses: Statuses): string {
-  const alive = namesWhere(statuses, ({ is }) => is !== "down");
-  if (alive.length > 0)
-    return `. To see how to continue without that data, also stop the database on ${alive.join(", ")} and try again`;
+function forcedRecoveryInstructions(statuses: Statuses): string {
+  const notDown = namesWhere(statuses, ({ is }) => is !== "down");
+  if (notDown.length > 0)
+    return `. To see how to continue without that data, also stop the database on ${notDown.join(", ")} and try again`;
   const [first, ...others] = statuses
-    .filter(([, status]) => mayBeChosen(status))
-    .sort(([, a], [, b]) => positionOf(b) - positionOf(a))
+    .filter(([, status]) => isRecoveryCandidate(status))
+    .sort(([, a], [, b]) => seqnoOf(b) - seqnoOf(a))
     .map(([name]) => name);
   if (first === undefined) return "";
   const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${hashOf(statuses)}" }\``;
@@ -35,7 +35,7 @@ function asArgument(statuses: Statuses): string {
 
 /** Returns a refusal that the operator can override with the `recovery` argument, including instructions for that. */
 export const orDecide = (rule: string, statuses: Statuses, wayForward: string): Refused =>
-  new Refused(rule, describeMembers(statuses), `${wayForward}${asArgument(statuses)}`);
+  new Refused(rule, describeMembers(statuses), `${wayForward}${forcedRecoveryInstructions(statuses)}`);
 
 /**
  * The operator's choice for a forced recovery. `on` is the member to start from. `over` identifies the data that is
@@ -50,10 +50,10 @@ export interface Chosen {
  * Validates the `recovery` argument against the observed state and returns the choice. Returns undefined while replaced
  * servers must still be prepared before they can report their positions.
  */
-export function chosen({ from, evidence: decided }: Recovery, statuses: Statuses): Chosen | undefined {
-  const now = hashOf(statuses);
-  const self = statuses.find(([name]) => name === from)?.[1];
-  if (!self)
+export function chosen({ from, evidence: givenEvidence }: Recovery, statuses: Statuses): Chosen | undefined {
+  const currentEvidence = hashOf(statuses);
+  const chosenStatus = statuses.find(([name]) => name === from)?.[1];
+  if (!chosenStatus)
     throw new Refused(
       "cannot recover, because `recovery.from` must name a current or leaving member",
       describeMembers(statuses),
@@ -66,11 +66,11 @@ export function chosen({ from, evidence: decided }: Recovery, statuses: Statuses
       describeMembers(statuses),
       "run `pulumi refresh`, which reads the position of each member's data",
     );
-  if (decided !== now)
+  if (givenEvidence !== currentEvidence)
     throw new Refused(
       "cannot force a recovery, because `recovery.evidence` does not match the current state of the members",
-      `${describeMembers(statuses)}; the current evidence is ${now}, but \`recovery.evidence\` is ${JSON.stringify(decided)}`,
-      `remove \`recovery\` and check whether it is still needed${asArgument(statuses)}`,
+      `${describeMembers(statuses)}; the current evidence is ${currentEvidence}, but \`recovery.evidence\` is ${JSON.stringify(givenEvidence)}`,
+      `remove \`recovery\` and check whether it is still needed${forcedRecoveryInstructions(statuses)}`,
     );
   if (
     statuses.some(
@@ -79,17 +79,17 @@ export function chosen({ from, evidence: decided }: Recovery, statuses: Statuses
     )
   )
     return undefined;
-  if (!mayBeChosen(self))
+  if (!isRecoveryCandidate(chosenStatus))
     throw new Refused(
       "cannot recover from a member unless it has complete data with a known cluster state UUID",
       describeMembers(statuses),
-      `${from} has no such data, so it cannot be \`recovery.from\`${asArgument(statuses)}`,
+      `${from} has no such data, so it cannot be \`recovery.from\`${forcedRecoveryInstructions(statuses)}`,
     );
   return {
     on: from,
     over: Object.fromEntries(
       statuses
-        .filter(([name, status]) => name !== from && isBeside(self, status))
+        .filter(([name, status]) => name !== from && mayHaveDivergingData(chosenStatus, status))
         .map(([name, status]) => [name, holding(status)]),
     ),
   };
@@ -100,19 +100,19 @@ export function chosen({ from, evidence: decided }: Recovery, statuses: Statuses
  * newer writes, an unknown position, or data that has disappeared. It is also the case if `safe_to_bootstrap` is set:
  * the flag is no proof, but the member may have accepted writes while it ran alone.
  */
-function isBeside(chosen: Status, status: Status): boolean {
+function mayHaveDivergingData(chosen: Status, status: Status): boolean {
   if (status.is !== "down") return false;
   const { data, hasHadData } = status;
   if (data.is === "none") return hasHadData;
   if (!tellsPosition(data)) return false;
-  const isIn =
+  const isContainedInChosen =
     chosen.is === "down" &&
     chosen.data.is !== "none" &&
     data.uuid === chosen.data.uuid &&
     data.seqno >= 0 &&
     data.seqno <= chosen.data.seqno &&
     !data.safeToBootstrap;
-  return !isIn;
+  return !isContainedInChosen;
 }
 
 /**
@@ -120,4 +120,5 @@ function isBeside(chosen: Status, status: Status): boolean {
  * marker of the member that it started from, which is among `origin`, so an interrupted run can resume.
  */
 export const isGivenUp = (origin: Statuses, name: string, status: Status): boolean =>
-  status.is === "down" && origin.some(([, each]) => "installed" in each && each.chosenOver?.[name] === holding(status));
+  status.is === "down" &&
+  origin.some(([, originStatus]) => "installed" in originStatus && originStatus.chosenOver?.[name] === holding(status));

@@ -11,7 +11,7 @@ import { isKnown, isPrepared, mayStart, tellsPosition, type Data, type Prepared,
 export type Start = { do: "bootstrap" | "recover" } & (Chosen | { on: string; over?: undefined });
 
 /** A stopped member that has data, with the state of that data. */
-type Holder = { name: string } & Prepared & Exclude<Data, { is: "none" }>;
+type MemberWithData = { name: string } & Prepared & Exclude<Data, { is: "none" }>;
 
 /**
  * Returns `recover` if the cluster was ever verified, or `bootstrap` to create it or resume an interrupted creation.
@@ -35,35 +35,35 @@ export function startAsDecided(recovery: Recovery, statuses: Statuses): Start | 
  * can override these refusals, because they need knowledge of the data.
  */
 export function startOf(statuses: Statuses): Start | undefined {
-  const holders = statuses.flatMap(([name, status]): Holder[] =>
+  const membersWithData = statuses.flatMap(([name, status]): MemberWithData[] =>
     status.is === "down" && status.data.is !== "none" ? [{ name, ...status, ...status.data }] : [],
   );
-  if (holders.length === 0) return { do: "bootstrap", on: statuses[0]![0] };
-  const stayed = holders.filter((holder) => mayStart(holder) && !holder.left);
-  if (stayed.length === 0) throw nobodyStayed(holders, statuses);
+  if (membersWithData.length === 0) return { do: "bootstrap", on: statuses[0]![0] };
+  const candidates = membersWithData.filter((member) => mayStart(member) && !member.left);
+  if (candidates.length === 0) throw noCompleteDataRefusal(membersWithData, statuses);
 
-  const unknown = withoutPosition(holders, stayed);
+  const unpositioned = membersWithUnknownPosition(membersWithData, candidates);
   // A refresh during maintenance does not recover positions. The run that ends the maintenance does, and decides then.
-  if (unknown.some((holder) => !isPrepared(holder) || holder.asked === false)) return undefined;
-  const refusal = conflictOf(stayed, statuses) ?? positionsAreKnown(unknown, statuses);
+  if (unpositioned.some((member) => !isPrepared(member) || member.asked === false)) return undefined;
+  const refusal = checkNoConflict(candidates, statuses) ?? checkPositionsKnown(unpositioned, statuses);
   if (refusal) throw refusal;
 
-  const newest = stayed.reduce((best, holder) => (isBetter(holder, best) ? holder : best));
-  const newer = holders.filter(
-    (holder) => holder.seqno > newest.seqno && (holder.is === "partial" || holder.uuid === newest.uuid),
+  const newest = candidates.reduce((best, member) => (isBetterCandidate(member, best) ? member : best));
+  const newer = membersWithData.filter(
+    (member) => member.seqno > newest.seqno && (member.is === "partial" || member.uuid === newest.uuid),
   );
-  if (newer.length > 0) throw newestCannotStart(newer, statuses);
+  if (newer.length > 0) throw newestDataUnusableRefusal(newer, statuses);
   return { do: startOver(statuses), on: newest.name };
 }
 
-function nobodyStayed(holders: Holder[], statuses: Statuses): Refused {
+function noCompleteDataRefusal(membersWithData: MemberWithData[], statuses: Statuses): Refused {
   const wayForward =
     "attach a volume with complete data to a member, such as one restored from a backup. If you copy the data there yourself, run `sudo /usr/local/lib/datastores/settle` to mark it as complete, even without a grastate.dat";
-  const anew = `. These members were never part of a verified cluster. To start without their data, do this on each: ${setAside}`;
+  const startEmptyAdvice = `. These members were never part of a verified cluster. To start without their data, do this on each: ${setAside}`;
   return orDecide(
     "cannot start the cluster, because no remaining member has complete data",
     statuses,
-    holders.some(({ hasHadData }) => hasHadData) ? wayForward : wayForward + anew,
+    membersWithData.some(({ hasHadData }) => hasHadData) ? wayForward : wayForward + startEmptyAdvice,
   );
 }
 
@@ -72,26 +72,26 @@ function nobodyStayed(holders: Holder[], statuses: Statuses): Refused {
  * because clients connect only to verified members. A single copy of whole data needs no position, because there is
  * nothing to compare it with.
  */
-function withoutPosition(holders: Holder[], stayed: Holder[]): Holder[] {
-  const isCompared = holders.length > 1 || stayed[0]!.is === "torn";
-  if (!isCompared) return [];
-  const verified = stayed.filter(({ hasHadData }) => hasHadData);
-  const cut = holders.filter(
-    (holder) => holder.is === "partial" && tellsPosition(holder) && holder.hasHadData && !holder.left,
+function membersWithUnknownPosition(membersWithData: MemberWithData[], candidates: MemberWithData[]): MemberWithData[] {
+  const needsComparison = membersWithData.length > 1 || candidates[0]!.is === "torn";
+  if (!needsComparison) return [];
+  const verified = candidates.filter(({ hasHadData }) => hasHadData);
+  const partial = membersWithData.filter(
+    (member) => member.is === "partial" && tellsPosition(member) && member.hasHadData && !member.left,
   );
-  const compared = verified.length > 0 ? verified : stayed;
-  return [...compared, ...cut].filter(({ seqno }) => seqno < 0);
+  const compared = verified.length > 0 ? verified : candidates;
+  return [...compared, ...partial].filter(({ seqno }) => seqno < 0);
 }
 
 /** Refuses if the members have data from different clusters, or if several were marked as the last to stop. */
-function conflictOf(stayed: Holder[], statuses: Statuses): Refused | undefined {
-  if (new Set(stayed.map(({ uuid }) => uuid).filter(isKnown)).size > 1)
+function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refused | undefined {
+  if (new Set(candidates.map(({ uuid }) => uuid).filter(isKnown)).size > 1)
     return orDecide(
       "cannot start the cluster, because its members have different cluster state UUIDs",
       statuses,
       `decide which data to keep. On each member with a different UUID, ${setAside}`,
     );
-  if (stayed.filter(({ safeToBootstrap }) => safeToBootstrap).length > 1)
+  if (candidates.filter(({ safeToBootstrap }) => safeToBootstrap).length > 1)
     return orDecide(
       "cannot start the cluster, because more than one member is marked safe to bootstrap",
       statuses,
@@ -100,9 +100,9 @@ function conflictOf(stayed: Holder[], statuses: Statuses): Refused | undefined {
   return undefined;
 }
 
-function positionsAreKnown(unknown: Holder[], statuses: Statuses): Refused | undefined {
-  if (unknown.length === 0) return undefined;
-  const names = unknown.map(({ name }) => name).join(", ");
+function checkPositionsKnown(unpositioned: MemberWithData[], statuses: Statuses): Refused | undefined {
+  if (unpositioned.length === 0) return undefined;
+  const names = unpositioned.map(({ name }) => name).join(", ");
   return orDecide(
     "cannot find the newest data while a member's position is unknown",
     statuses,
@@ -114,20 +114,20 @@ function positionsAreKnown(unknown: Holder[], statuses: Statuses): Refused | und
  * Checks whether a member is a better one to start from than `best`. The higher sequence number wins. On a tie, whole
  * data wins, because torn data forces a full state transfer to every other member. Then `safe_to_bootstrap` decides.
  */
-function isBetter(holder: Holder, best: Holder): boolean {
-  if (holder.seqno !== best.seqno) return holder.seqno > best.seqno;
-  if (holder.is !== best.is) return holder.is === "whole";
-  return holder.safeToBootstrap && !best.safeToBootstrap;
+function isBetterCandidate(member: MemberWithData, best: MemberWithData): boolean {
+  if (member.seqno !== best.seqno) return member.seqno > best.seqno;
+  if (member.is !== best.is) return member.is === "whole";
+  return member.safeToBootstrap && !best.safeToBootstrap;
 }
 
-function newestCannotStart(newer: Holder[], statuses: Statuses): Refused {
+function newestDataUnusableRefusal(newer: MemberWithData[], statuses: Statuses): Refused {
   const names = newer.map(({ name }) => name).join(", ");
-  const although = newer.every(mayStart)
+  const leftMemberAdvice = newer.every(mayStart)
     ? `To start from that data although its member left, set left to false in ${markerFile} on that member. `
     : "";
   return orDecide(
     "cannot start the cluster, because the newest data is incomplete or is on a member that left",
     statuses,
-    `find out why the data on ${names} is newer. ${although}To continue without that data, do this on ${names}: ${setAside}`,
+    `find out why the data on ${names} is newer. ${leftMemberAdvice}To continue without that data, do this on ${names}: ${setAside}`,
   );
 }

@@ -26,7 +26,7 @@ export const closePromise = sh`if [ -e ${promiseFile} ]; then
   mv ${promiseFile} ${lastPromiseFile}; sync -f ${mountPoint}
 fi`;
 
-const refuseDuringBootstrap = sh`! systemctl is-active --quiet ${bootstrapUnit} || { echo "cannot bootstrap the cluster, because a bootstrap is already under way on this member. Run pulumi up again" >&2; exit 1; }`;
+const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapUnit} || { echo "cannot bootstrap the cluster, because a bootstrap is already under way on this member. Run pulumi up again" >&2; exit 1; }`;
 
 /**
  * Closes the promises of all members before a run bootstraps the cluster. This includes the candidate's promise, so its
@@ -35,5 +35,5 @@ const refuseDuringBootstrap = sh`! systemctl is-active --quiet ${bootstrapUnit} 
  */
 export async function takeOverRecovery(cluster: RunContext): Promise<void> {
   for (const name of allMemberNames(cluster))
-    await (await cluster.guest(name)).run(`${refuseDuringBootstrap}\n${closePromise}`);
+    await (await cluster.guest(name)).run(`${failIfBootstrappingScript}\n${closePromise}`);
 }
