@@ -6,12 +6,12 @@ import { lease } from "../provider/guest/lease";
 import type { Outputs } from "../provider/document/inputs";
 import { clusterOf, reached } from "./stack";
 
-type Say = (line: string) => void;
+type Logger = (line: string) => void;
 
 /** Runs a command in a member's database as the administrator, and returns its output. */
-export const client = (clusters: Outputs[], member: string, words: string[], log: Say): Promise<string> =>
-  alone(clusters, member, log, ({ cluster }, guest) =>
-    byName(clusterOf(clusters, member).datastore).cli.command(cluster, guest, words),
+export const client = (clusters: Outputs[], member: string, args: string[], log: Logger): Promise<string> =>
+  withMemberLease(clusters, member, log, ({ cluster }, guest) =>
+    byName(clusterOf(clusters, member).datastore).cli.command(cluster, guest, args),
   );
 
 /** Example commands for the datastores whose clients cannot read statements from standard input. */
@@ -22,63 +22,67 @@ export async function load(
   clusters: Outputs[],
   member: string,
   { from, to }: { from: Readable; to: Writable },
-  log: Say,
+  log: Logger,
 ): Promise<void> {
   const { datastore } = clusterOf(clusters, member);
-  const { stdinCommand: reads } = byName(datastore).cli;
-  if (reads === undefined)
+  const { stdinCommand } = byName(datastore).cli;
+  if (stdinCommand === undefined)
     throw new Refused(
       `cannot read ${datastore} commands from standard input`,
       `no command follows ${member}`,
       `pass the command as arguments, for example \`client ${member} ${exampleCommands[datastore] ?? "COMMAND"}\``,
     );
-  await alone(clusters, member, log, async ({ cluster, guests }, guest) => {
-    const { command, before = "" } = await reads(cluster, guest);
-    const input = counted(from, (taken) => log(`sent ${taken} to ${member}`));
-    await guests.feed(member, command, Readable.from(after(before, input)), to);
+  await withMemberLease(clusters, member, log, async ({ cluster, guests }, guest) => {
+    const { command, before = "" } = await stdinCommand(cluster, guest);
+    const input = withProgress(from, (size) => log(`sent ${size} to ${member}`));
+    await guests.feed(member, command, Readable.from(prepend(before, input)), to);
   });
 }
 
 /** Yields `text`, followed by the input. */
-async function* after(text: string, input: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
+async function* prepend(text: string, input: AsyncGenerator<Buffer>): AsyncGenerator<Buffer> {
   if (text !== "") yield Buffer.from(text);
   yield* input;
 }
 
 /** Runs an action while holding a member's lease, so that no run changes the member in the meantime. */
-async function alone<Answer>(
+async function withMemberLease<Result>(
   clusters: Outputs[],
   member: string,
-  log: Say,
-  act: (at: ReturnType<typeof reached>, guest: Guest) => Promise<Answer>,
-): Promise<Answer> {
+  log: Logger,
+  action: (connection: ReturnType<typeof reached>, guest: Guest) => Promise<Result>,
+): Promise<Result> {
   const state = clusterOf(clusters, member);
-  const at = reached(state, log);
+  const connection = reached(state, log);
   try {
-    const guest = await at.guests.reach(member);
-    const held = await lease([guest], at.cluster.run, `${state.owner.project}/${state.owner.stack}: client ${member}`);
+    const guest = await connection.guests.reach(member);
+    const memberLease = await lease(
+      [guest],
+      connection.cluster.run,
+      `${state.owner.project}/${state.owner.stack}: client ${member}`,
+    );
     try {
-      return await act(at, guest);
+      return await action(connection, guest);
     } finally {
-      await held.release();
+      await memberLease.release();
     }
   } finally {
-    await at.guests.close();
+    await connection.guests.close();
   }
 }
 
 /** The interval between progress lines for a long input, in milliseconds. */
-const every = 10_000;
+const progressIntervalMs = 10_000;
 
-async function* counted(from: Readable, tell: (taken: string) => void): AsyncGenerator<Buffer> {
+async function* withProgress(from: Readable, reportProgress: (size: string) => void): AsyncGenerator<Buffer> {
   let bytes = 0;
-  let told = Date.now();
+  let lastReportTime = Date.now();
   for await (const part of from) {
     const piece = Buffer.from(part as Buffer);
     yield piece;
     bytes += piece.length;
-    if (Date.now() - told < every) continue;
-    told = Date.now();
-    tell(`${(bytes / 2 ** 20).toFixed(0)} MiB`);
+    if (Date.now() - lastReportTime < progressIntervalMs) continue;
+    lastReportTime = Date.now();
+    reportProgress(`${(bytes / 2 ** 20).toFixed(0)} MiB`);
   }
 }

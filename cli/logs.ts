@@ -21,18 +21,18 @@ export async function logs(
 ): Promise<boolean> {
   const state = clusterOf(clusters, member);
   const { guests, cluster } = reached(state, log);
-  const until = new AbortController();
-  const end = () => until.abort();
+  const controller = new AbortController();
+  const abort = () => controller.abort();
   try {
     await guests.reach(member);
-    process.once("SIGINT", end);
+    process.once("SIGINT", abort);
     const { unit } = byName(state.datastore).requirements(cluster.spec.options, member);
     const options = [`--unit=${unit}`, `--lines=${lines}`];
     if (follow) options.push("--follow");
-    await guests.follow(member, sh`journalctl --quiet --no-pager ${options}`, to, until.signal);
-    return until.signal.aborted;
+    await guests.follow(member, sh`journalctl --quiet --no-pager ${options}`, to, controller.signal);
+    return controller.signal.aborted;
   } finally {
-    process.removeListener("SIGINT", end);
+    process.removeListener("SIGINT", abort);
     await guests.close();
   }
 }

@@ -20,10 +20,10 @@ export interface Terminal {
 
 const name = "pulumi-openstack-datastores";
 /** The conventional exit code of a program that Ctrl-C interrupted. */
-const interrupted = 130;
+const interruptedExitCode = 130;
 
 /** The streams and helpers that all subcommands share. */
-interface Shell extends Terminal {
+interface CommandContext extends Terminal {
   /** Adds a subcommand that has the `--cwd` and `--stack` options. */
   command(usage: string, description: string): Command;
   print(lines: string): void;
@@ -40,7 +40,7 @@ export async function run(args: string[], terminal: Terminal): Promise<number> {
     .description(
       "Inspect the database clusters of a Pulumi stack. Addresses and keys are read from the stack, so no setup is needed. Only `unlock --force` and the statements that you pass to `client` change anything.",
     )
-    .version(version())
+    .version(packageVersion())
     .configureOutput({ writeOut: (help) => out.write(help), writeErr: (help) => error.write(help) })
     .showHelpAfterError("Run with --help for usage.")
     .exitOverride();
@@ -51,11 +51,11 @@ export async function run(args: string[], terminal: Terminal): Promise<number> {
       .option("--cwd <folder>", "folder of the Pulumi program (default: the current folder)")
       .option("--stack <name>", "name of the stack (default: the selected stack)");
 
-  const shell: Shell = { ...terminal, command, print: (lines) => out.write(`${lines}\n`), log, code: 0 };
-  for (const add of [addStatus, addLogs, addClient, addUnlock]) add(shell);
+  const context: CommandContext = { ...terminal, command, print: (lines) => out.write(`${lines}\n`), log, code: 0 };
+  for (const add of [addStatus, addLogs, addClient, addUnlock]) add(context);
   try {
     await program.parseAsync(args, { from: "user" });
-    return shell.code;
+    return context.code;
   } catch (failure) {
     if (failure instanceof CommanderError) return failure.exitCode === 0 ? 0 : 2;
     log(`${name}: ${reason(failure).replace(/\s*\n\s*/g, " ")}`);
@@ -63,43 +63,46 @@ export async function run(args: string[], terminal: Terminal): Promise<number> {
   }
 }
 
-function addStatus(shell: Shell): void {
-  const { command, print, log, colours } = shell;
+function addStatus(context: CommandContext): void {
+  const { command, print, log, colours } = context;
   command("status", "show the current health of each cluster and its members")
     .argument("[cluster]", "show only this cluster, such as orders")
     .option("--cluster <name>", "same as the [cluster] argument")
     .option("--json", "print the result as JSON")
     .addHelpText("after", statusHelp)
     .action(
-      async (only: string | undefined, { cluster, json, ...where }: Where & { cluster?: string; json?: boolean }) => {
-        const states = await clustersOf(where, only ?? cluster);
+      async (
+        clusterArgument: string | undefined,
+        { cluster, json, ...where }: Where & { cluster?: string; json?: boolean },
+      ) => {
+        const states = await clustersOf(where, clusterArgument ?? cluster);
         const clusters = await Promise.all(states.map((state) => statusOf(state, where, log)));
         print(json ? JSON.stringify({ clusters }, null, 2) : clusters.map((each) => text(each, colours)).join("\n\n"));
-        shell.code = clusters.every(({ well }) => well) ? 0 : 1;
+        context.code = clusters.every(({ well }) => well) ? 0 : 1;
       },
     );
 }
 
-function addLogs(shell: Shell): void {
-  const { command, log, out } = shell;
+function addLogs(context: CommandContext): void {
+  const { command, log, out } = context;
   command("logs", "print the systemd journal of a member's database")
     .argument("<member>", "name of the member, such as orders-1")
-    .option("--lines <number>", "number of most recent lines to print", count, 50)
+    .option("--lines <number>", "number of most recent lines to print", parseCount, 50)
     .option("--follow", "keep printing new lines until Ctrl-C")
     .addHelpText("after", logsHelp)
     .action(async (member: string, { lines, follow, ...where }: Where & Omit<Journal, "to">) => {
       const states = await clustersOf(where);
-      shell.code = (await logs(states, member, { lines, follow, to: out }, log)) ? interrupted : 0;
+      context.code = (await logs(states, member, { lines, follow, to: out }, log)) ? interruptedExitCode : 0;
     });
 }
 
-function addClient({ command, print, log, input, out }: Shell): void {
+function addClient({ command, print, log, input, out }: CommandContext): void {
   command("client", "run a statement on a member as the database administrator")
     .argument("<member>", "name of the member, such as orders-1")
     .argument("[statement...]", "statement or command to run (default: read standard input)")
     .addHelpText("after", clientHelp)
-    .action(async (member: string, words: string[], where: Where, self: Command) => {
-      if (words.length > 0) return print(await client(await clustersOf(where), member, words, log));
+    .action(async (member: string, args: string[], where: Where, self: Command) => {
+      if (args.length > 0) return print(await client(await clustersOf(where), member, args, log));
       if (input.isTTY)
         self.error(
           `error: must give a statement to run on ${member}. Pass it after the member's name, or redirect standard input, as in \`client ${member} <dump.sql\``,
@@ -108,8 +111,8 @@ function addClient({ command, print, log, input, out }: Shell): void {
     });
 }
 
-function addUnlock(shell: Shell): void {
-  const { command, print, log } = shell;
+function addUnlock(context: CommandContext): void {
+  const { command, print, log } = context;
   command("unlock", "show which run holds a cluster's lock, or release it with --force")
     .argument("<cluster>", "name of the cluster, such as orders")
     .option("--force", "remove each member's lease and terminate the commands that a run left running")
@@ -118,15 +121,15 @@ function addUnlock(shell: Shell): void {
       const [state] = await clustersOf(where, cluster);
       const { lines, free } = await unlock(state!, force, where, log);
       print(lines.join("\n"));
-      shell.code = free ? 0 : 1;
+      context.code = free ? 0 : 1;
     });
 }
 
 /** Returns the package's version. The path is resolved by package name, so it works from the sources and `dist/`. */
-const version = (): string =>
+const packageVersion = (): string =>
   (JSON.parse(readFileSync(require.resolve(`${name}/package.json`), "utf8")) as { version: string }).version;
 
-function count(text: string): number {
+function parseCount(text: string): number {
   if (!/^\d+$/.test(text)) throw new InvalidArgumentError("It must be a whole number.");
   return Number(text);
 }

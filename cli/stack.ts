@@ -15,7 +15,7 @@ export interface Where {
 export const flags = ({ cwd, stack }: Where): string[] =>
   Object.entries({ "--cwd": cwd, "--stack": stack }).flatMap(([flag, value]) => (value ? [flag, value] : []));
 
-const type = "pulumi-nodejs:dynamic/datastores:Cluster";
+const clusterType = "pulumi-nodejs:dynamic/datastores:Cluster";
 const journalType = "pulumi-nodejs:dynamic/datastores:Journal";
 
 interface Resource {
@@ -27,23 +27,23 @@ interface Resource {
 }
 
 /** Reads the clusters from the stack's state. Returns only the cluster with the given name, if there is one. */
-export async function clustersOf(where: Where, chosen?: string): Promise<Outputs[]> {
-  const all = (await resources(where)).filter((each) => !each.delete && each.outputs);
-  const clusters = all.filter((each) => each.type === type);
-  const named = clusters.filter(({ id }) => chosen === undefined || id === chosen);
+export async function clustersOf(where: Where, clusterName?: string): Promise<Outputs[]> {
+  const all = (await exportResources(where)).filter((each) => !each.delete && each.outputs);
+  const clusters = all.filter((each) => each.type === clusterType);
+  const named = clusters.filter(({ id }) => clusterName === undefined || id === clusterName);
   if (clusters.length === 0)
     throw new Error(
       "cannot find any database cluster in the stack. Select another stack with --stack, or run `pulumi up` to create the cluster",
     );
   if (named.length === 0)
     throw new Error(
-      `cannot find cluster ${chosen} in the stack. Available clusters: ${clusters.map(({ id }) => id).join(", ")}`,
+      `cannot find cluster ${clusterName} in the stack. Available clusters: ${clusters.map(({ id }) => id).join(", ")}`,
     );
   return named.map(({ id, outputs: stored }) => {
     const mismatch = `cannot read the state of ${id} with this version of the package. Use the version that wrote the state`;
-    const state = parse(outputs, revealed(stored), mismatch);
+    const state = parse(outputs, revealSecrets(stored), mismatch);
     const journal = all.find((each) => each.type === journalType && each.id === journalIdOf(state));
-    return journal ? withUnfinishedRuns(state, revealed(journal.outputs) as Journal) : state;
+    return journal ? withUnfinishedRuns(state, revealSecrets(journal.outputs) as Journal) : state;
   });
 }
 
@@ -69,7 +69,7 @@ export function clusterOf(clusters: Outputs[], member: string): Outputs {
 }
 
 /** The SSH connection timeout. It is short, because a user is waiting for the result. */
-const waitOptions = 10;
+const connectTimeoutSeconds = 10;
 
 /** Returns a cluster's run context and SSH connections, based on its stored state. The caller must close `guests`. */
 export const reached = (state: Outputs, log: (line: string) => void): ReturnType<typeof reach> =>
@@ -77,52 +77,52 @@ export const reached = (state: Outputs, log: (line: string) => void): ReturnType
     leaving: leavers(state, state.known),
     pins: state.pins,
     former: state.formerKeys,
-    seconds: waitOptions,
+    seconds: connectTimeoutSeconds,
     log,
   });
 
 /** Reads the stack's resources through a pipe, so that their secrets are never written to disk or shown in an error. */
-async function resources(where: Where): Promise<Resource[]> {
+async function exportResources(where: Where): Promise<Resource[]> {
   const { stdout } = await promisify(execFile)(
     "pulumi",
     ["stack", "export", "--show-secrets", "--non-interactive", ...flags(where)],
     { maxBuffer: Infinity },
   ).catch((error: { code?: unknown; stderr?: string }) => {
-    throw new Error(whyNotExported(error));
+    throw new Error(describeExportFailure(error));
   });
-  return fromJson<{ deployment?: { resources?: Resource[] } }>(stdout).deployment?.resources ?? [];
+  return parseJson<{ deployment?: { resources?: Resource[] } }>(stdout).deployment?.resources ?? [];
 }
 
 /** Hints to append to Pulumi's error messages, which do not mention this program's options. */
-const waysForward: [says: RegExp, way: string][] = [
+const errorHints: [says: RegExp, way: string][] = [
   [/no stack selected/, ", or name one with --stack"],
   [/no stack named/, "; `pulumi stack ls` lists the available stacks"],
   [/no Pulumi\.yaml|^chdir/, "; run this command in the folder of your Pulumi program, or pass that folder with --cwd"],
 ];
 
-function whyNotExported({ code, stderr = "" }: { code?: unknown; stderr?: string }): string {
+function describeExportFailure({ code, stderr = "" }: { code?: unknown; stderr?: string }): string {
   if (code === "ENOENT")
     return "cannot find `pulumi` on PATH. Install it (see https://www.pulumi.com/docs/install/), or add its folder to PATH";
   const errors = stderr.split("\n").flatMap((line) => /^error: (.*\S)/.exec(line)?.[1] ?? []);
-  const why = errors.join("; ") || stderr.trim() || `exited with code ${String(code)} and no error message`;
-  const [, way = ""] = waysForward.find(([words]) => words.test(why)) ?? [];
-  return `pulumi stack export: ${why}${way}`;
+  const cause = errors.join("; ") || stderr.trim() || `exited with code ${String(code)} and no error message`;
+  const [, hint = ""] = errorHints.find(([pattern]) => pattern.test(cause)) ?? [];
+  return `pulumi stack export: ${cause}${hint}`;
 }
 
 /** The key that marks special objects in Pulumi's state, and the value of that key for a secret. */
 const [signature, secret] = ["4dabf18193072939515e22adb298388d", "1b47061264138c4ac30d75fd1eb44270"];
 
 /** Returns a state value with every secret, at any depth, replaced by its plaintext. */
-function revealed(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(revealed);
+function revealSecrets(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(revealSecrets);
   if (typeof value !== "object" || value === null) return value;
   const { [signature]: kind, plaintext } = value as Record<string, unknown>;
-  if (kind === secret) return revealed(fromJson(String(plaintext)));
-  return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, revealed(part)]));
+  if (kind === secret) return revealSecrets(parseJson(String(plaintext)));
+  return Object.fromEntries(Object.entries(value).map(([key, part]) => [key, revealSecrets(part)]));
 }
 
 /** Parses JSON. The parser's own error is replaced, because it would quote the input, which may contain a secret. */
-function fromJson<T>(text: string): T {
+function parseJson<T>(text: string): T {
   try {
     return JSON.parse(text) as T;
   } catch {

@@ -15,7 +15,7 @@ import { names, type Member } from "../provider/planning/spec";
 import { everyone, flags, reached, type Where } from "./stack";
 
 /** The fraction of a volume in use from which `status` reports a problem. */
-const full = 0.9;
+const diskUsageThreshold = 0.9;
 
 /** A cluster's current status, as `--json` prints it. Keys may be added, but existing ones must not change. */
 export interface ClusterStatus {
@@ -60,7 +60,7 @@ export interface Wrong {
   next: string | null;
 }
 
-interface Forecast {
+interface NextPlan {
   lines: string[];
   /** The refusal message, if the planner refused to make a plan. */
   refused?: string;
@@ -68,22 +68,25 @@ interface Forecast {
 
 /** Inspects all members of a cluster in parallel, and returns its status. Changes nothing and takes no lease. */
 export async function statusOf(state: Outputs, where: Where, log: (line: string) => void): Promise<ClusterStatus> {
-  const it = byName(state.datastore);
+  const datastore = byName(state.datastore);
   const members = everyone(state);
   const { guests, cluster } = reached(state, log);
   try {
     // Read the leases only after all connection attempts, so that they are current when the volumes are inspected.
-    const dialled = Promise.allSettled(members.map(({ name }) => cluster.guest(name)));
-    const holders = dialled.then(() => Promise.all(members.map(({ name }) => holderOf(cluster, name))));
+    const connected = Promise.allSettled(members.map(({ name }) => cluster.guest(name)));
+    const holders = connected.then(() => Promise.all(members.map(({ name }) => leaseHolderOf(cluster, name))));
     // Skip the plan while a run is changing the cluster. It would only repeat that run's steps, and might inspect a
     // volume that is being mounted.
-    const foretold = holders.then((held): Promise<Forecast> | Forecast =>
-      held.some(Boolean) ? { lines: [] } : forecast(it, { ...cluster, passive: true }, state),
+    const nextPlan = holders.then((leaseHolders): Promise<NextPlan> | NextPlan =>
+      leaseHolders.some(Boolean) ? { lines: [] } : planNextRun(datastore, { ...cluster, passive: true }, state),
     );
-    const looks = members.map((member) => look({ it, cluster, state, where }, member));
-    const [observed, held, next] = await Promise.all([Promise.all(looks), holders, foretold]);
-    const underWay = held.find(Boolean) ?? null;
-    const wrong = [...observed.flatMap((each) => each.wrong), ...wrongOfAll(state, next, underWay !== null, where)];
+    const inspections = members.map((member) => inspectMember({ it: datastore, cluster, state, where }, member));
+    const [observed, leaseHolders, next] = await Promise.all([Promise.all(inspections), holders, nextPlan]);
+    const underWay = leaseHolders.find(Boolean) ?? null;
+    const wrong = [
+      ...observed.flatMap((each) => each.wrong),
+      ...clusterProblems(state, next, underWay !== null, where),
+    ];
     return {
       name: state.owner.cluster,
       datastore: state.datastore,
@@ -100,20 +103,20 @@ export async function statusOf(state: Outputs, where: Where, log: (line: string)
 }
 
 /** Returns the description of the run that holds a member's lease. Empty if there is none or it cannot be read. */
-const holderOf = (cluster: RunContext<unknown>, name: string): Promise<string> =>
+const leaseHolderOf = (cluster: RunContext<unknown>, name: string): Promise<string> =>
   cluster
     .guest(name)
     .then(holder)
     .catch(() => "");
 
 /** Returns the problems that concern the whole cluster rather than one member. */
-function wrongOfAll(
+function clusterProblems(
   { status, failure }: Outputs,
-  { lines, refused }: Forecast,
+  { lines, refused }: NextPlan,
   isBusy: boolean,
   where: Where,
 ): Wrong[] {
-  const pulumi = (word: string) => sh`pulumi ${[word, ...flags(where)]}`;
+  const pulumi = (subcommand: string) => sh`pulumi ${[subcommand, ...flags(where)]}`;
   const wrong: Wrong[] = [];
   if (status === "failed" && !isBusy) {
     const why = failure ? `: ${failure.join("; ")}` : "";
@@ -130,18 +133,18 @@ function wrongOfAll(
 }
 
 /** Returns the steps that the planner would produce from the current state, or its refusal. */
-async function forecast(it: AnyDatastore, cluster: RunContext<unknown>, state: Outputs): Promise<Forecast> {
-  const observed = await observe(it, cluster);
+async function planNextRun(datastore: AnyDatastore, cluster: RunContext<unknown>, state: Outputs): Promise<NextPlan> {
+  const observed = await observe(datastore, cluster);
   const pending = dueOf(names(state), givenBefore(state.members, state), state.servers);
   try {
-    return { lines: describe(planCluster(it, desiredState(cluster.spec, { pending }), observed).steps) };
+    return { lines: describe(planCluster(datastore, desiredState(cluster.spec, { pending }), observed).steps) };
   } catch (error) {
     if (error instanceof Refused) return { lines: [], refused: error.message };
     throw error;
   }
 }
 
-interface Looked {
+interface InspectionContext {
   it: AnyDatastore;
   cluster: RunContext<unknown>;
   state: Outputs;
@@ -149,59 +152,67 @@ interface Looked {
 }
 
 /** Inspects one member. An unreachable member is reported as a problem instead of causing an error. */
-async function look(at: Looked, member: Member): Promise<{ status: MemberStatus; wrong: Wrong[] }> {
-  const { it, cluster, state } = at;
+async function inspectMember(
+  context: InspectionContext,
+  member: Member,
+): Promise<{ status: MemberStatus; wrong: Wrong[] }> {
+  const { it: datastore, cluster, state } = context;
   const { name, address, server } = member;
-  const known = { name, address, leaving: !names(state).includes(name) };
+  const identity = { name, address, leaving: !names(state).includes(name) };
   try {
     const guest = await cluster.guest(name);
-    const [report, disk = null] = await Promise.all([it.cli.report(cluster, member), usage(guest)]);
-    const { role, state: says, lag, version = null } = report;
+    const [report, disk = null] = await Promise.all([datastore.cli.report(cluster, member), usage(guest)]);
+    const { role, state: reportedState, lag, version = null } = report;
     const measures = lag ? { words: lag.words, ...lag.measures } : null;
     return {
-      status: { ...known, role, state: says, lag: measures, disk, version },
-      wrong: wrongOfMember(at, member, report, disk),
+      status: { ...identity, role, state: reportedState, lag: measures, disk, version },
+      wrong: memberProblems(context, member, report, disk),
     };
   } catch (error) {
     const why = error instanceof TimedOut ? error.saw : reason(error);
     const next = sh`openstack server show ${server}`;
     return {
-      status: { ...known, role: "unreachable", state: why, lag: null, disk: null, version: null },
+      status: { ...identity, role: "unreachable", state: why, lag: null, disk: null, version: null },
       wrong: [{ member: name, what: `cannot inspect ${name}: ${reason(error)}`, next }],
     };
   }
 }
 
 /** Returns the problems of a reachable member, each with a command that gives details. */
-function wrongOfMember({ state, where }: Looked, member: Member, report: Report, disk: Disk | null): Wrong[] {
+function memberProblems(
+  { state, where }: InspectionContext,
+  member: Member,
+  report: Report,
+  disk: Disk | null,
+): Wrong[] {
   const { name, address } = member;
-  const onMember = (command: string) => over(state.access, address, command);
+  const onMember = (command: string) => sshCommandLine(state.access, address, command);
   const wrong: Wrong[] = [];
   if (report.wrong) {
     const { what, shownBy } = report.wrong;
     const journal = sh`npx pulumi-openstack-datastores logs ${[name, ...flags(where)]}`;
     wrong.push({ member: name, what, next: shownBy ? onMember(shownBy) : journal });
   }
-  if (disk && disk.used >= full * disk.size) {
+  if (disk && disk.used >= diskUsageThreshold * disk.size) {
     const next = onMember(`du -xh --max-depth=2 ${mountPoint} | sort -h`);
-    wrong.push({ member: name, what: `the volume of ${name} is almost full: ${fullness(disk)}`, next });
+    wrong.push({ member: name, what: `the volume of ${name} is almost full: ${formatFullness(disk)}`, next });
   }
   return wrong;
 }
 
 /** Returns the `ssh` command line with which a user who has the key can run a command on a member as root. */
-function over({ user, bastion }: Access, address: string, command: string): string {
-  const words = [`${user}@${address}`, user === "root" ? command : `sudo ${command}`];
-  if (bastion) words.unshift("-J", `${bastion.user}@${hostOf(bastion)}`);
-  return sh`ssh ${words}`;
+function sshCommandLine({ user, bastion }: Access, address: string, command: string): string {
+  const args = [`${user}@${address}`, user === "root" ? command : `sudo ${command}`];
+  if (bastion) args.unshift("-J", `${bastion.user}@${hostOf(bastion)}`);
+  return sh`ssh ${args}`;
 }
 
 const hostOf = ({ host, port }: NonNullable<Access["bastion"]>) => (port === undefined ? host : `${host}:${port}`);
 
-const fullness = (disk: Disk): string => `${Math.floor((disk.used / disk.size) * 100)} %, ${gibOf(disk)}`;
+const formatFullness = (disk: Disk): string => `${Math.floor((disk.used / disk.size) * 100)} %, ${gibOf(disk)}`;
 
 /** Formats disk usage, for example `0.4 of 9.8 GiB` or `96 of 100 GiB`. */
 export function gibOf({ used, size }: Disk): string {
-  const [of, all] = [used, size].map((bytes) => (bytes / 2 ** 30).toFixed(size < 100 * 2 ** 30 ? 1 : 0));
-  return `${of} of ${all} GiB`;
+  const [usedGib, sizeGib] = [used, size].map((bytes) => (bytes / 2 ** 30).toFixed(size < 100 * 2 ** 30 ? 1 : 0));
+  return `${usedGib} of ${sizeGib} GiB`;
 }

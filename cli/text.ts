@@ -5,19 +5,19 @@ import { table } from "./table";
 type Style = Parameters<typeof styleText>[0];
 
 /** Replaces control characters in text from a member with spaces, so that the terminal does not interpret them. */
-export const harmless = (words: string): string => words.replace(/\p{Cc}+/gu, " ");
+export const harmless = (value: string): string => value.replace(/\p{Cc}+/gu, " ");
 
 /** Formats a cluster's status for the terminal: a table of members, then each problem with its suggested command. */
 export function text(
   { name, datastore, well, underWay, members, warnings, wrong }: ClusterStatus,
   colours: boolean,
 ): string {
-  const paint = (style: Style, words: string) =>
-    colours ? styleText(style, harmless(words), { validateStream: false }) : harmless(words);
-  const sick = new Set(wrong.map(({ member }) => member));
+  const paint = (style: Style, value: string) =>
+    colours ? styleText(style, harmless(value), { validateStream: false }) : harmless(value);
+  const unhealthyMembers = new Set(wrong.map(({ member }) => member));
   const row = (member: MemberStatus) => [
     member.leaving ? `${member.name} (leaving)` : member.name,
-    paint(sick.has(member.name) ? "red" : "green", member.role),
+    paint(unhealthyMembers.has(member.name) ? "red" : "green", member.role),
     harmless(member.state),
     member.lag?.words ?? "",
     member.disk ? gibOf(member.disk) : "",

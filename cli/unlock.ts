@@ -22,50 +22,50 @@ export async function unlock(
   const members = everyone(state);
   const { guests } = reached(state, log);
   try {
-    const told = await Promise.all(
+    const results = await Promise.all(
       members.map(async ({ name }) => {
         try {
-          return wordsOf(await (force ? letGo : gripOf)(await guests.reach(name)), force);
+          return describeLock(await (force ? letGo : gripOf)(await guests.reach(name)), force);
         } catch (error) {
           return { lines: [`cannot check the lock: ${reason(error)}`], free: false };
         }
       }),
     );
     const width = Math.max(...members.map(({ name }) => name.length));
-    const free = told.every((each) => each.free);
-    const lines = told.flatMap((each, index) =>
+    const free = results.every((each) => each.free);
+    const lines = results.flatMap((each, index) =>
       each.lines.map((line) => `${members[index]!.name.padEnd(width)}  ${harmless(line)}`),
     );
-    return { free, lines: free || force ? lines : [...lines, "", wayForward(state.owner.cluster, where)] };
+    return { free, lines: free || force ? lines : [...lines, "", forceUnlockHint(state.owner.cluster, where)] };
   } finally {
     await guests.close();
   }
 }
 
-function wayForward(cluster: string, where: Where): string {
+function forceUnlockHint(cluster: string, where: Where): string {
   const command = sh`npx pulumi-openstack-datastores unlock ${[cluster, "--force", ...flags(where)]}`;
   return `A lease expires 30 s after its run ends, unless one of the run's commands is still running.\nTo remove the leases and terminate those commands now, which also stops an active run:\n  ${command}`;
 }
 
-function wordsOf({ lease, commands }: Grip, force: boolean): Unlocked {
+function describeLock({ lease, commands }: Grip, force: boolean): Unlocked {
   const isAlive = lease !== undefined && lease.seconds > 0;
-  const lines = commands.map((command) => wordsOfCommand(command, force));
-  if (lease) lines.unshift(wordsOfLease(lease, force));
+  const lines = commands.map((command) => describeCommand(command, force));
+  if (lease) lines.unshift(describeLease(lease, force));
   return {
     lines: lines.length > 0 ? lines : ["free"],
     free: force ? commands.every(({ ended }) => ended) : !isAlive && commands.length === 0,
   };
 }
 
-function wordsOfLease({ title, seconds }: NonNullable<Grip["lease"]>, force: boolean): string {
+function describeLease({ title, seconds }: NonNullable<Grip["lease"]>, force: boolean): string {
   if (force) return `removed the lease of ${title}`;
   return seconds > 0 ? `held by ${title}; the lease expires in ${seconds} s` : `free; expired lease of ${title}`;
 }
 
-function wordsOfCommand({ pid, elapsed, words, ended }: Command, force: boolean): string {
-  const what = `process ${pid} (running for ${elapsed}): ${words}`;
-  if (!force) return `locked by ${what}`;
+function describeCommand({ pid, elapsed, words, ended }: Command, force: boolean): string {
+  const description = `process ${pid} (running for ${elapsed}): ${words}`;
+  if (!force) return `locked by ${description}`;
   if (ended === undefined)
-    return `still locked by ${what}. The process survived KILL, so it is probably blocked on disk I/O`;
-  return ended === "KILL" ? `terminated with KILL: ${what}` : `terminated ${what}`;
+    return `still locked by ${description}. The process survived KILL, so it is probably blocked on disk I/O`;
+  return ended === "KILL" ? `terminated with KILL: ${description}` : `terminated ${description}`;
 }

@@ -10,21 +10,21 @@ import { asAdministrator, asOwnUser, attempt, letsIn, majority, ownUser, succeed
  * Returns whether a member is a config server. Users on the config servers are valid across the cluster, whereas a
  * shard's users apply only to direct connections to that shard.
  */
-const isOfCluster = ({ name }: Guest): boolean => roleOf(name) === "config";
+const isConfigServer = ({ name }: Guest): boolean => roleOf(name) === "config";
 
 /** Returns whether the users of a replica set accept their desired passwords. */
 export async function isSecured({ passwords }: MongoDb, primary: Guest): Promise<boolean> {
-  if (isOfCluster(primary) && !(await letsIn(primary, asOwnUser))) return false;
+  if (isConfigServer(primary) && !(await letsIn(primary, asOwnUser))) return false;
   return letsIn(primary, asAdministrator(passwords[0]));
 }
 
 /** Creates the users of a replica set, or updates their passwords if they already exist. */
 export async function makeUsers(cluster: MongoDb, primary: Guest): Promise<void> {
-  if (isOfCluster(primary)) await makeUser(primary, ownUser, (await keyOf(cluster)).trim());
-  await makeUser(primary, "admin", cluster.passwords[0]);
+  if (isConfigServer(primary)) await createOrUpdateUser(primary, ownUser, (await keyOf(cluster)).trim());
+  await createOrUpdateUser(primary, "admin", cluster.passwords[0]);
 }
 
-async function makeUser(primary: Guest, name: string, password: string): Promise<void> {
+async function createOrUpdateUser(primary: Guest, name: string, password: string): Promise<void> {
   const account = { pwd: password, roles: ["root"], ...majority };
   const create = { createUser: name, ...account };
   const reply = await attempt(primary, create);

@@ -29,8 +29,11 @@ export const shardsIn = ({ cursor }: Found<ShardEntry>): Sharding["shards"] =>
 export function shardingIn(replies: Catalog): Sharding {
   const failed = replies.find(({ cursor }) => !cursor);
   if (failed) throw new Error(`cannot read the list of shards from the config server: ${failed.errmsg}`);
-  const [shards, settings, notes] = replies;
+  const [shards, settings, pauseMarkers] = replies;
   const isOff = settings.cursor!.firstBatch.some(({ stopped, mode }) => stopped === true || mode === "off");
-  const unpaused = isOff ? "off" : "on";
-  return { shards: shardsIn(shards), balancer: notes.cursor!.firstBatch.length > 0 ? "paused" : unpaused };
+  const stateIfNotPaused = isOff ? "off" : "on";
+  return {
+    shards: shardsIn(shards),
+    balancer: pauseMarkers.cursor!.firstBatch.length > 0 ? "paused" : stateIfNotPaused,
+  };
 }

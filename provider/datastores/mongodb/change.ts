@@ -10,11 +10,13 @@ const roles: Role[] = ["config", "shard", "router"];
 /** Returns the status that a member would report while it has not yet received new settings or a new password. */
 export function withPendingChange(status: Status, { members, options, passwords }: Change<Options>): Status {
   if (!("configured" in status)) return status;
-  const concerned = status.is === "up" ? [roleIn(status)] : roles;
-  const settings = options ? concerned.flatMap((role) => changes(role, options.was, options.wanted)) : [];
+  const affectedRoles = status.is === "up" ? [roleFromStatus(status)] : roles;
+  const settings = options
+    ? affectedRoles.flatMap((role) => describeChangedSettings(role, options.was, options.wanted))
+    : [];
   return {
     ...withVersion(status, options?.was),
-    ...namingMembers(status, members),
+    ...afterMemberChange(status, members),
     ...(settings.length > 0 && { configured: false, settings: [...new Set(settings)].join(", ") }),
     ...(status.is === "up" && settings.length > 0 && { current: false }),
     ...(status.is === "up" && !isRouter(status) && passwords !== undefined && { secured: false, passwords }),
@@ -24,20 +26,20 @@ export function withPendingChange(status: Status, { members, options, passwords 
 const isRouter = (status: Status): boolean => status.is === "up" && status.state === "routes";
 
 /** Marks a router as not configured when the members change, because its options file lists the config servers. */
-const namingMembers = (status: Status, haveChanged: boolean): { configured?: false } =>
+const afterMemberChange = (status: Status, haveChanged: boolean): { configured?: false } =>
   haveChanged && isRouter(status) ? { configured: false } : {};
 
-function roleIn({ state, sharding }: RunningStatus): Role {
+function roleFromStatus({ state, sharding }: RunningStatus): Role {
   if (state === "routes") return "router";
   return sharding ? "config" : "shard";
 }
 
 /** Returns a description of each setting of a role that has changed. */
-const changes = (role: Role, was: Options, wanted: Options): string[] => [
-  ...differing(was.configuration[role], wanted.configuration[role])
+const describeChangedSettings = (role: Role, previous: Options, desired: Options): string[] => [
+  ...differing(previous.configuration[role], desired.configuration[role])
     .sort()
     .map((key) => `${role}.${key} at a restart`),
   ...(["restartTrigger", "upgradeTrigger"] as const)
-    .filter((key) => was[key] !== wanted[key])
+    .filter((key) => previous[key] !== desired[key])
     .map((key) => `${key} at a restart`),
 ];

@@ -76,19 +76,19 @@ export function optionsText(
   };
   return `${header(options, self.name)}
 # Certificates of the authority ${sha256(bundle(authority))}
-${JSON.stringify(nested(settings), undefined, 2)}
+${JSON.stringify(expandDottedKeys(settings), undefined, 2)}
 `;
 }
 
 /** Expands dotted keys into nested objects: `{ "net.port": 1 }` becomes `{ net: { port: 1 } }`. */
-function nested(settings: Record<string, unknown>): object {
-  const section = (): Record<string, unknown> => Object.create(null) as Record<string, unknown>;
-  const root = section();
+function expandDottedKeys(settings: Record<string, unknown>): object {
+  const newSection = (): Record<string, unknown> => Object.create(null) as Record<string, unknown>;
+  const root = newSection();
   for (const [key, value] of Object.entries(settings)) {
     const parts = key.split(".");
     let parent = root;
     for (const part of parts.slice(0, -1)) {
-      parent[part] ??= section();
+      parent[part] ??= newSection();
       if (typeof parent[part] !== "object")
         throw new Error(`configuration: cannot set ${key}, because ${part} is already set to a value`);
       parent = parent[part] as Record<string, unknown>;

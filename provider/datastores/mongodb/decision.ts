@@ -32,7 +32,7 @@ export function hasLostMajority(set: ReplicaSet): boolean {
 }
 
 /** Returns the members that the user may recover from: the available voters that have the newest data. */
-function choicesIn(set: ReplicaSet): string[] {
+function recoveryCandidates(set: ReplicaSet): string[] {
   const { best, there } = votesWithoutPrimary(set)!;
   return namesOf(set.sights.filter(([name, status]) => there.includes(name) && holding(status) === holding(best[1])));
 }
@@ -41,21 +41,21 @@ function choicesIn(set: ReplicaSet): string[] {
  * Returns the voters that were not observed. They may still be running, form a majority and accept writes, so a forced
  * recovery could create a second primary.
  */
-const unseenIn = (set: ReplicaSet): string[] =>
+const unobservedVoters = (set: ReplicaSet): string[] =>
   votesWithoutPrimary(set)!.voters.filter((name) => !namesOf(set.sights).includes(name));
 
 /** Returns the user's options for a replica set that has lost its majority, for the "Way forward" of a refusal. */
 export function waysOn(set: ReplicaSet): string {
-  const first =
+  const mainAdvice =
     "attach the volumes that hold the other members' data. If those volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster";
-  const [from] = choicesIn(set);
-  const unseen = unseenIn(set);
-  if (unseen.length > 0)
-    return `${first}. To continue without the data of ${unseen.join(", ")} instead, delete their servers, add them back as members, and run \`pulumi refresh\` to see the next step`;
-  if (from === undefined) return first;
+  const [from] = recoveryCandidates(set);
+  const unobserved = unobservedVoters(set);
+  if (unobserved.length > 0)
+    return `${mainAdvice}. To continue without the data of ${unobserved.join(", ")} instead, delete their servers, add them back as members, and run \`pulumi refresh\` to see the next step`;
+  if (from === undefined) return mainAdvice;
   if (!set.sights.some(([name, status]) => name === from && status.is === "up" && status.optime))
-    return `${first}. To recover from ${from} instead, run \`pulumi refresh\` to see how recent its data is and what to set`;
-  return `${first}. To recover from ${from} instead, which has the newest data, set \`recovery: { from: "${from}", evidence: "${hashOf(set)}" }\``;
+    return `${mainAdvice}. To recover from ${from} instead, run \`pulumi refresh\` to see how recent its data is and what to set`;
+  return `${mainAdvice}. To recover from ${from} instead, which has the newest data, set \`recovery: { from: "${from}", evidence: "${hashOf(set)}" }\``;
 }
 
 /**
@@ -64,14 +64,14 @@ export function waysOn(set: ReplicaSet): string {
  */
 export function chosenBy(recovery: Recovery | undefined, sets: ReplicaSet[]): string | undefined {
   const set = sets.find(({ name }) => recovery !== undefined && name === groupOf(recovery.from));
-  if (!recovery || !set || !hasLostMajority(set) || unseenIn(set).length > 0) return undefined;
+  if (!recovery || !set || !hasLostMajority(set) || unobservedVoters(set).length > 0) return undefined;
   if (recovery.evidence !== hashOf(set))
     throw new Refused(
       "cannot recover, because `recovery.evidence` does not match the current state of the members",
       `${describeMembers(set.sights)}; the current evidence is "${hashOf(set)}", but \`recovery.evidence\` is "${recovery.evidence}"`,
       waysOn(set),
     );
-  if (!choicesIn(set).includes(recovery.from))
+  if (!recoveryCandidates(set).includes(recovery.from))
     throw new Refused(
       "must set `recovery.from` to a member that has the newest data",
       describeMembers(set.sights),

@@ -13,7 +13,7 @@ import { goOnWith, shardsOn } from "./sharding";
 import { ask, attempt, succeeded, type Reply } from "./shell";
 
 /** The reply to `removeShard`. */
-interface Removal extends Reply {
+interface RemoveShardReply extends Reply {
   state: string;
   remaining?: { chunks: number };
   /** The databases whose unsharded collections are stored on the shard. */
@@ -31,21 +31,21 @@ export const drain: ActionHandler = once(async (cluster, members, { argument: sh
   await refuseJumboChunks(router, shard);
   for (const member of members)
     await mark(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
-  const giver = await cluster.guest(members[0]!.name);
+  const sourceMember = await cluster.guest(members[0]!.name);
   const chunks = { most: 0, left: 0 };
   const progress = async (): Promise<Progress> => ({
     "chunks moved": chunks.most - chunks.left,
-    ...(await traffic(giver)),
+    ...(await traffic(sourceMember)),
   });
   const waitOptions = { seconds: stillSeconds, every: 5000, log: router.log, progress };
   await eventually(`the data of ${shard} to move`, waitOptions, async () => {
     const command = { removeShard: shard };
-    const reply = await attempt<Removal>(router, command);
+    const reply = await attempt<RemoveShardReply>(router, command);
     if (reply.codeName === "ShardNotFound" || succeeded(router, command, reply).state === "completed") return true;
     if (!reply.remaining) return "the balancer is starting to drain the shard";
     chunks.left = reply.remaining.chunks;
     chunks.most = Math.max(chunks.most, chunks.left);
-    if (chunks.left === 0) return moveUnsharded(cluster, router, reply);
+    if (chunks.left === 0) return moveUnshardedData(cluster, router, reply);
     await refuseJumboChunks(router, shard);
     return `${chunks.left} chunks remain`;
   });
@@ -67,13 +67,13 @@ async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
  * Moves one database or unsharded collection off the draining shard, which the balancer does not do, and returns a
  * progress message. Databases go first, because their collections move with them.
  */
-async function moveUnsharded(cluster: MongoDb, router: Guest, removal: Removal): Promise<string> {
+async function moveUnshardedData(cluster: MongoDb, router: Guest, removal: RemoveShardReply): Promise<string> {
   const { dbsToMove: [database] = [], collectionsToMove: [collection] = [] } = removal;
   if (database === undefined && collection === undefined) return "the shard is deleting the data that has moved";
   const to = await emptiestShard(cluster, router);
   const command = database === undefined ? { moveCollection: collection, toShard: to } : { movePrimary: database, to };
-  const answer = await goOnWith(router, command);
-  return answer === true ? `${database ?? collection} has moved to ${to}` : answer;
+  const outcome = await goOnWith(router, command);
+  return outcome === true ? `${database ?? collection} has moved to ${to}` : outcome;
 }
 
 /** Returns the remaining shard that holds the least data. */

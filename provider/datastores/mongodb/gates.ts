@@ -27,7 +27,7 @@ export const stillSeconds = 1800;
 
 /** Queries the replication state of these members in parallel. An unreachable member gets an undefined `state`. */
 export async function toldByAll(cluster: MongoDb, members: string[]): Promise<Map<string, Told>> {
-  const told = async (name: string): Promise<Told> => {
+  const query = async (name: string): Promise<Told> => {
     try {
       const guest = await cluster.guest(name);
       const unit = await stateOf(guest, unitOf(name));
@@ -36,7 +36,7 @@ export async function toldByAll(cluster: MongoDb, members: string[]): Promise<Ma
       return { status: { ok: 0, errmsg: reason(error) }, ...(isConnectionLost(error) && { isCutOff: true }) };
     }
   };
-  return new Map(await Promise.all(members.map(async (name) => [name, await told(name)] as const)));
+  return new Map(await Promise.all(members.map(async (name) => [name, await query(name)] as const)));
 }
 
 /** The primary of a replica set, and the set's configuration. */
@@ -47,8 +47,8 @@ export interface Primary {
 }
 
 /** Returns the current primary among the replies. A stale primary that has not stepped down yet has an older term. */
-const primaryAmong = (all: Map<string, Told>): [string, Told] | undefined =>
-  [...all]
+const findCurrentPrimary = (replicationByMember: Map<string, Told>): [string, Told] | undefined =>
+  [...replicationByMember]
     .filter(([, { state, config }]) => state === "primary" && config)
     .sort(([, a], [, b]) => optimeIn(b)![0] - optimeIn(a)![0])[0];
 
@@ -57,19 +57,20 @@ export async function primaryOf(cluster: MongoDb, member: string): Promise<Prima
   const { log } = await cluster.guest(member);
   let found: [string, Told] | undefined;
   await eventually(`${groupOf(member)} to have a primary`, { seconds: gateSeconds, every: 2000, log }, async () => {
-    const all = await toldByAll(cluster, setOf(cluster, member));
-    found = primaryAmong(all);
-    return found !== undefined || summarizeReplication(all);
+    const replicationByMember = await toldByAll(cluster, setOf(cluster, member));
+    found = findCurrentPrimary(replicationByMember);
+    return found !== undefined || summarizeReplication(replicationByMember);
   });
-  const [name, told] = found!;
-  return { guest: await cluster.guest(name), config: told.config!, told };
+  const [name, replication] = found!;
+  return { guest: await cluster.guest(name), config: replication.config!, told: replication };
 }
 
 /** Describes one member's replication state for a message. */
-export const wordsOf = (name: string, told: Told): string => `${name} is ${statePhrase(told)}`;
+export const wordsOf = (name: string, replication: Told): string => `${name} is ${statePhrase(replication)}`;
 
 /** Describes the replication states of several members for a message, grouping the members with the same state. */
-export const summarizeReplication = (all: Map<string, Told>): string => summarizeMembers([...all], statePhrase);
+export const summarizeReplication = (replicationByMember: Map<string, Told>): string =>
+  summarizeMembers([...replicationByMember], statePhrase);
 
 const statePhrase = ({ state, status }: Told): string => state ?? `not responding (${status.errmsg})`;
 
@@ -82,24 +83,27 @@ export async function gate(cluster: MongoDb, member: string): Promise<void> {
   const members = setOf(cluster, member);
   const waitOptions = { seconds: gateSeconds, steady: 2, every: 1000, log };
   await eventually(`${groupOf(member)} to be a healthy replica set`, waitOptions, async () => {
-    const all = await toldByAll(cluster, members);
-    const primary = [...all.values()].find(({ state, config }) => state === "primary" && config);
-    if (!primary) return `no primary: ${summarizeReplication(all)}`;
+    const replicationByMember = await toldByAll(cluster, members);
+    const primary = [...replicationByMember.values()].find(({ state, config }) => state === "primary" && config);
+    if (!primary) return `no primary: ${summarizeReplication(replicationByMember)}`;
     const voters = primary.config!.members.filter(({ votes }) => votes > 0).map(({ host }) => nameOf(cluster, host));
-    const cutOff = voters.map((name) => all.get(name)).find((told) => told?.isCutOff);
-    if (cutOff) throw new Error(`${cutOff.status.errmsg}. Run \`pulumi up\` again`);
-    const complaints = voters.flatMap((name) => wrongWith(name, all.get(name), primary));
-    return complaints.length === 0 || complaints.join("; ");
+    const disconnected = voters
+      .map((name) => replicationByMember.get(name))
+      .find((replication) => replication?.isCutOff);
+    if (disconnected) throw new Error(`${disconnected.status.errmsg}. Run \`pulumi up\` again`);
+    const problems = voters.flatMap((name) => voterProblems(name, replicationByMember.get(name), primary));
+    return problems.length === 0 || problems.join("; ");
   });
 }
 
 /** Returns the reason why a voter is unhealthy, or an empty array if it is healthy. */
-function wrongWith(name: string, told: Told | undefined, primary: Told): string[] {
-  if (!told) return [`${name} has a vote but is not a member of this cluster`];
-  if (!hasAllData(told)) return [wordsOf(name, told)];
-  if (primaryHostIn(told) !== primaryHostIn(primary)) return [`${name} does not follow the current primary`];
-  if (told.config?.version !== primary.config!.version) return [`${name} has a different replica set configuration`];
-  const lag = lagOf(told, primary);
+function voterProblems(name: string, replication: Told | undefined, primary: Told): string[] {
+  if (!replication) return [`${name} has a vote but is not a member of this cluster`];
+  if (!hasAllData(replication)) return [wordsOf(name, replication)];
+  if (primaryHostIn(replication) !== primaryHostIn(primary)) return [`${name} does not follow the current primary`];
+  if (replication.config?.version !== primary.config!.version)
+    return [`${name} has a different replica set configuration`];
+  const lag = lagOf(replication, primary);
   return lag > mostLag ? [`${name} is ${lag} s behind`] : [];
 }
 
@@ -117,11 +121,11 @@ export async function routerOf(cluster: MongoDb): Promise<Guest> {
 export async function refuseFailed(guest: Guest): Promise<void> {
   const unit = unitOf(guest.name);
   if (!hasEnded(await stateOf(guest, unit))) return;
-  const grave = '"s":"[EF]"|^[A-Za-z ]*(Error|BadValue|Unrecognized)|not started';
+  const errorPattern = '"s":"[EF]"|^[A-Za-z ]*(Error|BadValue|Unrecognized)|not started';
   // An aborting server logs these lines after the real cause, and they do not name it.
-  const noise = "Writing fatal message|Fatal assertion|aborting after";
+  const noisePattern = "Writing fatal message|Fatal assertion|aborting after";
   const log = await guest.probe(
-    sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E ${grave} | grep -vE ${noise} | tail -n 2 | cut -c -500 || true`,
+    sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E ${errorPattern} | grep -vE ${noisePattern} | tail -n 2 | cut -c -500 || true`,
   );
   throw new Error(
     `MongoDB on ${guest.name} has exited: ${log.trim() || "its journal shows no cause"}. Check \`sudo journalctl -u ${unit}\` on that member, fix the cause, and run \`pulumi up\` again`,

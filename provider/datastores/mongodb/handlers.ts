@@ -30,11 +30,12 @@ const verify: ActionHandler = async (cluster, member, { on }) => {
     await guest.run(sh`rm -f ${heldFile}`);
     return;
   }
-  const set = setOf(cluster, member.name).filter((name) => on.includes(name));
+  const setMembers = setOf(cluster, member.name).filter((name) => on.includes(name));
   // One health check covers the whole replica set, so only its first member runs it.
-  if (member.name !== set[0]) return;
+  if (member.name !== setMembers[0]) return;
   await gate(cluster, member.name);
-  for (const each of cluster.spec.members.filter(({ name }) => set.includes(name))) await markAsMember(cluster, each);
+  for (const each of cluster.spec.members.filter(({ name }) => setMembers.includes(name)))
+    await markAsMember(cluster, each);
 };
 
 /** The handler for each action in a plan. */

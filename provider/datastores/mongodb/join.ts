@@ -26,7 +26,7 @@ export const markAsMember = async ({ guest, spec }: MongoDb, member: Member): Pr
 
 /** Initiates a replica set with a single member, and creates its administrator. */
 export const initiate: ActionHandler = async (cluster, member) => {
-  await refuseBesideData(cluster, member);
+  await refuseIfOtherMemberHasData(cluster, member);
   await startServer(cluster, member);
   const guest = await cluster.guest(member.name);
   const config = { _id: groupOf(member.name), members: [{ _id: 0, host: hostOf(member) }] };
@@ -42,7 +42,7 @@ export const initiate: ActionHandler = async (cluster, member) => {
 };
 
 /** Throws if another member of the replica set has data or is already initiated, which would create a second set. */
-async function refuseBesideData(cluster: MongoDb, first: Member): Promise<void> {
+async function refuseIfOtherMemberHasData(cluster: MongoDb, first: Member): Promise<void> {
   const others = setOf(cluster, first.name).filter((name) => name !== first.name);
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {
     const guest = await cluster.guest(other.name);
@@ -70,21 +70,21 @@ export const join: ActionHandler = async (cluster, member) => {
     await startServer(cluster, member);
     await seat(cluster, member, "without a vote");
   }
-  await waitForData(cluster, guest);
+  await waitForInitialSync(cluster, guest);
   await seat(cluster, member, "with a vote");
   await markAsMember(cluster, member);
 };
 
 /** Waits until a member has synced all data and caught up with its primary. Times out only if the transfer stalls. */
-const waitForData = (cluster: MongoDb, guest: Guest): Promise<void> =>
+const waitForInitialSync = (cluster: MongoDb, guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to sync all data`,
     { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => traffic(guest) },
     async () => {
       await refuseFailed(guest);
-      const told = await toldOn(guest);
-      if (!hasAllData(told)) return wordsOf(guest.name, told);
-      const lag = lagOf(told, (await primaryOf(cluster, guest.name)).told);
+      const replication = await toldOn(guest);
+      if (!hasAllData(replication)) return wordsOf(guest.name, replication);
+      const lag = lagOf(replication, (await primaryOf(cluster, guest.name)).told);
       return lag <= mostLag || `it is ${lag} s behind the primary`;
     },
   );

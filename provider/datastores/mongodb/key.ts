@@ -4,7 +4,7 @@ import { sh } from "../../guest/shell";
 import { allMemberNames } from "../../member/runContext";
 import { keyFile, type MongoDb } from "./configuration";
 
-const keys = new WeakMap<MongoDb["spec"], Promise<string>>();
+const keyCache = new WeakMap<MongoDb["spec"], Promise<string>>();
 
 /**
  * Returns the shared secret that members use to authenticate to each other: the existing one, or a new one if no member
@@ -12,21 +12,21 @@ const keys = new WeakMap<MongoDb["spec"], Promise<string>>();
  * because no data depends on it.
  */
 export function keyOf(cluster: MongoDb): Promise<string> {
-  const key = keys.get(cluster.spec) ?? presentOrNew(cluster);
-  keys.set(cluster.spec, key);
+  const key = keyCache.get(cluster.spec) ?? readOrGenerateKey(cluster);
+  keyCache.set(cluster.spec, key);
   return key;
 }
 
-async function presentOrNew(cluster: MongoDb): Promise<string> {
+async function readOrGenerateKey(cluster: MongoDb): Promise<string> {
   const members = allMemberNames(cluster).filter((name) => !cluster.spec.forget?.includes(name));
-  const read = async (name: string) => (await cluster.guest(name)).probe(sh`cat ${keyFile} 2>/dev/null || true`);
-  const texts = await Promise.all(members.map(read));
-  const [key, other] = new Set(texts.filter(Boolean));
-  if (other === undefined) return key ?? `${randomBytes(48).toString("hex")}\n`;
-  const having = (text?: string) => members.filter((_, index) => texts[index] === text).join(", ");
+  const readKeyFile = async (name: string) => (await cluster.guest(name)).probe(sh`cat ${keyFile} 2>/dev/null || true`);
+  const keyFileContents = await Promise.all(members.map(readKeyFile));
+  const [key, conflictingKey] = new Set(keyFileContents.filter(Boolean));
+  if (conflictingKey === undefined) return key ?? `${randomBytes(48).toString("hex")}\n`;
+  const membersWithKey = (text?: string) => members.filter((_, index) => keyFileContents[index] === text).join(", ");
   throw new Refused(
     "cannot continue while the members have different key files",
-    `one key on ${having(key)}, and a different key on ${having(other)}`,
+    `one key on ${membersWithKey(key)}, and a different key on ${membersWithKey(conflictingKey)}`,
     `delete ${keyFile} on the members where it was changed. Then run \`pulumi up\` again to copy the key from the other members`,
   );
 }

@@ -13,9 +13,9 @@ import { seat, stepDown } from "./votes";
  * Removes a member from its replica set, then stops and disables its server. When a whole shard is removed, its replica
  * set configuration is left unchanged.
  */
-export const leave: ActionHandler = async (cluster, member, { argument: what }) => {
+export const leave: ActionHandler = async (cluster, member, { argument }) => {
   const guest = await cluster.guest(member.name);
-  if (what === "shard") {
+  if (argument === "shard") {
     const shard = groupOf(member.name);
     if (shard in (await shardsOn(await routerOf(cluster))))
       throw new Error(
@@ -32,12 +32,12 @@ export const leave: ActionHandler = async (cluster, member, { argument: what }) 
 };
 
 /** Removes a permanently lost member from its replica set's configuration. */
-export const remove: ActionHandler = async (cluster, { name }, { argument: what }) => {
-  const gone = cluster.leaving.find((member) => member.name === what)!;
-  const { guest, told } = await primaryOf(cluster, name);
-  if (told.status.members!.some((each) => each.name === hostOf(gone) && each.health === 1))
+export const remove: ActionHandler = async (cluster, { name }, { argument }) => {
+  const lostMember = cluster.leaving.find((member) => member.name === argument)!;
+  const { guest, told: replication } = await primaryOf(cluster, name);
+  if (replication.status.members!.some((each) => each.name === hostOf(lostMember) && each.health === 1))
     throw new Error(
-      `cannot remove ${what} as a lost member, because the primary ${guest.name} can still reach it. Run \`pulumi up\` again`,
+      `cannot remove ${argument} as a lost member, because the primary ${guest.name} can still reach it. Run \`pulumi up\` again`,
     );
-  await seat(cluster, gone, "none", name);
+  await seat(cluster, lostMember, "none", name);
 };

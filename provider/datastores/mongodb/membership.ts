@@ -14,7 +14,7 @@ interface Membership {
 }
 
 /** The actions that give a replica set its desired members. */
-type Filling = "bootstrap" | "initiate" | "remove" | "join";
+type FillAction = "bootstrap" | "initiate" | "remove" | "join";
 
 /**
  * Returns the steps that move aside the old data of members that left and are now being added again. The members of a
@@ -54,28 +54,28 @@ function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
  * Returns the steps that add all desired members to their replica sets, config servers first. Each set adds one member
  * at a time, because MongoDB changes only one vote at a time and two initial syncs would double the load on the source.
  */
-export function fillSets({ sets, sharding }: Membership): Step<Filling>[] {
-  const queueOf = (set: ReplicaSet) => fillSet(isRetired(set, sharding) ? { ...set, primary: undefined } : set);
+export function fillSets({ sets, sharding }: Membership): Step<FillAction>[] {
+  const queueOf = (set: ReplicaSet) => planFillRounds(isRetired(set, sharding) ? { ...set, primary: undefined } : set);
   const [config, shards] = [false, true].map((isShard) => sets.filter((set) => set.isShard === isShard).map(queueOf));
   return [config!, shards!].flatMap((queues) => inBatches(queues, Infinity, []));
 }
 
 /** Returns the rounds of steps that initiate or repair one replica set and add its missing members. */
-function fillSet(set: ReplicaSet): Step<Filling>[][] {
+function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
   const { isShard, primary, sights: statuses, staying } = set;
   const voters = votersIn(set);
-  const known = entriesIn(set);
+  const configuredMembers = entriesIn(set);
   const missing = staying.filter((name) => !voters.includes(name));
   if (!primary) {
     const [first, ...others] = missing;
     return [
-      ...together<Filling>(isShard ? "initiate" : "bootstrap", first ? [first] : []),
-      ...oneByOne<Filling>("join", others),
+      ...together<FillAction>(isShard ? "initiate" : "bootstrap", first ? [first] : []),
+      ...oneByOne<FillAction>("join", others),
     ].map((step) => [step]);
   }
   const alive = namesWhere(statuses, ({ is }) => is === "up");
-  const dead = known.filter((name) => !staying.includes(name) && !alive.includes(name));
-  const lost = missing.filter((name) => known.includes(name));
+  const dead = configuredMembers.filter((name) => !staying.includes(name) && !alive.includes(name));
+  const lost = missing.filter((name) => configuredMembers.includes(name));
   return [
     ...dead.map((name) => ({
       do: "remove" as const,
@@ -114,19 +114,19 @@ export function letLeave(membership: Membership): Step<"drain" | "leave">[] {
   const stopped = namesOf(formerMembers(membership));
   const running = namesWhere(leaving, ({ is }, name) => is === "up" && !stopped.includes(name));
   const primaries = sets.flatMap(({ primary }) => primary?.[0] ?? []);
-  const shards = sets.filter(({ staying }) => staying.length === 0);
-  const isAlone = (name: string) => !shards.some((set) => set.name === groupOf(name));
-  const alone = running.filter(isAlone);
+  const leavingShards = sets.filter(({ staying }) => staying.length === 0);
+  const isInRemainingSet = (name: string) => !leavingShards.some((set) => set.name === groupOf(name));
+  const leavingIndividually = running.filter(isInRemainingSet);
   return [
     ...oneByOne("leave", [
-      ...alone.filter((name) => !primaries.includes(name)),
-      ...alone.filter((name) => primaries.includes(name)),
+      ...leavingIndividually.filter((name) => !primaries.includes(name)),
+      ...leavingIndividually.filter((name) => primaries.includes(name)),
     ]),
-    ...shards.flatMap(({ name, sights: statuses }) => {
+    ...leavingShards.flatMap(({ name, sights: statuses }) => {
       const on = namesOf(runningMembers(statuses));
-      const drains = sharding !== undefined && name in sharding.shards;
+      const needsDrain = sharding !== undefined && name in sharding.shards;
       return [
-        ...together("drain", drains ? on : []).map((step) => ({
+        ...together("drain", needsDrain ? on : []).map((step) => ({
           ...step,
           argument: name,
           note: "moves their data to the other shards",

@@ -8,19 +8,19 @@ import { serves, runningMembers, type Status, type Statuses, type RunningStatus,
 export const model: Model<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
-    ...well(members, name),
+    ...healthyStatus(members, name),
     ...(last && "installed" in last && lastingOf(last, ["left"])),
   }),
   isServing: serves,
   // Without a primary the optime does not advance, and the user may need it to choose a member to recover from.
   volatileFields: (status) =>
     status.is === "up" && status.hasNoPrimary ? ["away", "space"] : ["away", "optime", "space"],
-  settle: agreed,
-  afterLoss: (others) => agreed(Object.entries(others)),
+  settle: afterElections,
+  afterLoss: (others) => afterElections(Object.entries(others)),
 };
 
 /** Returns the status of a healthy member in a cluster with these members. */
-function well(names: string[], name: string): RunningStatus {
+function healthyStatus(names: string[], name: string): RunningStatus {
   const view = { is: "up" as const, others: [], secured: true, current: true, ...prepared };
   if (!hasVolume(name)) return { ...view, state: "routes", voters: [] };
   const group = groupOf(name);
@@ -37,25 +37,30 @@ function well(names: string[], name: string): RunningStatus {
 }
 
 /** Returns the expected statuses once each replica set has agreed on its primary and on its unreachable members. */
-function agreed(statuses: Statuses): Record<string, Status> {
+function afterElections(statuses: Statuses): Record<string, Status> {
   const sets = new Map(setsOf([], statuses).map((set) => [set.name, set]));
   return Object.fromEntries(
     statuses.map(([name, status]) => {
       const set = sets.get(groupOf(name));
-      return [name, set && status.is === "up" && serves(status) ? { ...status, ...placeIn(set, name) } : status];
+      return [
+        name,
+        set && status.is === "up" && serves(status) ? { ...status, ...expectedReplicaSetView(set, name) } : status,
+      ];
     }),
   );
 }
 
 /** Returns a serving member's expected view of its replica set. A set without a majority has no primary. */
-function placeIn({ primary, sights: statuses }: ReplicaSet, name: string): Partial<View> {
+function expectedReplicaSetView({ primary, sights: statuses }: ReplicaSet, name: string): Partial<View> {
   const serving = runningMembers(statuses).filter(([, status]) => serves(status));
   // Prefer a member that was really observed over one that is only assumed to be healthy.
-  const [leader, teller] = primary ?? serving.find(([, { set }]) => !set?.startsWith("known-")) ?? serving[0]!;
-  const voters = [...new Set([...teller.voters, ...namesOf(serving).filter((each) => !teller.others.includes(each))])];
+  const [leader, referenceView] = primary ?? serving.find(([, { set }]) => !set?.startsWith("known-")) ?? serving[0]!;
+  const voters = [
+    ...new Set([...referenceView.voters, ...namesOf(serving).filter((each) => !referenceView.others.includes(each))]),
+  ];
   const away = voters.filter((each) => !namesOf(serving).includes(each));
   const isPrimary = name === leader && away.length < voters.length / 2;
-  const { set, others, sharding } = teller;
+  const { set, others, sharding } = referenceView;
   return {
     ...{ state: isPrimary ? "primary" : "secondary", set, voters, others },
     ...(isPrimary && away.length > 0 && { away }),

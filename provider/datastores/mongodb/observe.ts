@@ -56,19 +56,25 @@ const settleSeconds = 45;
 /** Returns a member's current status, covering its packages, volume, data and server. Changes nothing. */
 export async function observe(cluster: MongoDb, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const server = await (cluster.passive ? serverOf(guest) : settled(guest));
-  const { unit, told } = server;
-  const volume = await volumeOf(guest, cluster, member, unit);
+  const server = await (cluster.passive ? serverOf(guest) : queryServerOnceSettled(guest));
+  const { unit, told: replication } = server;
+  const volume = await observeVolume(guest, cluster, member, unit);
   if ("is" in volume) return volume;
-  const { current, ...software } = await installationOf(guest, cluster, member);
+  const { current, ...software } = await observeInstallation(guest, cluster, member);
   const prepared: Prepared = { ...software, ...volume.marks };
   if (isDown(unit)) return { is: "down", data: volume.answer !== "", ...prepared };
-  if (!told) return { is: "starting", ...prepared };
-  if (told.state === undefined) return { is: "silent", why: `MongoDB runs: ${told.status.errmsg}`, ...prepared };
-  return { is: "up", ...(await viewOf(guest, cluster, { ...server, told })), current, ...prepared };
+  if (!replication) return { is: "starting", ...prepared };
+  if (replication.state === undefined)
+    return { is: "silent", why: `MongoDB runs: ${replication.status.errmsg}`, ...prepared };
+  return { is: "up", ...(await observeView(guest, cluster, { ...server, told: replication })), current, ...prepared };
 }
 
-async function volumeOf(guest: Guest, cluster: MongoDb, member: Member, unit: string): Promise<OwnVolume | Unseen> {
+async function observeVolume(
+  guest: Guest,
+  cluster: MongoDb,
+  member: Member,
+  unit: string,
+): Promise<OwnVolume | Unseen> {
   if (hasVolume(member.name))
     return lookAtOwnVolume(guest, cluster, member, {
       below: lookAtData,
@@ -89,7 +95,7 @@ export interface Server {
   catalog?: Catalog;
 }
 
-type Features = Reply & { featureCompatibilityVersion?: { version: string } };
+type FeatureVersionReply = Reply & { featureCompatibilityVersion?: { version: string } };
 
 export async function serverOf(guest: Guest): Promise<Server> {
   const unit = await stateOf(guest, unitOf(guest.name));
@@ -100,19 +106,21 @@ export async function serverOf(guest: Guest): Promise<Server> {
     return { unit, told: { status, state: status.ok === 1 ? "routes" : undefined } };
   }
   const isConfig = roleOf(guest.name) === "config";
-  const [status, config, features, ...catalog] = await ask<[ReplSetStatus, Configured, Features, ...Catalog]>(
-    guest,
-    ...aboutSet,
-    { getParameter: 1, featureCompatibilityVersion: 1 },
-    ...(isConfig ? aboutCluster : []),
-  );
-  const told = toldBy(status, config);
-  if (!hasAllData(told)) return { unit, told };
-  return { unit, told, features: features.featureCompatibilityVersion?.version, ...(isConfig && { catalog }) };
+  const [status, config, features, ...catalog] = await ask<
+    [ReplSetStatus, Configured, FeatureVersionReply, ...Catalog]
+  >(guest, ...aboutSet, { getParameter: 1, featureCompatibilityVersion: 1 }, ...(isConfig ? aboutCluster : []));
+  const replication = toldBy(status, config);
+  if (!hasAllData(replication)) return { unit, told: replication };
+  return {
+    unit,
+    told: replication,
+    features: features.featureCompatibilityVersion?.version,
+    ...(isConfig && { catalog }),
+  };
 }
 
 /** Queries the server, first waiting up to `settleSeconds` if it is starting or its replica set has no primary. */
-async function settled(guest: Guest): Promise<Server> {
+async function queryServerOnceSettled(guest: Guest): Promise<Server> {
   let last!: Server;
   const waitOptions = { seconds: settleSeconds, every: 2000, log: guest.log };
   await eventually("MongoDB to be either ready or stopped", waitOptions, async () => {
@@ -128,41 +136,45 @@ async function settled(guest: Guest): Promise<Server> {
 }
 
 /** Returns a member's view of itself and its replica set, with hosts translated to member names. */
-async function viewOf(guest: Guest, cluster: MongoDb, server: Server & { told: Told }): Promise<Omit<View, "current">> {
-  const { told, features, catalog } = server;
+async function observeView(
+  guest: Guest,
+  cluster: MongoDb,
+  server: Server & { told: Told },
+): Promise<Omit<View, "current">> {
+  const { told: replication, features, catalog } = server;
   return {
-    state: told.state!,
-    ...setIn(cluster, told),
+    state: replication.state!,
+    ...replicaSetView(cluster, replication),
     ...(catalog && { sharding: shardingIn(catalog) }),
     ...(features && { features }),
     // Only the primary is checked, because secondaries replicate its accounts.
-    secured: told.state !== "primary" || (await isSecured(cluster, guest)),
+    secured: replication.state !== "primary" || (await isSecured(cluster, guest)),
     ...(hasVolume(guest.name) && { space: await spaceOn(guest, dataPath, ["journal", "diagnostic.data"]) }),
   };
 }
 
 /** Returns the members of a server's replica set, and the server's last applied optime. */
-function setIn(
+function replicaSetView(
   cluster: MongoDb,
-  told: Told,
+  replication: Told,
 ): Pick<View, "voters" | "others" | "set" | "optime" | "away" | "hasNoPrimary"> {
-  const { state, status, config } = told;
+  const { state, status, config } = replication;
   if (!config) return { voters: [], others: [] };
-  const namesWith = (hasVote: boolean) =>
+  const namesByVote = (hasVote: boolean) =>
     config.members.filter(({ votes }) => votes > 0 === hasVote).map(({ host }) => nameOf(cluster, host));
   const away = (status.members ?? []).filter(({ health }) => health === 0).map(({ name }) => nameOf(cluster, name));
   return {
-    voters: namesWith(true).sort(),
-    others: namesWith(false).sort(),
+    voters: namesByVote(true).sort(),
+    others: namesByVote(false).sort(),
     set: config.settings?.replicaSetId?.$oid,
-    optime: optimeIn(told),
+    optime: optimeIn(replication),
     ...(state === "primary" && away.length > 0 && { away }),
-    ...(state === "secondary" && primaryHostIn(told) === undefined && { hasNoPrimary: true }),
+    ...(state === "secondary" && primaryHostIn(replication) === undefined && { hasNoPrimary: true }),
   };
 }
 
 /** Returns the state of a member's packages, settings and certificates. */
-async function installationOf(guest: Guest, cluster: MongoDb, member: Member) {
+async function observeInstallation(guest: Guest, cluster: MongoDb, member: Member) {
   const { spec, authority } = cluster;
   const { server, families, packages } = softwareOf(spec.options, member.name);
   const missing = await missingPackages(guest, packages);

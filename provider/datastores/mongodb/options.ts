@@ -2,7 +2,7 @@ import { z } from "zod";
 import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
 
 /** The mongod.conf settings that this package manages, each with the reason why users cannot set it. */
-const ours: [RegExp, string][] = [
+const managedSettings: [RegExp, string][] = [
   [
     /^net\.(port|bindIp|bindIpAll|ipv6|unixDomainSocket)/,
     "members, clients and this package depend on these addresses and ports",
@@ -22,7 +22,7 @@ const ours: [RegExp, string][] = [
 ];
 
 /** Returns the reason why this package manages a setting, or undefined if users may set it. */
-export const whyOurs = (key: string): string | undefined => ours.find(([pattern]) => pattern.test(key))?.[1];
+export const whyOurs = (key: string): string | undefined => managedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
 /** The schema of one role's settings. Keys are dotted mongod.conf names, such as `net.maxIncomingConnections`. */
 const settings = z

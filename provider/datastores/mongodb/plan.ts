@@ -1,5 +1,5 @@
-import { planContextOf, prepareMembers, type PlanContext as OutlookOf } from "../../member/planContext";
-import { namesWhere, type Statuses as SightsOf } from "../../member/status";
+import { planContextOf, prepareMembers, type PlanContext as BasePlanContext } from "../../member/planContext";
+import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { membershipOf, type Membership } from "../../member/membership";
 import { announced, restartsOfSilent, together, noteFor, type Step } from "../../planning/step";
 import { planShutdown } from "../../planning/stopping";
@@ -72,12 +72,12 @@ export type Action =
   | "verify";
 
 /** The input of the planning phases, built after the safety checks have passed. */
-interface PlanContext extends OutlookOf<Status> {
+interface PlanContext extends BasePlanContext<Status> {
   sets: ReplicaSet[];
   /** Undefined until the config servers are running. */
   sharding?: Sharding;
   /** The members whose hosts this plan installs and configures. */
-  guests: SightsOf<Prepared>;
+  guests: StatusesOf<Prepared>;
 }
 
 /**
@@ -85,78 +85,78 @@ interface PlanContext extends OutlookOf<Status> {
  * first. Then the plan sets up the config servers, the shards and the routers, and finally removes unwanted members.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
-  const membership = withoutVolumes(membershipOf(desired, observed, model.afterServerReplaced));
+  const membership = withRoutersAsMounted(membershipOf(desired, observed, model.afterServerReplaced));
   const { counted, staying } = membership;
   if (desired.state === "stopped") return stopInOrder(desired.members, counted);
   const refusal = checkSafety({ ...membership, replaced: desired.replace ?? [] });
   if (refusal) throw refusal;
 
-  const context = withSets(planContextOf(desired, observed, membership, upgradePaths));
+  const context = withReplicaSets(planContextOf(desired, observed, membership, upgradePaths));
   const { guests } = context;
-  const inTurn = namesWhere(counted, serves);
+  const servingMembers = namesWhere(counted, serves);
   const preparation = prepareMembers(context, {
     guests,
-    inTurn,
+    inTurn: servingMembers,
     mayRun: ({ is }) => is !== "down",
     evidence: describeMembers,
   });
-  const returning = [...namesWhere(counted, returns), ...stillNeeded(context)];
+  const returning = [...namesWhere(counted, returns), ...stoppedDrainingMembers(context)];
   const silent = namesWhere(staying, ({ is }) => is === "silent");
   // Only running members report a replica set's configuration and primary, so the rest is planned after they start.
   if (returning.length > 0 || silent.length > 0)
     return [
       ...preparation,
-      ...startInOrder([...returning, ...routersAfter(context)]),
+      ...startInOrder([...returning, ...startableRouters(context)]),
       ...restartsOfSilent(silent),
-      ...lookAgain(context),
+      ...placeholderSteps(context),
     ];
   const chosen = chosenBy(desired.recovery, context.sets);
-  if (chosen !== undefined) return recoverFrom(chosen, context);
-  const refused = unsound(context);
-  if (refused) throw refused;
+  if (chosen !== undefined) return planRecovery(chosen, context);
+  const clusterRefusal = unsound(context);
+  if (clusterRefusal) throw clusterRefusal;
 
   const steps = [
     ...preparation,
-    ...secureSets(context),
+    ...planPasswordUpdates(context),
     ...cleanReturned(context),
     ...fillSets(context),
     ...startInOrder(downRouters(context)),
     ...addShards(context),
     ...changeInTurn(context, disruptionLimit(desired.members).most),
     ...letLeave(context),
-    ...commitVersion(context),
+    ...planFeatureVersionCommit(context),
   ];
-  return steps.length > 0 || isUntidy(context) ? [...steps, { do: "verify", on: desired.members }] : [];
+  return steps.length > 0 || hasStaleMarkers(context) ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
 /** Plans the forced recovery of one replica set. Every other set without a majority needs its own `recovery` value. */
-function recoverFrom(chosen: string, context: PlanContext): Step<Action>[] {
+function planRecovery(chosen: string, context: PlanContext): Step<Action>[] {
   const { desired, observed, sets } = context;
-  const isLast = sets.filter(hasLostMajority).length === 1;
-  const then = isLast ? plan(desired, ledBy(chosen, observed)) : lookAgain(context);
-  return [{ do: "recover", on: [chosen], note: "discards writes that only the other members had" }, ...then];
+  const isLastRecovery = sets.filter(hasLostMajority).length === 1;
+  const laterSteps = isLastRecovery ? plan(desired, ledBy(chosen, observed)) : placeholderSteps(context);
+  return [{ do: "recover", on: [chosen], note: "discards writes that only the other members had" }, ...laterSteps];
 }
 
 /** Treats each router as if it had a mounted, empty volume, so that the shared planning code needs no special case. */
-function withoutVolumes(membership: Membership<Status>): Membership<Status> {
-  const own = { mounted: true, data: false, hasHadData: false, left: false };
+function withRoutersAsMounted(membership: Membership<Status>): Membership<Status> {
+  const emptyVolume = { mounted: true, data: false, hasHadData: false, left: false };
   const asMounted = (statuses: Statuses): Statuses =>
     statuses.map(([name, status]) => [
       name,
-      hasVolume(name) || !("installed" in status) ? status : { ...status, ...own },
+      hasVolume(name) || !("installed" in status) ? status : { ...status, ...emptyVolume },
     ]);
   const { staying, leaving, counted } = membership;
   return { ...membership, staying: asMounted(staying), leaving: asMounted(leaving), counted: asMounted(counted) };
 }
 
-function withSets(context: OutlookOf<Status>): PlanContext {
+function withReplicaSets(context: BasePlanContext<Status>): PlanContext {
   const { desired, counted } = context;
   const sets = setsOf(desired.members, counted);
   return {
     ...context,
     sets,
     sharding: shardingOf(sets),
-    guests: counted.flatMap(([name, status]): SightsOf<Prepared> =>
+    guests: counted.flatMap(([name, status]): StatusesOf<Prepared> =>
       "installed" in status && (desired.members.includes(name) || returns(status)) ? [[name, status]] : [],
     ),
   };
@@ -166,7 +166,7 @@ function withSets(context: OutlookOf<Status>): PlanContext {
  * Returns the stopped members of a draining shard that must start again, because the cluster still has their shard.
  * This happens when power is lost before all of the shard's data has moved.
  */
-const stillNeeded = ({ sets, sharding }: PlanContext): string[] =>
+const stoppedDrainingMembers = ({ sets, sharding }: PlanContext): string[] =>
   sets
     .filter(({ name }) => sharding !== undefined && name in sharding.shards)
     .flatMap((set) =>
@@ -177,13 +177,13 @@ const stillNeeded = ({ sets, sharding }: PlanContext): string[] =>
       ),
     );
 
-const inOrder: Role[] = ["config", "shard", "router"];
+const startOrder: Role[] = ["config", "shard", "router"];
 
 /**
  * Starts members by role, because shards wait for the config servers and routers have nothing to serve without shards.
  */
 const startInOrder = (names: string[]): Step<"start">[] =>
-  inOrder.flatMap((role) =>
+  startOrder.flatMap((role) =>
     together(
       "start",
       names.filter((name) => roleOf(name) === role),
@@ -199,7 +199,7 @@ const downRouters = ({ staying }: PlanContext): string[] =>
  * Returns the stopped routers if they can start right after the members with data. They cannot until the config servers
  * are known to have a majority.
  */
-const routersAfter = (context: PlanContext): string[] =>
+const startableRouters = (context: PlanContext): string[] =>
   context.staying.every(
     ([name, status]) => roleOf(name) !== "config" || serves(status) || (returns(status) && hadData(status)),
   )
@@ -217,37 +217,39 @@ function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold
     sights: counted,
     evidence: describeMembers(counted),
     isIn: serves,
-    inOrder: (running) => [...inOrder].reverse().map((role) => running.filter((name) => roleOf(name) === role)),
+    inOrder: (running) => [...startOrder].reverse().map((role) => running.filter((name) => roleOf(name) === role)),
   });
-  const routing = namesWhere(counted, ({ is }, name) => is === "up" && !hasVolume(name));
-  return [...balance("pause", routing, holds.length > 0 && shardingOf(sets)?.balancer === "on"), ...holds];
+  const runningRouters = namesWhere(counted, ({ is }, name) => is === "up" && !hasVolume(name));
+  return [...balance("pause", runningRouters, holds.length > 0 && shardingOf(sets)?.balancer === "on"), ...holds];
 }
 
 /** Returns placeholders for the steps that may follow once the cluster has been observed again. */
-function lookAgain(context: PlanContext): Step<Action>[] {
-  const { staying, leaving, pending, upgrades: hop, sharding } = context;
-  const isAny = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
-  const needed = stillNeeded(context);
+function placeholderSteps(context: PlanContext): Step<Action>[] {
+  const { staying, leaving, pending, upgrades, sharding } = context;
+  const anyStaying = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
+  const needed = stoppedDrainingMembers(context);
   // Until the config servers are running, it is unknown whether the cluster still has a given shard.
   const mayBeNeeded = (name: string, status: Status) =>
     needed.includes(name) || (sharding === undefined && status.is === "down" && status.data);
-  const isBegun = [...staying, ...leaving].some(([, status]) => hadData(status));
+  const isInitialized = [...staying, ...leaving].some(([, status]) => hadData(status));
   return announced({
     verify: true,
-    bootstrap: !isBegun,
-    clean: isAny((status) => "left" in status && status.left),
-    restart: isAny((status) => status.is === "up" && !status.current),
-    resize: isAny(({ is }, name) => is !== "down" && name in pending.resize),
-    rebuild: isAny(({ is }, name) => is !== "down" && name in pending.rebuild),
+    bootstrap: !isInitialized,
+    clean: anyStaying((status) => "left" in status && status.left),
+    restart: anyStaying((status) => status.is === "up" && !status.current),
+    resize: anyStaying(({ is }, name) => is !== "down" && name in pending.resize),
+    rebuild: anyStaying(({ is }, name) => is !== "down" && name in pending.rebuild),
     leave: leaving.some(([name, status]) => status.is !== "down" || returns(status) || mayBeNeeded(name, status)),
-    commit: Object.keys(hop).length > 0 || isAny((status, name) => status.is === "up" && isBehind(name, status)),
+    commit:
+      Object.keys(upgrades).length > 0 ||
+      anyStaying((status, name) => status.is === "up" && hasOldFeatureVersion(name, status)),
   });
 }
 
 const isUnsecured = ([, { secured }]: [string, RunningStatus]): boolean => !secured;
 
 /** Returns the step that updates the administrator passwords. It runs on each primary, which replicates the change. */
-const secureSets = ({ sets, counted }: PlanContext): Step<"secure">[] =>
+const planPasswordUpdates = ({ sets, counted }: PlanContext): Step<"secure">[] =>
   together(
     "secure",
     sets.flatMap(({ primary, sights: statuses }) =>
@@ -259,36 +261,38 @@ const secureSets = ({ sets, counted }: PlanContext): Step<"secure">[] =>
  * Returns whether a config server's feature compatibility version differs from its server version. Shards are ignored,
  * because a new shard reports an older feature compatibility version until it is added to the cluster.
  */
-const isBehind = (name: string, { features, version }: Pick<RunningStatus, "features" | "version">): boolean =>
-  roleOf(name) === "config" && features !== undefined && version !== undefined && features !== version;
+const hasOldFeatureVersion = (
+  name: string,
+  { features, version }: Pick<RunningStatus, "features" | "version">,
+): boolean => roleOf(name) === "config" && features !== undefined && version !== undefined && features !== version;
 
 /**
  * Returns the step that raises the feature compatibility version once all members run the new major version. It is a
  * separate, final step, because until then the previous version can still open the data.
  */
-function commitVersion({ desired, staying, upgrades: hop }: PlanContext): Step<"commit">[] {
+function planFeatureVersionCommit({ desired, staying, upgrades }: PlanContext): Step<"commit">[] {
   const running = runningMembers(staying);
-  const versions = new Set(running.map(([name, { version }]) => hop[name]?.to ?? version));
+  const versions = new Set(running.map(([name, { version }]) => upgrades[name]?.to ?? version));
   const [version] = versions;
-  const late = running.find(([name, { features }]) => isBehind(name, { features, version }));
+  const outdatedMember = running.find(([name, { features }]) => hasOldFeatureVersion(name, { features, version }));
   // A preview lacks the feature compatibility version if no config server responded last time. Assume the old one,
   // because it is raised only after all members are upgraded.
   const isKnown = running.some(([name, { features }]) => roleOf(name) === "config" && features !== undefined);
-  const former = isKnown ? late?.[1].features : Object.values(hop)[0]?.from;
-  if (versions.size !== 1 || former === undefined) return [];
-  const words = `raises the feature compatibility version to ${version}; a downgrade to ${former} is impossible afterwards`;
+  const previousVersion = isKnown ? outdatedMember?.[1].features : Object.values(upgrades)[0]?.from;
+  if (versions.size !== 1 || previousVersion === undefined) return [];
+  const note = `raises the feature compatibility version to ${version}; a downgrade to ${previousVersion} is impossible afterwards`;
   return [
     {
       do: "commit",
       on: desired.members.filter((name) => !hasVolume(name)).slice(0, 1),
       argument: version,
-      note: words,
+      note,
     },
   ];
 }
 
 /** Returns whether any member has stale markers, which a `verify` step must update. */
-const isUntidy = ({ guests }: PlanContext): boolean =>
+const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   guests.some(([name, { hasHadData, left, held }]) => (hasVolume(name) && !hasHadData) || left || held !== undefined);
 
 /** Returns how many members may be down at once, and why: a replica set of three keeps its majority without one. */

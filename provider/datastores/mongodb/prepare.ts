@@ -6,7 +6,7 @@ import { sh } from "../../guest/shell";
 import { addSource } from "../../guest/sources";
 import { stateOf } from "../../guest/unit";
 import { installVersion } from "../../member/prepare";
-import type { Step as Planned } from "../../planning/step";
+import type { Step } from "../../planning/step";
 import type { Member } from "../../planning/spec";
 import { folder, hostOf, identityFile, keyFile, optionsFile, optionsText, type MongoDb } from "./configuration";
 import { keyOf } from "./key";
@@ -17,23 +17,24 @@ import { writeUnit } from "./unit";
 import { programOf, softwareOf, vendors } from "./vendor";
 
 /** A function that performs one step on one member. */
-export type ActionHandler = (cluster: MongoDb, member: Member, step: Planned<Action>) => Promise<void>;
+export type ActionHandler = (cluster: MongoDb, member: Member, step: Step<Action>) => Promise<void>;
 
 export const install: ActionHandler = async (cluster, member) => {
   const { options } = cluster.spec;
-  const { packages, ...own } = softwareOf(options, member.name);
+  const { packages, ...software } = softwareOf(options, member.name);
   const guest = await cluster.guest(member.name);
-  await sparePackages(guest, own.families);
-  await spareUnit(guest, own.unit);
+  await sparePackages(guest, software.families);
+  await spareUnit(guest, software.unit);
   await writeUnit(cluster, guest);
   await guest.write("/etc/mongosh.conf", "mongosh:\n  enableTelemetry: false\n");
-  const offers = async (from: Guest) => [(await from.probe(offeredVersion(own.server.name))).trim()].filter(Boolean);
+  const offers = async (from: Guest) =>
+    [(await from.probe(offeredVersion(software.server.name))).trim()].filter(Boolean);
   if (!options.packages && (await offers(guest)).length === 0)
     await addSource(guest, vendors[options.vendor].repository(options.version ?? "8.0"));
   await installVersion(cluster, member, {
-    ...own,
+    ...software,
     packages: () => packages,
-    prefer: (to, version) => preferVersion(to, [own.server.name], `${version}.*`),
+    prefer: (to, version) => preferVersion(to, [software.server.name], `${version}.*`),
     offers,
   });
 };
@@ -56,10 +57,10 @@ mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
   await guest.run(sh`umask 077; cat ${folder}/server.key ${folder}/server.pem >${identityFile}.new
 chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
   const text = optionsText(cluster.spec, member, authority);
-  await refuseUnknownOptions(guest, text);
+  await refuseInvalidOptions(guest, text);
   await guest.write(optionsFile, text, { mode: "600", owner });
-  const isUnread = anew || (await guest.probe(`${areRead(folder)} || echo unread`)) !== "";
-  if (isUnread && (await stateOf(guest, unit)) === "active") {
+  const needsCertificateReload = anew || (await guest.probe(`${areRead(folder)} || echo unread`)) !== "";
+  if (needsCertificateReload && (await stateOf(guest, unit)) === "active") {
     await tell(guest, { rotateCertificates: 1 });
     await showsCertificate(guest, authority, [`-connect ${hostOf(member)}`], { folder });
   }
@@ -70,17 +71,17 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
  * Validates the options with the server binary before they are written. With invalid options, the server would fail to
  * start after a reboot.
  */
-async function refuseUnknownOptions(guest: Guest, text: string): Promise<void> {
+async function refuseInvalidOptions(guest: Guest, text: string): Promise<void> {
   const program = programOf(guest.name);
-  const said = await guest.probe(
+  const validationError = await guest.probe(
     sh`file=$(mktemp); trap 'rm -f "$file"' EXIT; cat >"$file"
 said=$(${program} --config "$file" --outputConfig 2>&1) || echo "$said"`,
     text,
   );
-  if (said === "") return;
+  if (validationError === "") return;
   throw new Refused(
     "cannot apply settings that the server rejects",
-    `${program} on ${guest.name} reports: ${said.split("\n")[0]}`,
+    `${program} on ${guest.name} reports: ${validationError.split("\n")[0]}`,
     `correct \`configuration.${roleOf(guest.name)}\``,
   );
 }

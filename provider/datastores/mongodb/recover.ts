@@ -11,18 +11,20 @@ import { tell } from "./shell";
  * as they rejoin. If they kept their votes, two outdated members could elect one of themselves.
  */
 export const recover: ActionHandler = async (cluster, member) => {
-  const all = await toldByAll(cluster, setOf(cluster, member.name));
-  const self = all.get(member.name)!;
+  const replicationByMember = await toldByAll(cluster, setOf(cluster, member.name));
+  const self = replicationByMember.get(member.name)!;
   const voters = (self.config?.members ?? []).filter(({ votes }) => votes > 0).map(({ host }) => nameOf(cluster, host));
   if (voters.join() !== member.name) {
-    const there = [...all].filter(([name, told]) => voters.includes(name) && hasAllData(told));
-    const isOvertaken = [...all.values()].some(
-      (told) => told.state === "primary" || compareOptimes(optimeIn(told), optimeIn(self)) > 0,
+    const availableVoters = [...replicationByMember].filter(
+      ([name, replication]) => voters.includes(name) && hasAllData(replication),
     );
-    if (!hasAllData(self) || there.length > voters.length / 2 || isOvertaken)
+    const hasPrimaryOrNewerMember = [...replicationByMember.values()].some(
+      (replication) => replication.state === "primary" || compareOptimes(optimeIn(replication), optimeIn(self)) > 0,
+    );
+    if (!hasAllData(self) || availableVoters.length > voters.length / 2 || hasPrimaryOrNewerMember)
       throw new Refused(
         "cannot force a recovery unless the replica set has lost its majority and the chosen member has the newest data",
-        summarizeReplication(all),
+        summarizeReplication(replicationByMember),
         "run `pulumi refresh` and `pulumi up` again to plan from the current state",
       );
     const { term: _, ...config } = self.config!;

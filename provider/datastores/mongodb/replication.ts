@@ -57,12 +57,12 @@ export const aboutSet: Command[] = [{ replSetGetStatus: 1 }, { replSetGetConfig:
 export const states = { startup: 0, primary: 1, secondary: 2, initialSync: 5, removed: 10 };
 
 export const toldBy = (status: ReplSetStatus, { config }: Configured): Told => ({
-  state: stateIn(status),
+  state: parseMemberState(status),
   status,
   config,
 });
 
-function stateIn({ ok, codeName, myState }: ReplSetStatus): Told["state"] {
+function parseMemberState({ ok, codeName, myState }: ReplSetStatus): Told["state"] {
   if (codeName === "NotYetInitialized") return "new";
   if (codeName === "InvalidReplicaSetConfig" || myState === states.removed) return "removed";
   if (ok !== 1) return undefined;
@@ -91,13 +91,13 @@ export function optimeIn({ status }: Told): View["optime"] {
 export const mostLag = 15;
 
 /** Returns the number of seconds by which a synced member lags behind its primary. */
-export const lagOf = (told: Told, primary: Told): number => optimeIn(primary)![1] - optimeIn(told)![1];
+export const lagOf = (replication: Told, primary: Told): number => optimeIn(primary)![1] - optimeIn(replication)![1];
 
 /** Returns a secondary's lag in seconds, based on the last primary optime that the secondary itself has received. */
-export function ownLagIn(told: Told): number | undefined {
-  const primary = told.status.members?.find(({ state }) => state === states.primary)?.optime;
-  const [, second] = optimeIn(told) ?? [];
-  if (told.state !== "secondary" || !primary || second === undefined) return undefined;
+export function ownLagIn(replication: Told): number | undefined {
+  const primary = replication.status.members?.find(({ state }) => state === states.primary)?.optime;
+  const [, second] = optimeIn(replication) ?? [];
+  if (replication.state !== "secondary" || !primary || second === undefined) return undefined;
   return Math.max(0, primary.ts.$timestamp.t - second);
 }
 

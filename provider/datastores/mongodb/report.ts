@@ -16,38 +16,46 @@ import { softwareOf } from "./vendor";
 /** Returns a member's row for the `status` command, based on what the member itself reports. */
 export async function report(cluster: MongoDb, { name }: Member): Promise<Report> {
   const guest = await cluster.guest(name);
-  const { unit, told } = await serverOf(guest);
+  const { unit, told: replication } = await serverOf(guest);
   const version = releaseOf(await versionOn(guest, softwareOf(cluster.spec.options, name).server.name));
   const held = await reportIfHeld(guest, { unit, server: "MongoDB", wanted: cluster.spec.state });
   if (held) return { ...held, version };
   if (isDown(unit) && !hasVolume(name) && cluster.spec.state === "stopped")
     return { role: "stopped", state: "held", version };
-  if (!told) {
+  if (!replication) {
     const wrong = { what: `MongoDB on ${name} is ${unit}` };
     return { role: isDown(unit) ? "down" : "starting", state: unit, version, wrong };
   }
-  const what = wrongIn(cluster, name, told);
+  const problem = describeProblem(cluster, name, replication);
   const role = hasVolume(name) ? groupOf(name) : "router";
-  return { role, state: told.state ?? "silent", lag: lagIn(told), version, ...(what && { wrong: { what } }) };
+  return {
+    role,
+    state: replication.state ?? "silent",
+    lag: lagReport(replication),
+    version,
+    ...(problem && { wrong: { what: problem } }),
+  };
 }
 
-function lagIn(told: Told): Report["lag"] {
-  const seconds = ownLagIn(told);
+function lagReport(replication: Told): Report["lag"] {
+  const seconds = ownLagIn(replication);
   return seconds === undefined ? undefined : { words: `${seconds} s`, measures: { seconds } };
 }
 
 /** Returns a description of a member's problem, or undefined if it is healthy. */
-function wrongIn(cluster: MongoDb, name: string, told: Told): string | undefined {
-  if (told.state === undefined) return `MongoDB on ${name} is not responding: ${told.status.errmsg}`;
-  if (told.state === "routes") return undefined;
-  if (!hasAllData(told)) return `${name} cannot serve data, because its state is ${told.state}`;
-  if (primaryHostIn(told) === undefined) return `${name} sees no primary in its replica set`;
-  const away = told.status.members!.filter(({ health }) => health === 0).map((each) => nameOf(cluster, each.name));
+function describeProblem(cluster: MongoDb, name: string, replication: Told): string | undefined {
+  if (replication.state === undefined) return `MongoDB on ${name} is not responding: ${replication.status.errmsg}`;
+  if (replication.state === "routes") return undefined;
+  if (!hasAllData(replication)) return `${name} cannot serve data, because its state is ${replication.state}`;
+  if (primaryHostIn(replication) === undefined) return `${name} sees no primary in its replica set`;
+  const away = replication.status
+    .members!.filter(({ health }) => health === 0)
+    .map((each) => nameOf(cluster, each.name));
   return away.length > 0 ? `${name} cannot reach ${away.join(", ")}` : undefined;
 }
 
 /** Evaluates an expression in mongosh on a member, logged in as the administrator, and returns the output. */
-export function command({ passwords }: MongoDb, guest: Guest, words: string[]): Promise<string> {
-  const shell = sh`mongosh --quiet --norc --nodb --eval 'load("/dev/stdin")' --eval ${words.join(" ")}`;
+export function command({ passwords }: MongoDb, guest: Guest, args: string[]): Promise<string> {
+  const shell = sh`mongosh --quiet --norc --nodb --eval 'load("/dev/stdin")' --eval ${args.join(" ")}`;
   return guest.run(`${mongosh} ${shell}`, logIn(guest.name, asAdministrator(passwords[0])));
 }

@@ -9,14 +9,14 @@ export const ports: Record<Role, number> = { config: 27019, shard: 27018, router
 export function needs({ vendor }: Pick<Options, "vendor">, member: string): Needs {
   const role = roleOf(member);
   const program = role === "router" ? "mongos" : "mongod";
-  const own = vendor === "percona" ? "percona-server-mongodb" : "mongodb-org";
+  const packageName = vendor === "percona" ? "percona-server-mongodb" : "mongodb-org";
   return {
     server: "MongoDB",
     release: "12",
     // No package ships a unit for routers, so the `install` step writes one.
     unit: `${program}.service`,
     processes: [program],
-    packages: [own],
+    packages: [packageName],
     rivals: vendor === "percona" ? ["mongodb-org*"] : ["percona-server-mongodb*"],
     ports: role === "router" ? { clients: [ports.router], members: [] } : { clients: [], members: [ports[role]] },
     // An idle mongod 8.0 uses 190 MiB and a router 94 MiB. The storage engine's cache takes at least 256 MiB.

@@ -11,7 +11,7 @@ import { softwareOf } from "./vendor";
 import { stepDown } from "./votes";
 
 /** Stops a member after its replica set is healthy and, if it was the primary, another member has taken over. */
-async function stopInTurn(cluster: MongoDb, member: Member): Promise<void> {
+async function stopSafely(cluster: MongoDb, member: Member): Promise<void> {
   if (hasVolume(member.name)) {
     await gate(cluster, member.name);
     await stepDown(cluster, member);
@@ -23,7 +23,7 @@ async function stopInTurn(cluster: MongoDb, member: Member): Promise<void> {
 export const restart: ActionHandler = async (cluster, member, step) => {
   if (step.argument === "silent") return restartIfSilent(cluster, member, step);
   const upgrade = await fetchUpgrade(cluster, member, softwareOf(cluster.spec.options, member.name));
-  await stopInTurn(cluster, member);
+  await stopSafely(cluster, member);
   const failure = await upgrade();
   if (step.do === "resize") await cluster.resize!(member);
   await start(cluster, member, step);
@@ -47,6 +47,6 @@ export const resize: ActionHandler = async (cluster, member, step) =>
 
 /** Stops a member and rebuilds its server's root disk from the desired image. */
 export const rebuild: ActionHandler = async (cluster, member, step) => {
-  if (step.argument !== "idle") await stopInTurn(cluster, member);
+  if (step.argument !== "idle") await stopSafely(cluster, member);
   await cluster.rebuild!(member);
 };

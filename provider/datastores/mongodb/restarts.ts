@@ -5,20 +5,21 @@ import { hasVolume } from "./roles";
 import type { ReplicaSet } from "./sets";
 import type { Sharding, Status } from "./status";
 
-type Act = "pause" | "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "start" | "resume";
+type RestartAction =
+  "pause" | "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "start" | "resume";
 
-interface Cluster extends Pick<PlanContext<Status>, "desired" | "staying" | "upgrades" | "pending"> {
+interface RestartContext extends Pick<PlanContext<Status>, "desired" | "staying" | "upgrades" | "pending"> {
   sets: ReplicaSet[];
   sharding?: Sharding;
 }
 
 /** Returns the step that pauses or resumes the balancer on the first router, or no step if it is not needed. */
 export const balance = <Action extends "pause" | "resume">(
-  act: Action,
+  action: Action,
   members: string[],
-  isDue: boolean,
+  isNeeded: boolean,
 ): Step<Action>[] =>
-  together(act, isDue ? members.filter((name) => !hasVolume(name)).slice(0, 1) : []).map((step) => ({
+  together(action, isNeeded ? members.filter((name) => !hasVolume(name)).slice(0, 1) : []).map((step) => ({
     ...step,
     note: "the balancer",
   }));
@@ -27,22 +28,22 @@ export const balance = <Action extends "pause" | "resume">(
  * Plans a rolling restart of the members with a pending restart, resize or rebuild: first the config servers, then the
  * shards (up to `maxParallelShards` at once), then the routers. The balancer is paused in the meantime.
  */
-export function changeInTurn(cluster: Cluster, most: number): Step<Act>[] {
+export function changeInTurn(cluster: RestartContext, maxParallelShards: number): Step<RestartAction>[] {
   const { desired, staying, pending, sets, sharding } = cluster;
   const waiting = namesWhere(
     staying,
     (status, name) => status.is === "up" && (!status.current || name in pending.resize || name in pending.rebuild),
   );
-  const queuesOf = (ofShards: boolean) =>
+  const queuesOf = (forShards: boolean) =>
     sets
-      .filter(({ isShard }) => isShard === ofShards)
-      .map((set) => roundsOf(set, waiting, cluster))
+      .filter(({ isShard }) => isShard === forShards)
+      .map((set) => restartRounds(set, waiting, cluster))
       .filter((rounds) => rounds.length > 0);
   const routers = waiting.filter((name) => !hasVolume(name));
   const steps = [
     ...inBatches(queuesOf(false), 1, []),
-    ...inBatches(queuesOf(true), Math.min(desired.maxUnavailable ?? 1, most), []),
-    ...restartsOf(routers, cluster, comesBack).flatMap((round) => round.filter((step) => step.do !== "mount")),
+    ...inBatches(queuesOf(true), Math.min(desired.maxUnavailable ?? 1, maxParallelShards), []),
+    ...restartsOf(routers, cluster, startSteps).flatMap((round) => round.filter((step) => step.do !== "mount")),
   ];
   const balancer = sharding?.balancer ?? "on";
   const isPaused = steps.length > 0 && balancer === "on";
@@ -53,15 +54,21 @@ export function changeInTurn(cluster: Cluster, most: number): Step<Act>[] {
   ];
 }
 
-const comesBack = (name: string): Step<"start">[] => [{ do: "start", on: [name] }];
+const startSteps = (name: string): Step<"start">[] => [{ do: "start", on: [name] }];
 
 /** Returns the rounds of steps that restart a replica set's members. The primary goes last, after it steps down. */
-function roundsOf({ staying, primary }: ReplicaSet, waiting: string[], cluster: Cluster): Step<Act>[][] {
-  const isLast = (name: string) => name === primary?.[0];
-  const inTurn = staying.filter((name) => waiting.includes(name)).sort((a, b) => Number(isLast(a)) - Number(isLast(b)));
-  return restartsOf(inTurn, cluster, comesBack).map((round) =>
+function restartRounds(
+  { staying, primary }: ReplicaSet,
+  waiting: string[],
+  cluster: RestartContext,
+): Step<RestartAction>[][] {
+  const isPrimary = (name: string) => name === primary?.[0];
+  const restartOrder = staying
+    .filter((name) => waiting.includes(name))
+    .sort((a, b) => Number(isPrimary(a)) - Number(isPrimary(b)));
+  return restartsOf(restartOrder, cluster, startSteps).map((round) =>
     round.map((step) =>
-      step.do === "restart" && staying.length > 1 && step.on.some(isLast)
+      step.do === "restart" && staying.length > 1 && step.on.some(isPrimary)
         ? { ...step, note: "steps down as primary first" }
         : step,
     ),

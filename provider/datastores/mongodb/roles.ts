@@ -8,9 +8,10 @@ export type Role = "config" | "shard" | "router";
  */
 export const groupOf = (member: string): string => member.replace(/-\d+$/, "");
 
-const named: Role[] = ["config", "router"];
+const suffixRoles: Role[] = ["config", "router"];
 
-export const roleOf = (member: string): Role => named.find((role) => groupOf(member).endsWith(`-${role}`)) ?? "shard";
+export const roleOf = (member: string): Role =>
+  suffixRoles.find((role) => groupOf(member).endsWith(`-${role}`)) ?? "shard";
 
 /** Returns whether a member has a data volume. Routers store no data, so they have none. */
 export const hasVolume = (member: string): boolean => roleOf(member) !== "router";

@@ -2,12 +2,12 @@ import { Refused } from "../../errors";
 import type { PlanContext } from "../../member/planContext";
 import { allAreSeen, noDataVanished, noVolumeIsForeign, othersServe } from "../../member/rules";
 import { namesOf, namesWhere, summarizeMembers } from "../../member/status";
-import type { Membership as SituationOf } from "../../member/membership";
+import type { Membership as BaseMembership } from "../../member/membership";
 import { hasLostMajority, votesWithoutPrimary, waysOn } from "./decision";
 import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
 import { describeMembers, serves, runningMembers, type Sharding, type Status, type Statuses } from "./status";
 
-interface Membership extends SituationOf<Status> {
+interface Membership extends BaseMembership<Status> {
   /** The members whose servers are about to be replaced. */
   replaced: string[];
 }
@@ -15,37 +15,37 @@ interface Membership extends SituationOf<Status> {
 /** Returns the first refusal that forbids changing any member, if there is one. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const { counted, staying, replaced } = membership;
-  const idle = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
+  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
   return (
     allAreSeen(membership, describeMembers) ??
     noVolumeIsForeign(counted, describeMembers) ??
     noDataVanished(membership, describeMembers, namesWhere(counted, serves)) ??
-    (replaced.length > 0 ? othersServe(idle, describeMembers(counted)) : undefined)
+    (replaced.length > 0 ? othersServe(notServing, describeMembers(counted)) : undefined)
   );
 }
 
 /** The state of a cluster in which every member that has data is running. */
-interface Cluster extends Pick<PlanContext<Status>, "counted" | "forgotten" | "upgrades"> {
+interface RunningCluster extends Pick<PlanContext<Status>, "counted" | "forgotten" | "upgrades"> {
   sets: ReplicaSet[];
   /** Undefined until the config servers are running. */
   sharding?: Sharding;
 }
 
 /** Returns the first refusal that forbids changing a running cluster. The most urgent problems are checked first. */
-export function unsound(cluster: Cluster): Refused | undefined {
+export function unsound(cluster: RunningCluster): Refused | undefined {
   const { sets, sharding } = cluster;
   // A shard that has been removed from the cluster does not need a majority.
   const needed = sets.filter((set) => !isRetired(set, sharding));
   const rules = [
-    ...sets.map((set) => () => isOneSet(set, cluster)),
-    ...needed.map((set) => () => hasPrimary(set)),
-    ...needed.map((set) => () => hadNoData(set, cluster)),
-    ...sets.map((set) => () => forgetsOnlyTheDead(set, cluster)),
-    ...needed.map((set) => () => hasSevenVotesAtMost(set)),
-    () => useTheirFeatures(cluster),
-    () => areOfOneVersion(cluster),
-    () => dataHaveAWay(cluster),
-    () => othersHaveRoom(cluster),
+    ...sets.map((set) => () => checkSingleReplicaSet(set, cluster)),
+    ...needed.map((set) => () => checkHasPrimary(set)),
+    ...needed.map((set) => () => checkNeverHadData(set, cluster)),
+    ...sets.map((set) => () => checkForgottenAreUnreachable(set, cluster)),
+    ...needed.map((set) => () => checkVoterLimit(set)),
+    () => checkFeatureVersionIsCurrent(cluster),
+    () => checkNoMemberChangeDuringUpgrade(cluster),
+    () => checkShardsCanDrain(cluster),
+    () => checkSpaceForDrain(cluster),
   ];
   for (const rule of rules) {
     const refusal = rule();
@@ -55,9 +55,9 @@ export function unsound(cluster: Cluster): Refused | undefined {
 }
 
 /** Refuses if a replica set contains an unmanaged host, or if its members report different replica set IDs. */
-function isOneSet(set: ReplicaSet, { counted, forgotten }: Cluster): Refused | undefined {
+function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningCluster): Refused | undefined {
   const known = [...namesOf(counted), ...forgotten];
-  const strangers = entriesIn(set).filter((name) => !known.includes(name));
+  const unmanagedHosts = entriesIn(set).filter((name) => !known.includes(name));
   const ids = new Set(runningMembers(set.sights).flatMap(([, view]) => view.set ?? []));
   if (ids.size > 1)
     return new Refused(
@@ -65,11 +65,11 @@ function isOneSet(set: ReplicaSet, { counted, forgotten }: Cluster): Refused | u
       `${describeMembers(set.sights)}; the IDs are ${[...ids].join(" and ")}`,
       "decide which members have the correct data. On the others, stop MongoDB and move the data aside",
     );
-  if (strangers.length === 0) return undefined;
+  if (unmanagedHosts.length === 0) return undefined;
   return new Refused(
     "cannot change a replica set that contains unmanaged hosts",
     describeMembers(set.sights),
-    `an interrupted run may have added ${strangers.join(", ")}. If so, restore that run's arguments and let \`pulumi up\` finish before you change them again. Otherwise, remove each unmanaged host with \`rs.remove\` on ${set.primary![0]}`,
+    `an interrupted run may have added ${unmanagedHosts.join(", ")}. If so, restore that run's arguments and let \`pulumi up\` finish before you change them again. Otherwise, remove each unmanaged host with \`rs.remove\` on ${set.primary![0]}`,
   );
 }
 
@@ -77,7 +77,7 @@ function isOneSet(set: ReplicaSet, { counted, forgotten }: Cluster): Refused | u
  * Refuses while a replica set has no primary. If it has lost its majority, the planner never forces a primary by
  * itself, because only the user may decide to discard the writes that only the lost members had.
  */
-function hasPrimary(set: ReplicaSet): Refused | undefined {
+function checkHasPrimary(set: ReplicaSet): Refused | undefined {
   const { name, sights: statuses } = set;
   const votes = votesWithoutPrimary(set);
   if (!votes) return undefined;
@@ -95,16 +95,16 @@ function hasPrimary(set: ReplicaSet): Refused | undefined {
 }
 
 /** Refuses to initiate a replica set that existed before, because an empty set would replace its data. */
-function hadNoData(
+function checkNeverHadData(
   { name, isShard, primary, sights: statuses }: ReplicaSet,
-  { sets, sharding }: Cluster,
+  { sets, sharding }: RunningCluster,
 ): Refused | undefined {
   // Shards are initiated after the config servers, so an initiated shard proves that the config servers existed.
   const others = sets.filter(
     (set) => set.isShard && runningMembers(set.sights).some(([, view]) => view.set !== undefined),
   );
-  const hadSome = isShard ? sharding !== undefined && name in sharding.shards : others.length > 0;
-  if (primary || !hadSome) return undefined;
+  const hadData = isShard ? sharding !== undefined && name in sharding.shards : others.length > 0;
+  if (primary || !hadData) return undefined;
   return new Refused(
     "cannot initiate an empty replica set in place of one that had data",
     isShard
@@ -115,7 +115,7 @@ function hadNoData(
 }
 
 /** Refuses to forget a member that its primary can still reach, because it still votes and may accept writes. */
-function forgetsOnlyTheDead(set: ReplicaSet, { forgotten }: Cluster): Refused | undefined {
+function checkForgottenAreUnreachable(set: ReplicaSet, { forgotten }: RunningCluster): Refused | undefined {
   const away = set.primary?.[1].away ?? [];
   const alive = entriesIn(set).filter((name) => forgotten.includes(name) && !away.includes(name));
   if (alive.length === 0) return undefined;
@@ -127,7 +127,7 @@ function forgetsOnlyTheDead(set: ReplicaSet, { forgotten }: Cluster): Refused | 
 }
 
 /** Refuses to exceed MongoDB's limit of seven voters. Leaving members count, because new members join first. */
-function hasSevenVotesAtMost(set: ReplicaSet): Refused | undefined {
+function checkVoterLimit(set: ReplicaSet): Refused | undefined {
   const all = new Set([...votersIn(set), ...set.staying]);
   if (all.size <= 7) return undefined;
   return new Refused(
@@ -141,16 +141,20 @@ function hasSevenVotesAtMost(set: ReplicaSet): Refused | undefined {
  * Refuses a major upgrade until the feature compatibility version matches the installed version, because MongoDB cannot
  * open data that is two major versions behind.
  */
-function useTheirFeatures({ counted, upgrades: hop }: Cluster): Refused | undefined {
-  const late = runningMembers(counted).filter(
-    ([name, { features }]) => features !== undefined && hop[name] !== undefined && features !== hop[name].from,
+function checkFeatureVersionIsCurrent({ counted, upgrades }: RunningCluster): Refused | undefined {
+  const outdated = runningMembers(counted).filter(
+    ([name, { features }]) =>
+      features !== undefined && upgrades[name] !== undefined && features !== upgrades[name].from,
   );
-  const [first] = late;
+  const [first] = outdated;
   if (!first) return undefined;
   return new Refused(
     "cannot upgrade to a new major version until the feature compatibility version matches the installed version",
-    summarizeMembers(late, ({ version, features }) => `on ${version} with feature compatibility version ${features}`),
-    `set \`version\` back to ${JSON.stringify(hop[first[0]]!.from)}, revert \`image\`, and run \`pulumi up\` to raise the feature compatibility version. Then upgrade`,
+    summarizeMembers(
+      outdated,
+      ({ version, features }) => `on ${version} with feature compatibility version ${features}`,
+    ),
+    `set \`version\` back to ${JSON.stringify(upgrades[first[0]]!.from)}, revert \`image\`, and run \`pulumi up\` to raise the feature compatibility version. Then upgrade`,
   );
 }
 
@@ -158,30 +162,30 @@ function useTheirFeatures({ counted, upgrades: hop }: Cluster): Refused | undefi
  * Refuses to add or remove members during a major upgrade, because different major versions may validate the
  * configuration differently (see "Replica Set Configuration" in the MongoDB manual).
  */
-function areOfOneVersion({ counted, sets, upgrades: hop }: Cluster): Refused | undefined {
+function checkNoMemberChangeDuringUpgrade({ counted, sets, upgrades }: RunningCluster): Refused | undefined {
   const versions = new Set(runningMembers(counted).flatMap(([, { version }]) => version ?? []));
   // A member that lost its data is still in the configuration, so its resync is not a membership change.
-  const movers = sets.flatMap((set) => {
+  const addedOrRemoved = sets.flatMap((set) => {
     const known = entriesIn(set);
     return [...set.staying, ...known].filter((name) => !set.staying.includes(name) || !known.includes(name));
   });
-  if (movers.length === 0 || (Object.keys(hop).length === 0 && versions.size < 2)) return undefined;
+  if (addedOrRemoved.length === 0 || (Object.keys(upgrades).length === 0 && versions.size < 2)) return undefined;
   const installed = `the members run ${[...versions].join(" and ")}`;
-  const upgrading = summarizeMembers(Object.entries(hop), ({ to }) => `due for an upgrade to ${to}`);
+  const upgrading = summarizeMembers(Object.entries(upgrades), ({ to }) => `due for an upgrade to ${to}`);
   return new Refused(
     "cannot add or remove members during a major version upgrade",
-    [installed, upgrading, `${movers.join(", ")} would be added or removed`].filter(Boolean).join("; "),
+    [installed, upgrading, `${addedOrRemoved.join(", ")} would be added or removed`].filter(Boolean).join("; "),
     versions.size > 1
       ? "restore the previous list of members, and bring them all to the same version first"
       : "add or remove the members first, with the current `version` and `image`. Then change those two arguments in a separate `pulumi up`",
   );
 }
 
-const leavingShards = ({ sets, sharding }: Cluster): ReplicaSet[] =>
+const leavingShards = ({ sets, sharding }: RunningCluster): ReplicaSet[] =>
   sets.filter(({ name, staying }) => staying.length === 0 && sharding !== undefined && name in sharding.shards);
 
 /** Refuses to remove a shard whose data cannot move, because no other shard remains or the balancer is off. */
-function dataHaveAWay(cluster: Cluster): Refused | undefined {
+function checkShardsCanDrain(cluster: RunningCluster): Refused | undefined {
   const names = leavingShards(cluster).map(({ name }) => name);
   if (names.length === 0) return undefined;
   if (!cluster.sets.some(({ isShard, staying }) => isShard && staying.length > 0))
@@ -199,16 +203,18 @@ function dataHaveAWay(cluster: Cluster): Refused | undefined {
 }
 
 /** Refuses to remove a shard if the remaining shards lack space for its data, assuming an even distribution. */
-function othersHaveRoom(cluster: Cluster): Refused | undefined {
+function checkSpaceForDrain(cluster: RunningCluster): Refused | undefined {
   const spacesOf = (statuses: Statuses) => runningMembers(statuses).flatMap(([, { space }]) => space ?? []);
-  const heirs = cluster.sets.filter(({ isShard, staying }) => isShard && staying.length > 0);
+  const remainingShards = cluster.sets.filter(({ isShard, staying }) => isShard && staying.length > 0);
   const leaving = leavingShards(cluster).map(({ sights: statuses }) =>
     Math.max(0, ...spacesOf(statuses).map(({ held }) => held)),
   );
-  const share = leaving.reduce((sum, held) => sum + held, 0) / heirs.length;
-  const full = heirs.flatMap(({ name, sights: statuses }) => {
+  const share = leaving.reduce((sum, held) => sum + held, 0) / remainingShards.length;
+  const full = remainingShards.flatMap(({ name, sights: statuses }) => {
     const free = Math.min(...spacesOf(statuses).map((space) => space.free));
-    return free < share ? [`${name} would receive about ${gib(share)}, but has only ${gib(free)} free`] : [];
+    return free < share
+      ? [`${name} would receive about ${formatGib(share)}, but has only ${formatGib(free)} free`]
+      : [];
   });
   if (full.length === 0) return undefined;
   return new Refused(
@@ -218,4 +224,4 @@ function othersHaveRoom(cluster: Cluster): Refused | undefined {
   );
 }
 
-const gib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;
+const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} GiB`;

@@ -10,7 +10,7 @@ export interface Login {
 }
 
 /** Returns the source of a mongosh function that connects to the member's local server. */
-const connectOn = (member: string): string => `function connectAs(login, milliseconds) {
+const connectFunctionSource = (member: string): string => `function connectAs(login, milliseconds) {
   const { user, password = fs.readFileSync("${keyFile}", "utf8").trim(), source } = login ?? { password: "" };
   const [before, after] = login ? [user + ":" + encodeURIComponent(password) + "@", "&authSource=" + source] : ["", ""];
   const options = "directConnection=true&serverMonitoringMode=poll&tls=true&tlsCAFile=${authorityFile}&serverSelectionTimeoutMS=20000&socketTimeoutMS=";
@@ -19,10 +19,10 @@ const connectOn = (member: string): string => `function connectAs(login, millise
 
 /** Returns a script that logs in and sets mongosh's `db`, with no socket timeout. */
 export const logIn = (member: string, login: Login): string =>
-  `${connectOn(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
+  `${connectFunctionSource(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
 
 /** The body of a function that reads one request per line from standard input, and prints one line of replies each. */
-const serve = `const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536), open = new Map();
+const requestLoopSource = `const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536), open = new Map();
 function nextLine() {
   let line = Buffer.alloc(0);
   while (line.at(-1) !== 10) {
@@ -64,6 +64,6 @@ for (let line = nextLine(); line; line = nextLine()) {
  * which takes a second for a script of this size.
  */
 export function answering(member: string): string {
-  const body = `return (async () => { ${connectOn(member)}\n${serve} })()`;
+  const body = `return (async () => { ${connectFunctionSource(member)}\n${requestLoopSource} })()`;
   return `Function(${JSON.stringify(body)})()`;
 }

@@ -16,20 +16,20 @@ export interface ReplicaSet {
 }
 
 /** Groups members into replica sets: the config servers first, then the shards in numeric order. */
-export function setsOf(wanted: string[], statuses: Statuses): ReplicaSet[] {
+export function setsOf(desiredMembers: string[], statuses: Statuses): ReplicaSet[] {
   const members = statuses.filter(([name]) => hasVolume(name));
   const isShard = (name: string) => roleOf(`${name}-1`) === "shard";
   const names = [...new Set(namesOf(members).map(groupOf))].sort(
     (a, b) => Number(isShard(a)) - Number(isShard(b)) || a.localeCompare(b, "en", { numeric: true }),
   );
   return names.map((name) => {
-    const own = members.filter(([member]) => groupOf(member) === name);
+    const setMembers = members.filter(([member]) => groupOf(member) === name);
     return {
       name,
       isShard: isShard(name),
-      sights: own,
-      staying: namesOf(own).filter((member) => wanted.includes(member)),
-      primary: newest(runningMembers(own).filter(([, { state }]) => state === "primary")),
+      sights: setMembers,
+      staying: namesOf(setMembers).filter((member) => desiredMembers.includes(member)),
+      primary: newest(runningMembers(setMembers).filter(([, { state }]) => state === "primary")),
     };
   });
 }
@@ -40,7 +40,7 @@ export const newest = (views: [name: string, view: RunningStatus][]): [name: str
 
 /** Returns a positive number if `a` is later than `b`. A missing optime counts as the oldest. */
 export function compareOptimes(a: number[] = [0, 0, 0], b: number[] = [0, 0, 0]): number {
-  const index = a.findIndex((part, place) => part !== b[place]);
+  const index = a.findIndex((part, position) => part !== b[position]);
   return index < 0 ? 0 : a[index]! - b[index]!;
 }
 

@@ -20,44 +20,45 @@ export async function shardsOn(router: Guest): Promise<Sharding["shards"]> {
 export const add: ActionHandler = once(async (cluster, members, { argument: shard = "" }) => {
   await gate(cluster, members[0]!.name);
   const router = await routerOf(cluster);
-  await defaultToMajority(router);
+  await setMajorityDefaults(router);
   const state = (await shardsOn(router))[shard];
   // Before 8.3, MongoDB has no command that cancels a shard removal.
-  const stay = { q: { _id: shard }, u: { $unset: { draining: "" } } };
-  if (state === "drains") await tell(router, { update: "shards", $db: "config", updates: [stay], ...majority });
+  const cancelDraining = { q: { _id: shard }, u: { $unset: { draining: "" } } };
+  if (state === "drains")
+    await tell(router, { update: "shards", $db: "config", updates: [cancelDraining], ...majority });
   if (state === undefined) await tell(router, { addShard: seedListOf(members), name: shard });
   for (const member of members) await markAsMember(cluster, member);
 });
 
 /** Sets the default read and write concerns to majority, unless a user has already set a default write concern. */
-async function defaultToMajority(router: Guest): Promise<void> {
-  const question = { getDefaultRWConcern: 1 };
-  const [now] = await ask<[Reply & { defaultWriteConcernSource?: string }]>(router, question);
-  if (succeeded(router, question, now).defaultWriteConcernSource !== "implicit") return;
+async function setMajorityDefaults(router: Guest): Promise<void> {
+  const query = { getDefaultRWConcern: 1 };
+  const [current] = await ask<[Reply & { defaultWriteConcernSource?: string }]>(router, query);
+  if (succeeded(router, query, current).defaultWriteConcernSource !== "implicit") return;
   const concerns = { defaultReadConcern: { level: "majority" }, defaultWriteConcern: { w: "majority" } };
   await tell(router, { setDefaultRWConcern: 1, ...concerns, ...majority });
 }
 
 /** The error codes which mean that a long command is still running on the server. */
-const underWay = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy"];
+const inProgressCodes = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy"];
 
 /** Starts or resumes a long command on a router. Returns true if it has finished, or else a progress message. */
 export async function goOnWith(router: Guest, command: Command): Promise<true | string> {
   const reply = await attempt(router, { ...command, maxTimeMS: 60_000 });
-  if (underWay.includes(reply.codeName ?? "")) return `${Object.entries(command)[0]!.join(" ")} is in progress`;
+  if (inProgressCodes.includes(reply.codeName ?? "")) return `${Object.entries(command)[0]!.join(" ")} is in progress`;
   succeeded(router, command, reply);
   return true;
 }
 
-const finish = (router: Guest, what: string, command: Command): Promise<void> =>
-  eventually(what, { seconds: stillSeconds, every: 2000, log: router.log }, () => goOnWith(router, command));
+const runToCompletion = (router: Guest, goal: string, command: Command): Promise<void> =>
+  eventually(goal, { seconds: stillSeconds, every: 2000, log: router.log }, () => goOnWith(router, command));
 
 /** Stops the balancer. The marker is written first, because later runs resume the balancer only if they find it. */
 export const pause: ActionHandler = async (cluster, { name }) => {
   const router = await cluster.guest(name);
   const updates = [{ q: pauseNote.document, u: pauseNote.document, upsert: true }];
   await tell(router, { update: pauseNote.collection, updates, ...majority });
-  await finish(router, "the balancer to finish its migrations", { balancerStop: 1 });
+  await runToCompletion(router, "the balancer to finish its migrations", { balancerStop: 1 });
 };
 
 export const resume: ActionHandler = async (cluster, { name }) => {
@@ -67,8 +68,8 @@ export const resume: ActionHandler = async (cluster, { name }) => {
 };
 
 /** Raises the feature compatibility version. Afterwards, the previous major version cannot open the data. */
-export const commit: ActionHandler = async (cluster, { name }, { argument: what }) =>
-  finish(await cluster.guest(name), `the feature compatibility version to become ${what}`, {
-    setFeatureCompatibilityVersion: what,
+export const commit: ActionHandler = async (cluster, { name }, { argument: version }) =>
+  runToCompletion(await cluster.guest(name), `the feature compatibility version to become ${version}`, {
+    setFeatureCompatibilityVersion: version,
     confirm: true,
   });

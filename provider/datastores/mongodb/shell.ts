@@ -20,7 +20,7 @@ export interface Found<Document> extends Reply {
 }
 
 /** The timeouts for a hung server, in seconds. The probe timeout is below the 60 s limit of `Guest.probe`. */
-const waitOptions = { probe: 50, run: 150 };
+const timeoutSeconds = { probe: 50, run: 150 };
 
 /**
  * The shell prefix for a mongosh command. It sets a temporary home directory, so that mongosh leaves no log or history.
@@ -42,7 +42,8 @@ export const asAdministrator = (password: string): Login => ({ user: "admin", pa
  * Returns the provider's credentials for a member. On mongod it authenticates as the members do to each other, which
  * works before any user exists and regardless of changes to users. Routers do not accept that login.
  */
-const asProvider = (member: string): Login => (hasVolume(member) ? { user: "__system", source: "local" } : asOwnUser);
+const providerLoginFor = (member: string): Login =>
+  hasVolume(member) ? { user: "__system", source: "local" } : asOwnUser;
 
 /** One line of input for `requestLoopScript`. */
 export interface Request {
@@ -56,11 +57,11 @@ export interface Request {
  * Sends a request to mongosh and returns the raw output. Starting mongosh takes a second, so all probes in a run share
  * one process.
  */
-async function printed(guest: Guest, way: "probe" | "run", request: Request): Promise<string> {
+async function runMongosh(guest: Guest, mode: "probe" | "run", request: Request): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval ${answering(guest.name)}`;
-  const line = `${JSON.stringify({ ...request, milliseconds: waitOptions[way] * 1000 })}\n`;
-  if (way === "run")
-    return guest.run(`${raisePriority} ${mongosh} timeout ${waitOptions.run} ${shell} 2>&1 || true`, line);
+  const line = `${JSON.stringify({ ...request, milliseconds: timeoutSeconds[mode] * 1000 })}\n`;
+  if (mode === "run")
+    return guest.run(`${raisePriority} ${mongosh} timeout ${timeoutSeconds.run} ${shell} 2>&1 || true`, line);
   return guest.probe(`${raisePriority} ${mongosh} ${shell}`, line, { keep: true }).catch((error) => {
     if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
     return error.stderr;
@@ -68,23 +69,26 @@ async function printed(guest: Guest, way: "probe" | "run", request: Request): Pr
 }
 
 /** Logs in with mongosh and sends commands. If the login fails, every reply holds that error. */
-async function send(guest: Guest, way: "probe" | "run", request: Request): Promise<Reply[]> {
-  const text = await printed(guest, way, request);
+async function sendRequest(guest: Guest, mode: "probe" | "run", request: Request): Promise<Reply[]> {
+  const text = await runMongosh(guest, mode, request);
   const lines = text.split("\n").filter(Boolean);
   const answer = lines.find((line) => line.startsWith("[{"));
   const replies = answer ? (JSON.parse(answer) as Reply[]) : [];
-  const unanswered = { ok: 0, errmsg: replies.at(-1)?.errmsg ?? lines[0] ?? `no answer within ${waitOptions[way]} s` };
+  const unanswered = {
+    ok: 0,
+    errmsg: replies.at(-1)?.errmsg ?? lines[0] ?? `no answer within ${timeoutSeconds[mode]} s`,
+  };
   return request.commands.map((_, index) => replies[index] ?? unanswered);
 }
 
 /** Sends read-only commands to a member's server, and returns their replies. */
 export async function ask<Replies extends Reply[]>(guest: Guest, ...commands: Command[]): Promise<Replies> {
-  return (await send(guest, "probe", { login: asProvider(guest.name), commands })) as Replies;
+  return (await sendRequest(guest, "probe", { login: providerLoginFor(guest.name), commands })) as Replies;
 }
 
 /** Runs a command that changes something, and returns its reply even if the server rejects the command. */
 export async function attempt<Answer extends Reply>(guest: Guest, command: Command): Promise<Answer> {
-  return (await send(guest, "run", { login: asProvider(guest.name), commands: [command] }))[0] as Answer;
+  return (await sendRequest(guest, "run", { login: providerLoginFor(guest.name), commands: [command] }))[0] as Answer;
 }
 
 /** Runs a command that changes something. Throws if it fails. */
@@ -108,11 +112,12 @@ export function succeeded<Answer extends Reply>(guest: Guest, command: Command, 
 const ping = { ping: 1 };
 
 /** Pings a server without authenticating, and returns its reply. */
-export const knock = async (guest: Guest): Promise<Reply> => (await send(guest, "probe", { commands: [ping] }))[0]!;
+export const knock = async (guest: Guest): Promise<Reply> =>
+  (await sendRequest(guest, "probe", { commands: [ping] }))[0]!;
 
 /** Returns whether a server accepts these credentials. Throws on any error other than failed authentication. */
 export async function letsIn(guest: Guest, login: Login): Promise<boolean> {
-  const reply = (await send(guest, "probe", { login, commands: [ping], anew: true }))[0]!;
+  const reply = (await sendRequest(guest, "probe", { login, commands: [ping], anew: true }))[0]!;
   return !reply.errmsg?.includes("Authentication failed") && succeeded(guest, ping, reply).ok === 1;
 }
 

@@ -24,10 +24,10 @@ export async function startServer(cluster: MongoDb, member: Member): Promise<voi
   const guest = await cluster.guest(member.name);
   const { server, user, unit } = softwareOf(cluster.spec.options, member.name);
   await refuseOtherThanOthers(cluster, member, server);
-  const makeRoom = sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 750 ${dataPath}`;
+  const createDataDirectory = sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 750 ${dataPath}`;
   await guest.run(
     [
-      hasVolume(member.name) ? `${letStart}\n${makeRoom}` : sh`rm -f ${heldFile}`,
+      hasVolume(member.name) ? `${letStart}\n${createDataDirectory}` : sh`rm -f ${heldFile}`,
       startedAtBoots(unit),
       sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
       sh`systemctl start --no-block ${unit}`,
@@ -49,9 +49,16 @@ export const start: ActionHandler = async (cluster, member) => {
   await mark(guest, cluster.spec.owner, member, { hasHadData, left: false });
   await startServer(cluster, member);
   await eventually(`${guest.name} to find its primary`, { seconds: electionSeconds, log: guest.log }, async () => {
-    const told = await toldOn(guest);
-    const isOutside = told.state === "new" || told.state === "removed" || told.status.myState === states.initialSync;
-    return isOutside || (hasAllData(told) && primaryHostIn(told) !== undefined) || wordsOf(guest.name, told);
+    const replication = await toldOn(guest);
+    const needsNoPrimary =
+      replication.state === "new" ||
+      replication.state === "removed" ||
+      replication.status.myState === states.initialSync;
+    return (
+      needsNoPrimary ||
+      (hasAllData(replication) && primaryHostIn(replication) !== undefined) ||
+      wordsOf(guest.name, replication)
+    );
   }).catch((error) => {
     if (!(error instanceof TimedOut)) throw error;
   });
@@ -64,7 +71,7 @@ export const stop = (guest: Guest): Promise<string> => guest.run(sh`systemctl st
 export const hold: ActionHandler = once(async (cluster, members) => {
   const sets = new Set(members.filter(({ name }) => hasVolume(name)).map(({ name }) => groupOf(name)));
   const namesIn = (set: string) => members.map(({ name }) => name).filter((name) => groupOf(name) === set);
-  await Promise.all([...sets].map((set) => catchUp(cluster, namesIn(set))));
+  await Promise.all([...sets].map((set) => waitForSecondaries(cluster, namesIn(set))));
   await Promise.all(
     members.map(async (member) => {
       const guest = await cluster.guest(member.name);
@@ -78,15 +85,15 @@ export const hold: ActionHandler = once(async (cluster, members) => {
  * Waits until the secondaries have all of the primary's current writes, because any of them may become primary after
  * the next start.
  */
-async function catchUp(cluster: MongoDb, set: string[]): Promise<void> {
+async function waitForSecondaries(cluster: MongoDb, set: string[]): Promise<void> {
   const primary = [...(await toldByAll(cluster, set)).values()].find(({ state }) => state === "primary");
   if (!primary) return;
   const [, second, write] = optimeIn(primary)!;
   const { log } = await cluster.guest(set[0]!);
   await eventually(`${set.join(", ")} to have the same writes`, { seconds: gateSeconds, log }, async () => {
-    const behind = [...(await toldByAll(cluster, set))].filter(([, told]) => {
-      const [, ownSecond = 0, ownWrite = 0] = optimeIn(told) ?? [];
-      return told.state === "secondary" && (ownSecond - second || ownWrite - write) < 0;
+    const behind = [...(await toldByAll(cluster, set))].filter(([, replication]) => {
+      const [, memberSecond = 0, memberWrite = 0] = optimeIn(replication) ?? [];
+      return replication.state === "secondary" && (memberSecond - second || memberWrite - write) < 0;
     });
     return behind.length === 0 || `writes are still missing on ${behind.map(([name]) => name).join(", ")}`;
   });

@@ -4,7 +4,7 @@ import {
   summarizeMembers,
   type Prepared as PreparedMember,
   type StatusOf,
-  type Statuses as SightsOf,
+  type Statuses as StatusesOf,
 } from "../../member/status";
 
 export interface Prepared extends PreparedMember {
@@ -54,7 +54,7 @@ export interface View {
 export type Status = StatusOf<Prepared, View>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
-export type Statuses = SightsOf<Status>;
+export type Statuses = StatusesOf<Status>;
 
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
@@ -73,13 +73,13 @@ export const returns = (status: Status): boolean =>
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);
 
 function describeMember(status: Status): string {
-  if (status.is === "up") return viewWords(status);
+  if (status.is === "up") return describeView(status);
   if (status.is !== "down") return describeUncertainState(status);
   const lost = status.hasHadData && !status.data ? " (data lost)" : "";
   return `down ${status.data ? "with" : "without"} data${lost}${describeMarker(status)}`;
 }
 
-const stateWords: Record<View["state"], string> = {
+const stateDescriptions: Record<View["state"], string> = {
   primary: "primary",
   secondary: "secondary",
   syncing: "still syncing",
@@ -88,11 +88,11 @@ const stateWords: Record<View["state"], string> = {
   routes: "running",
 };
 
-function viewWords({ state, optime, voters, others }: View): string {
-  const last = optime ? ` with data up to ${optimeWords(optime)}` : "";
+function describeView({ state, optime, voters, others }: View): string {
+  const last = optime ? ` with data up to ${describeOptime(optime)}` : "";
   const votes = voters.length > 0 ? `, in a set of ${[...voters, ...others].join(", ")}` : "";
-  return `${stateWords[state]}${last}${votes}`;
+  return `${stateDescriptions[state]}${last}${votes}`;
 }
 
-const optimeWords = ([term, second, write]: [number, number, number]): string =>
+const describeOptime = ([term, second, write]: [number, number, number]): string =>
   `term ${term}, ${new Date(second * 1000).toISOString().slice(0, 19)}Z, write ${write}`;

@@ -14,7 +14,7 @@ import { programOf, softwareOf } from "./vendor";
  * It leaves glibc's restartable sequences enabled, because MongoDB 8 does not start on Linux 6.19 when it uses its own
  * (SERVER-121912).
  */
-const unitText = (member: string, user: string, more: string[]): string => `[Unit]
+const renderUnit = (member: string, user: string, extraSettings: string[]): string => `[Unit]
 Description=MongoDB
 After=network-online.target
 Wants=network-online.target
@@ -29,24 +29,24 @@ LimitMEMLOCK=infinity
 TasksMax=infinity
 ExecStart=/usr/bin/${programOf(member)} --config ${optionsFile}
 ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/127.0.0.1/${ports[roleOf(member)]}) 2>/dev/null && exit; sleep 0.5; done; exit 1'
-${more.join("\n")}
+${extraSettings.join("\n")}
 
 [Install]
 WantedBy=multi-user.target
 `;
 
-const noteOptions = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}"`;
+const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}"`;
 
 /** Extra unit settings for a router. It has no volume to guard, so restarting it after a failure is safe. */
-const ofRouter = [
+const routerUnitSettings = [
   `ExecCondition=+${guard}`,
-  `ExecStartPre=+${noteOptions}`,
+  `ExecStartPre=+${copyOptionsCommand}`,
   "Restart=on-failure",
   "RestartSec=5",
   "TimeoutStartSec=infinity",
 ];
 
-const routerGuard = `#!/bin/sh
+const routerGuardScript = `#!/bin/sh
 refuse() { echo "not started: $1"; exit 1; }
 [ -e ${optionsFile} ] || refuse "not configured yet"
 [ ! -e ${heldFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
@@ -58,11 +58,17 @@ refuse() { echo "not started: $1"; exit 1; }
 export async function writeUnit({ spec }: MongoDb, guest: Guest): Promise<void> {
   const { name } = guest;
   const { server, user, unit } = softwareOf(spec.options, name);
-  await guest.write(`/etc/systemd/system/${unit}`, unitText(name, user, hasVolume(name) ? [] : ofRouter));
+  await guest.write(`/etc/systemd/system/${unit}`, renderUnit(name, user, hasVolume(name) ? [] : routerUnitSettings));
   if (hasVolume(name)) {
-    const start = { server: server.name, user, configured: optionsFile, data: dataDirectory, first: noteOptions };
+    const start = {
+      server: server.name,
+      user,
+      configured: optionsFile,
+      data: dataDirectory,
+      first: copyOptionsCommand,
+    };
     return guardUnit(guest, unit, start);
   }
   await guest.run(sh`mkdir -p ${dirname(guard)}; systemctl daemon-reload`);
-  await guest.write(guard, routerGuard, { mode: "0755" });
+  await guest.write(guard, routerGuardScript, { mode: "0755" });
 }

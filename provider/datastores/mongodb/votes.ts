@@ -16,20 +16,20 @@ export function seatOf({ members }: Config, member: Member): Seat {
 }
 
 /** Returns the next configuration version, with this voting status for the member. All other settings are kept. */
-function withSeat({ term: _, ...config }: Config, member: Member, seat: Seat): Config {
+function withVotingStatus({ term: _, ...config }: Config, member: Member, seat: Seat): Config {
   const host = hostOf(member);
   const others = config.members.filter((entry) => entry.host !== host);
   const votes = seat === "with a vote" ? 1 : 0;
-  const own: Entry = {
+  const memberEntry: Entry = {
     _id: Math.max(...config.members.map(({ _id }) => _id)) + 1,
     ...config.members.find((entry) => entry.host === host),
     ...{ host, votes, priority: votes },
   };
-  return { ...config, version: config.version + 1, members: seat === "none" ? others : [...others, own] };
+  return { ...config, version: config.version + 1, members: seat === "none" ? others : [...others, memberEntry] };
 }
 
 /** The error codes with which a server temporarily rejects a reconfiguration. */
-const passing = [
+const transientErrorCodes = [
   "NotWritablePrimary",
   "InterruptedDueToReplStateChange",
   "ConfigurationInProgress",
@@ -42,21 +42,21 @@ const passing = [
  * voters has the new configuration and all writes that were acknowledged under the previous one. `viaMember` is a
  * reachable member of the set.
  */
-export async function seat(cluster: MongoDb, member: Member, wanted: Seat, by = member.name): Promise<void> {
-  const { log } = await cluster.guest(by);
-  const change = wanted === "none" ? `remove ${member.name}` : `include ${member.name} ${wanted}`;
-  const goal = `${groupOf(by)} to ${change}`;
+export async function seat(cluster: MongoDb, member: Member, desired: Seat, viaMember = member.name): Promise<void> {
+  const { log } = await cluster.guest(viaMember);
+  const change = desired === "none" ? `remove ${member.name}` : `include ${member.name} ${desired}`;
+  const goal = `${groupOf(viaMember)} to ${change}`;
   await eventually(goal, { seconds: gateSeconds, every: 1000, log }, async () => {
-    const { guest, config } = await primaryOf(cluster, by);
-    if (seatOf(config, member) !== wanted) {
-      const command = { replSetReconfig: withSeat(config, member, wanted), maxTimeMS: 60_000 };
+    const { guest, config } = await primaryOf(cluster, viaMember);
+    if (seatOf(config, member) !== desired) {
+      const command = { replSetReconfig: withVotingStatus(config, member, desired), maxTimeMS: 60_000 };
       const reply = await attempt(guest, command);
-      if (passing.includes(reply.codeName ?? "")) return reply.errmsg!;
+      if (transientErrorCodes.includes(reply.codeName ?? "")) return reply.errmsg!;
       succeeded(guest, command, reply);
     }
-    const [now] = await ask<[Configured]>(guest, { replSetGetConfig: 1, commitmentStatus: true });
+    const [current] = await ask<[Configured]>(guest, { replSetGetConfig: 1, commitmentStatus: true });
     return (
-      (now.commitmentStatus === true && seatOf(now.config!, member) === wanted) ||
+      (current.commitmentStatus === true && seatOf(current.config!, member) === desired) ||
       "the new configuration is not committed yet"
     );
   });
