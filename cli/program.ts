@@ -99,7 +99,7 @@ function addLogs(context: CommandContext): void {
 function addClient({ command, print, log, input, out }: CommandContext): void {
   command("client", "run a statement on a member as the database administrator")
     .argument("<member>", "name of the member, such as orders-1")
-    .argument("[statement...]", "statement or command to run (default: read standard input)")
+    .argument("[args...]", "statement or command to run (default: read standard input)")
     .addHelpText("after", clientHelp)
     .action(async (member: string, args: string[], where: Where, self: Command) => {
       if (args.length > 0) return print(await client(await clustersOf(where), member, args, log));
