@@ -192,8 +192,8 @@ export function isReady({ disk, mounted, bytes }: VolumeSight, desiredGiB = 0): 
 }
 
 /**
- * Waits for the volume's device to appear, then inspects it like `observeVolume`. The guest sees an attachment shortly
- * after the cloud reports it as complete.
+ * Waits for the volume's device to appear, then inspects it like `observeDataVolume`. The guest sees an attachment
+ * shortly after the cloud reports it as complete.
  */
 export async function lookOnceAttached(
   guest: Guest,
