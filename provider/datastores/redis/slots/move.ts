@@ -65,7 +65,8 @@ export const move: ActionHandler = async (cluster, member, { to = "", argument =
   const { Result } = assignments(await guest.probe(sh`systemctl show -p Result ${unit}`));
   const journal = await guest.probe(sh`journalctl -q -o cat -n 5 -u ${unit} | grep -v '^${unit}' || true`);
   if (Result !== "success") throw failure(journal, `the move from ${member.name} to ${to}`);
-  const duplicatesNotice = /\d+ keys were there twice.*/.exec(journal)?.[0];
+  // A move that an older release started uses the second wording.
+  const duplicatesNotice = /\d+ keys (existed on both shards|were there twice).*/.exec(journal)?.[0];
   if (duplicatesNotice !== undefined)
     guest.log(
       `${duplicatesNotice} on ${to}. A failover interrupted their move, so clients did not find the older values. Restore any missing data from these copies, then delete them`,
