@@ -3,10 +3,10 @@ export class Refused extends Error {
   override name = "Refused";
   constructor(
     readonly rule: string,
-    saw: string,
+    observed: string,
     wayForward: string,
   ) {
-    super(`refused: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`);
+    super(`refused: ${rule}. Seen: ${observed}. Way forward: ${wayForward}.`);
   }
 }
 
@@ -22,12 +22,14 @@ export class CommandFailed extends Error {
     readonly code: number | null,
     readonly stderr: string,
   ) {
-    const end = stderr.trim().split("\n").slice(-4).join(" | ") || "no error output";
+    const lastLines = stderr.trim().split("\n").slice(-4).join(" | ") || "no error output";
     const outcome = code === null ? "the connection was lost" : `exit code ${code}`;
-    const full = stderr.includes("No space left on device")
+    const diskFullAdvice = stderr.includes("No space left on device")
       ? `. Way forward: free up disk space on ${guest} (\`df -h\` shows which disk is full), then run \`pulumi up\` again`
       : "";
-    super(`${guest}: \`${command.trim().split("\n")[0]!.slice(0, 120)}\` failed (${outcome}): ${end}${full}`);
+    super(
+      `${guest}: \`${command.trim().split("\n")[0]!.slice(0, 120)}\` failed (${outcome}): ${lastLines}${diskFullAdvice}`,
+    );
   }
 }
 
@@ -43,11 +45,11 @@ export class WrongHostKey extends Error {
 export class TimedOut extends Error {
   override name = "TimedOut";
   constructor(
-    what: string,
+    description: string,
     seconds: number,
     readonly saw: string,
   ) {
-    super(`waited ${seconds} s for ${what}; last seen: ${saw}`);
+    super(`waited ${seconds} s for ${description}; last seen: ${saw}`);
   }
 }
 

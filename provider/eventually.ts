@@ -29,11 +29,11 @@ export interface WaitOptions {
 export const tellEvery = 10_000;
 
 /** The bounds of the interval between checks, in milliseconds. */
-const pause = { shortest: 200, longest: 1000 };
+const pollInterval = { shortest: 200, longest: 1000 };
 
 /** Returns the delay before the next check: a tenth of the time waited so far, within those bounds. */
-const pauseAfter = (milliseconds: number): number =>
-  Math.min(Math.max(milliseconds / 10, pause.shortest), pause.longest);
+const pollDelay = (milliseconds: number): number =>
+  Math.min(Math.max(milliseconds / 10, pollInterval.shortest), pollInterval.longest);
 
 /**
  * The error for a wait that the user cancelled with Ctrl-C. It is not a timeout, so callers must not treat it as a sign
@@ -41,9 +41,9 @@ const pauseAfter = (milliseconds: number): number =>
  */
 export class Interrupted extends Error {
   override name = "Interrupted";
-  constructor(what: string, saw: string) {
+  constructor(description: string, result: string) {
     super(
-      `cancelled while waiting for ${what}; last seen: ${saw}. Operations that have already started continue on the members. Run \`pulumi up\` again to resume`,
+      `cancelled while waiting for ${description}; last seen: ${result}. Operations that have already started continue on the members. Run \`pulumi up\` again to resume`,
     );
   }
 }
@@ -62,9 +62,9 @@ export function failEnclosingWaits(error: Error): void {
 /** Calls a check once. Throws if it does not succeed and has called `failEnclosingWaits`. */
 async function checkOnce(check: () => Promise<true | string>): Promise<true | string> {
   const wait: { failure?: Error } = {};
-  const saw = await enclosingWaits.run([...(enclosingWaits.getStore() ?? []), wait], check);
-  if (saw !== true && wait.failure) throw wait.failure;
-  return saw;
+  const result = await enclosingWaits.run([...(enclosingWaits.getStore() ?? []), wait], check);
+  if (result !== true && wait.failure) throw wait.failure;
+  return result;
 }
 
 /**
@@ -72,40 +72,41 @@ async function checkOnce(check: () => Promise<true | string>): Promise<true | st
  * quotes the last one.
  */
 export async function eventually(
-  what: string,
+  description: string,
   { seconds, every, steady = 1, log, progress }: WaitOptions,
   check: () => Promise<true | string>,
 ): Promise<void> {
-  const began = Date.now();
+  const startedAt = Date.now();
   const secondsSince = (time: number) => Math.round((Date.now() - time) / 1000);
-  const course = new Course(progress);
-  let held = 0;
-  let lastSaid = began;
-  const throwIfLate = async (saw: string) => {
-    const isLate = () => secondsSince(course.moved) >= seconds;
-    await course.measure(isLate());
+  const tracker = new ProgressTracker(progress);
+  let successes = 0;
+  let lastLoggedAt = startedAt;
+  const throwIfLate = async (result: string) => {
+    const isLate = () => secondsSince(tracker.moved) >= seconds;
+    await tracker.measure(isLate());
     if (!isLate()) return;
-    const lastSeen = course.words === "" ? saw : `${saw}${course.words}, with no progress for ${seconds} s`;
-    throw new TimedOut(what, Math.max(seconds, secondsSince(began)), lastSeen);
+    const lastSeen = tracker.words === "" ? result : `${result}${tracker.words}, with no progress for ${seconds} s`;
+    throw new TimedOut(description, Math.max(seconds, secondsSince(startedAt)), lastSeen);
   };
   for (;;) {
-    const saw = await checkOnce(check);
-    held = saw === true ? held + 1 : 0;
-    if (held >= steady) return;
-    if (isAskedToEnd()) throw new Interrupted(what, saw === true ? "the condition was met, but not yet stable" : saw);
-    if (saw !== true) {
-      await throwIfLate(saw);
-      if (log && Date.now() - lastSaid >= tellEvery) {
-        lastSaid = Date.now();
-        log(`waiting for ${what}: ${saw}${course.words} (${secondsSince(began)} s)`);
+    const result = await checkOnce(check);
+    successes = result === true ? successes + 1 : 0;
+    if (successes >= steady) return;
+    if (isAskedToEnd())
+      throw new Interrupted(description, result === true ? "the condition was met, but not yet stable" : result);
+    if (result !== true) {
+      await throwIfLate(result);
+      if (log && Date.now() - lastLoggedAt >= tellEvery) {
+        lastLoggedAt = Date.now();
+        log(`waiting for ${description}: ${result}${tracker.words} (${secondsSince(startedAt)} s)`);
       }
     }
-    await sleep(every ?? (held > 0 ? pause.shortest : pauseAfter(Date.now() - began)));
+    await sleep(every ?? (successes > 0 ? pollInterval.shortest : pollDelay(Date.now() - startedAt)));
   }
 }
 
 /** Tracks the progress of a wait: the maximum of each counter, and the last time that one increased. */
-class Course {
+class ProgressTracker {
   moved = Date.now();
   private measured = this.moved;
   private readonly furthest: Progress = {};
@@ -113,17 +114,17 @@ class Course {
   constructor(private readonly progress?: () => Promise<Progress>) {}
 
   /** Measures the progress if the interval has passed, or if the wait is about to time out. */
-  async measure(last: boolean): Promise<void> {
-    if (!this.progress || (!last && Date.now() - this.measured < tellEvery)) return;
-    const now = Object.entries(await this.progress());
+  async measure(isLastChance: boolean): Promise<void> {
+    if (!this.progress || (!isLastChance && Date.now() - this.measured < tellEvery)) return;
+    const counters = Object.entries(await this.progress());
     this.measured = Date.now();
-    const further = now.filter(([key, value]) => value > (this.furthest[key] ?? -Infinity));
-    if (further.length > 0) this.moved = this.measured;
-    Object.assign(this.furthest, Object.fromEntries(further));
+    const increased = counters.filter(([key, value]) => value > (this.furthest[key] ?? -Infinity));
+    if (increased.length > 0) this.moved = this.measured;
+    Object.assign(this.furthest, Object.fromEntries(increased));
   }
 
   get words(): string {
-    const all = Object.entries(this.furthest).map(([key, value]) => `${value} ${key}`);
-    return all.length === 0 ? "" : `, ${all.join(", ")}`;
+    const parts = Object.entries(this.furthest).map(([key, value]) => `${value} ${key}`);
+    return parts.length === 0 ? "" : `, ${parts.join(", ")}`;
   }
 }

@@ -20,7 +20,7 @@ export { check as checkJournal, create as createJournal, update as updateJournal
 export { create as createRequirements, update as updateRequirements } from "./preview/requirements";
 
 /** Loads the code that connects to members. A preview does not need it. */
-const runner = () => import("./run");
+const loadRunner = () => import("./run");
 
 export const checkRequirements: typeof checkRequired = (olds, news) => {
   allowReplacements(news.document as Document, news.replace, news.before);
@@ -30,11 +30,11 @@ export const checkRequirements: typeof checkRequired = (olds, news) => {
 /** The CA certificate of each cluster in the program, keyed by the cluster's server IDs. */
 const certificates = new Map<string, string>();
 
-function noteCertificate({ members, authority }: Partial<Inputs>): void {
-  if (members && authority) certificates.set(serversOf(members), authority.certificate);
+function recordCertificate({ members, authority }: Partial<Inputs>): void {
+  if (members && authority) certificates.set(serverIdsKey(members), authority.certificate);
 }
 
-const serversOf = (members: Member[]): string =>
+const serverIdsKey = (members: Member[]): string =>
   members
     .map(({ server }) => server)
     .sort()
@@ -44,14 +44,14 @@ const serversOf = (members: Member[]): string =>
  * Whether this is the old copy of a replaced resource, which has another CA than the current one. `check` refuses
  * replacements, but a state from an earlier release may hold such a copy. Deleting it must not affect the cluster.
  */
-function isFormerCopy({ members, authority }: Partial<Outputs>): boolean {
+function isReplacedCopy({ members, authority }: Partial<Outputs>): boolean {
   if (!members || !authority) return false;
-  const certificate = certificates.get(serversOf(members));
+  const certificate = certificates.get(serverIdsKey(members));
   return certificate !== undefined && certificate !== authority.certificate;
 }
 
 export function check(olds: Raw | undefined, news: Raw): Promise<dynamic.CheckResult> {
-  noteCertificate((olds ?? {}) as Partial<Inputs>);
+  recordCertificate((olds ?? {}) as Partial<Inputs>);
   keepAllMembers(news as Document);
   return checkDocument(olds, news);
 }
@@ -66,15 +66,15 @@ export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynami
 
 export async function create(news: Raw): Promise<dynamic.CreateResult> {
   const resuming = interruptedRuns(undefined, news).length > 0;
-  const { converge } = await runner();
+  const { converge } = await loadRunner();
   const outs = await converge(news, { steps: stepsOfCreation(news as Document), resuming });
-  noteCertificate(news as Partial<Inputs>);
+  recordCertificate(news as Partial<Inputs>);
   releaseOtherMembers(outs as Outputs);
   return { id: (news as Document).owner.cluster, outs };
 }
 
 export async function update(_id: string, olds: Outputs, news: Raw): Promise<dynamic.UpdateResult> {
-  const { converge, pauseRecovery } = await runner();
+  const { converge, pauseRecovery } = await loadRunner();
   const outs = needsNoGuest(olds, news, changed(olds, news))
     ? storeArguments(olds, news)
     : await converge(news, approvedSteps(olds, news), olds);
@@ -106,7 +106,7 @@ const storeArguments = (olds: Outputs, news: Raw): Raw =>
 export async function read(id: string, props: Outputs): Promise<dynamic.ReadResult> {
   noteRefresh(id);
   try {
-    const { look } = await runner();
+    const { look } = await loadRunner();
     const refreshed = (await look(parse(outputs, props, "state"), props)) as Outputs;
     return { id, props: { ...refreshed, status: statusAfterRefresh(refreshed) } };
   } catch (error) {
@@ -119,7 +119,7 @@ export async function read(id: string, props: Outputs): Promise<dynamic.ReadResu
  * Deletes a cluster without connecting to its members. Their servers are deleted too, so draining them is pointless.
  */
 export async function remove(_id: string, props: Outputs): Promise<void> {
-  if (isFormerCopy(props)) return;
+  if (isReplacedCopy(props)) return;
   keepAllMembers(props);
   if (props.deletionProtection)
     refuse(
@@ -128,6 +128,6 @@ export async function remove(_id: string, props: Outputs): Promise<void> {
         `\`aliases: [{ name: "${props.owner.cluster}" }]\``,
     );
   releaseAllMembers(props);
-  const { tellOfKeptVolumes } = await runner();
+  const { tellOfKeptVolumes } = await loadRunner();
   tellOfKeptVolumes(props.owner.cluster, props.known);
 }

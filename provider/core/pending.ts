@@ -10,7 +10,7 @@ import { byName } from "../datastores/index";
 /**
  * Marks a mounted volume as not yet grown to `size`. The status of a new or unreachable member is returned unchanged.
  */
-const grown = (status: MemberStatus, size: number | undefined): MemberStatus =>
+const withPendingGrowth = (status: MemberStatus, size: number | undefined): MemberStatus =>
   size !== undefined && "mounted" in status && status.mounted
     ? { ...status, mounted: false, volume: `${size} GiB` }
     : status;
@@ -21,9 +21,9 @@ export function outdatedBy(
   news: Document,
 ): (name: string, status: MemberStatus) => MemberStatus {
   const datastore = byName(news.datastore);
-  const [was, desired] = [names(olds), names(news)];
+  const [previous, desired] = [names(olds), names(news)];
   const change = {
-    members: desired.length !== was.length || was.some((name) => !desired.includes(name)),
+    members: desired.length !== previous.length || previous.some((name) => !desired.includes(name)),
     ...(hasUnknown(news.options)
       ? {}
       : {
@@ -35,5 +35,5 @@ export function outdatedBy(
     passwords: rotation(olds, news),
   };
   return (name, status) =>
-    grown(datastore.options.withPendingChange(status, change), newSizeOf(olds.servers, news.servers, name));
+    withPendingGrowth(datastore.options.withPendingChange(status, change), newSizeOf(olds.servers, news.servers, name));
 }

@@ -37,11 +37,11 @@ export function toStored<Status extends MemberStatus>(
   observed: Record<string, Status>,
 ): Record<string, Status> {
   const all = Object.entries(observed);
-  const stable = (status: Status): Status => {
+  const withoutVolatileFields = (status: Status): Status => {
     const volatile = model.volatileFields(status, all);
     return Object.fromEntries(Object.entries(status).filter(([key]) => !volatile.includes(key))) as Status;
   };
-  return Object.fromEntries(all.map(([name, status]) => [name, kept(stable(status))]));
+  return Object.fromEntries(all.map(([name, status]) => [name, kept(withoutVolatileFields(status))]));
 }
 
 /**

@@ -1,7 +1,7 @@
 import { z } from "zod";
 
 /** Returns the zod error option with the message "must be …". */
-export const must = (what: string): { error: string } => ({ error: `must be ${what}` });
+export const must = (description: string): { error: string } => ({ error: `must be ${description}` });
 
 /** The schema of `restartTrigger`, which all datastores accept. Changing its value restarts the members. */
 export const restartTrigger: z.ZodOptional<z.ZodString> = z

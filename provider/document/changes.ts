@@ -26,13 +26,13 @@ export type Document = Pick<
 /**
  * The properties that are not the user's arguments: `check` generates them, or they come from the OpenStack provider.
  */
-const made = ["plan", "authority", "login", "revision", "unfinished", "__provider"];
+const generatedProperties = ["plan", "authority", "login", "revision", "unfinished", "__provider"];
 export const unchanged = (olds: Raw, news: Raw, key: string): boolean => isDeepStrictEqual(olds[key], news[key]);
-const given = (raw: Raw): string[] =>
-  Object.keys(raw).filter((key) => raw[key] !== undefined && key in inputs.shape && !made.includes(key));
+const userProperties = (raw: Raw): string[] =>
+  Object.keys(raw).filter((key) => raw[key] !== undefined && key in inputs.shape && !generatedProperties.includes(key));
 /** Returns the names of the user's properties that were added, removed or changed. */
 export const changed = (olds: Raw, news: Raw): string[] =>
-  [...new Set([...given(news), ...given(olds)])].filter((key) => !unchanged(olds, news, key));
+  [...new Set([...userProperties(news), ...userProperties(olds)])].filter((key) => !unchanged(olds, news, key));
 
 /** Checks whether the list of members itself is still unknown, and not just their addresses or IDs. */
 export const unknownMembers = ({ members }: Raw): boolean =>

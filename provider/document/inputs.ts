@@ -19,9 +19,9 @@ const access = z.strictObject({
 });
 export type Access = z.infer<typeof access>;
 
-const pair = z.strictObject({ certificate: z.string(), key: z.string() });
+const certificateAndKey = z.strictObject({ certificate: z.string(), key: z.string() });
 /** The CA that signs the members' certificates, and the other trusted CAs in the order of `authorities`. */
-const authority = pair.extend({ trusted: z.array(pair).optional() });
+const authority = certificateAndKey.extend({ trusted: z.array(certificateAndKey).optional() });
 export type Authority = z.infer<typeof authority>;
 
 /** One server of a cluster. */
@@ -137,9 +137,9 @@ export const outputs = inputs.extend({
 export type Outputs = z.infer<typeof outputs>;
 
 /** Parses `value` with `schema`. Throws an error that names each invalid argument and the rule that it violates. */
-export function parse<T>(schema: z.ZodType<T>, value: unknown, what: string): T {
+export function parse<T>(schema: z.ZodType<T>, value: unknown, label: string): T {
   const result = schema.safeParse(value);
-  if (!result.success) throw new Error(`${what}: ${z.prettifyError(result.error)}`);
+  if (!result.success) throw new Error(`${label}: ${z.prettifyError(result.error)}`);
   return result.data;
 }
 

@@ -79,24 +79,29 @@ export function withArguments<T extends Pick<Document, "rootPassword">>(document
 export function possibleMembers(
   known: Inputs["members"],
   runs: RunArguments[],
-  wanted: Inputs["members"],
+  desired: Inputs["members"],
 ): Inputs["members"] {
-  const unwanted = runs.flatMap((run) => run.members).filter(({ name }) => !wanted.some((each) => each.name === name));
-  return [...new Map([...known, ...unwanted].map((member) => [member.name, member])).values()];
+  const undesired = runs
+    .flatMap((run) => run.members)
+    .filter(({ name }) => !desired.some((each) => each.name === name));
+  return [...new Map([...known, ...undesired].map((member) => [member.name, member])).values()];
 }
 
 /**
  * Returns the stored state as it would be if the interrupted runs had failed in order: it lists their members and SSH
  * keys, and no longer claims to know the flavors and images that they may have changed.
  */
-export function afterInterruption(stored: Outputs, runs: RunArguments[], wanted: Inputs["members"]): Outputs {
+export function afterInterruption(stored: Outputs, runs: RunArguments[], desired: Inputs["members"]): Outputs {
   if (runs.length === 0) return stored;
-  const known = possibleMembers(stored.known, runs, wanted);
-  const unsettle = (given: Record<string, string> = {}, of: (servers: Raw, name: string) => string | undefined) =>
+  const known = possibleMembers(stored.known, runs, desired);
+  const markUncertain = (
+    lastApplied: Record<string, string> = {},
+    valueOf: (servers: Raw, name: string) => string | undefined,
+  ) =>
     Object.fromEntries(
       known.flatMap(({ name }) => {
-        const last = given[name] ?? of(stored.servers, name);
-        const isSettled = runs.every(({ servers }) => of(servers, name) === last);
+        const last = lastApplied[name] ?? valueOf(stored.servers, name);
+        const isSettled = runs.every(({ servers }) => valueOf(servers, name) === last);
         return last === undefined ? [] : [[name, isSettled ? last : unsettled]];
       }),
     );
@@ -107,8 +112,8 @@ export function afterInterruption(stored: Outputs, runs: RunArguments[], wanted:
     status: "failed",
     failure: ["it was interrupted"],
     known,
-    flavors: unsettle(stored.flavors, flavorOf),
-    images: unsettle(stored.images, imageOf),
+    flavors: markUncertain(stored.flavors, flavorOf),
+    images: markUncertain(stored.images, imageOf),
     ...(formerKeys.length > 0 && { formerKeys }),
   };
 }

@@ -10,41 +10,43 @@ export interface Placed {
   has: Partial<Record<"zone" | "volumeType", string>>;
 }
 
-const titles = { zone: "zone", volumeType: "volume type" } as const;
+const labels = { zone: "zone", volumeType: "volume type" } as const;
 
 /**
  * Returns a description of the required move for each member that has the wrong zone or volume type. A move recreates
  * the member's server and volume. Members that are still being created are skipped, because their placement is unknown.
  */
-export function moves(placed: Record<string, Placed>): Record<string, string> {
-  const differences = Object.entries(placed).map(([name, member]) => [name, differencesOf(member).join(", ")]);
-  return Object.fromEntries(differences.filter(([, words]) => words !== "")) as Record<string, string>;
+export function moves(placements: Record<string, Placed>): Record<string, string> {
+  const differences = Object.entries(placements).map(([name, member]) => [name, differencesOf(member).join(", ")]);
+  return Object.fromEntries(differences.filter(([, description]) => description !== "")) as Record<string, string>;
 }
 
 function differencesOf({ asked, has }: Placed): string[] {
   // An administrator may also request a specific host, as `zone:host`.
-  const wanted = { ...asked, zone: asked.zone?.split(":")[0] };
-  const isKnown = (word: string | undefined) => word !== undefined && word !== "" && !isUnknown(word);
+  const desired = { ...asked, zone: asked.zone?.split(":")[0] };
+  const isKnown = (value: string | undefined) => value !== undefined && value !== "" && !isUnknown(value);
   return (["zone", "volumeType"] as const)
-    .filter((key) => isKnown(wanted[key]) && isKnown(has[key]) && wanted[key] !== has[key])
-    .map((key) => `${titles[key]} ${has[key]} to ${wanted[key]}`);
+    .filter((key) => isKnown(desired[key]) && isKnown(has[key]) && desired[key] !== has[key])
+    .map((key) => `${labels[key]} ${has[key]} to ${desired[key]}`);
 }
 
 /** Returns the names of the placement arguments that changed. */
 export function movedArguments(
-  was: Record<string, unknown>,
-  wanted: Record<string, unknown>,
-  stay: string[],
+  previous: Record<string, unknown>,
+  desired: Record<string, unknown>,
+  staying: string[],
 ): string[] {
-  if (isUnknown(wanted) || isUnknown(wanted.memberOverrides)) return [];
+  if (isUnknown(desired) || isUnknown(desired.memberOverrides)) return [];
   const zoneOf = ({ memberOverrides }: Record<string, unknown>, name: string) =>
     (memberOverrides as Record<string, { zone?: unknown }> | undefined)?.[name]?.zone;
   const differs = (one: unknown, other: unknown) => !isUnknown(other) && JSON.stringify(one) !== JSON.stringify(other);
-  const movedMembers = stay.filter((name) => differs(zoneOf(was, name), zoneOf(wanted, name)));
-  const isRetyped = stay.some((name) => differs(volumeOf(was, name).type, volumeOf(wanted, name).type));
+  const movedMembers = staying.filter((name) => differs(zoneOf(previous, name), zoneOf(desired, name)));
+  const hasNewVolumeType = staying.some((name) => differs(volumeOf(previous, name).type, volumeOf(desired, name).type));
   return [
-    differs(was.availabilityZones, wanted.availabilityZones) && "availabilityZones",
-    differs(was.volumeType, wanted.volumeType) ? "volume.type" : isRetyped && !hasUnknown(wanted) && "volumes",
+    differs(previous.availabilityZones, desired.availabilityZones) && "availabilityZones",
+    differs(previous.volumeType, desired.volumeType)
+      ? "volume.type"
+      : hasNewVolumeType && !hasUnknown(desired) && "volumes",
     ...movedMembers.map((name) => `memberOverrides.${name}.zone`),
   ].filter((argument) => argument !== false);
 }

@@ -15,28 +15,28 @@ export interface Changed {
  * Returns the changes of server and volume arguments that cannot be applied. The existing resources would silently
  * ignore them, so they must be refused. A member's overrides may change only if it is not in `staying`.
  */
-export function changedServers(olds: Raw, news: Raw, stay: string[]): Changed[] {
-  const [was, wanted] = [withoutMachines(olds), withoutMachines(news)];
+export function changedServers(olds: Raw, news: Raw, staying: string[]): Changed[] {
+  const [previous, desired] = [withoutChangeableArguments(olds), withoutChangeableArguments(news)];
   const before =
-    isUnknown(wanted) || hasUnknown(wanted.memberOverrides)
-      ? was
-      : { ...was, memberOverrides: overrides(was, wanted, stay) };
-  const changed = differing(before, wanted)
-    .filter((key) => key !== "volumeSize" || !(Number(wanted.volumeSize) > Number(was.volumeSize)))
+    isUnknown(desired) || hasUnknown(desired.memberOverrides)
+      ? previous
+      : { ...previous, memberOverrides: mergeOverrides(previous, desired, staying) };
+  const changed = differing(before, desired)
+    .filter((key) => key !== "volumeSize" || !(Number(desired.volumeSize) > Number(previous.volumeSize)))
     .map((key) => ({
-      argument: argument(key),
+      argument: argumentName(key),
       was: before[key],
-      why: key === "volumeSize" ? smaller : "is not supported",
+      why: key === "volumeSize" ? shrinkReason : "is not supported",
     }));
-  const shrunk = stay.find((name) => growthOf(olds, news, name) < 0);
-  if (shrunk === undefined || changed.some(({ why }) => why === smaller)) return changed;
-  return [...changed, { argument: "volumes", was: volumeOf(olds, shrunk).size, why: smaller }];
+  const shrunk = staying.find((name) => growthOf(olds, news, name) < 0);
+  if (shrunk === undefined || changed.some(({ why }) => why === shrinkReason)) return changed;
+  return [...changed, { argument: "volumes", was: volumeOf(olds, shrunk).size, why: shrinkReason }];
 }
 
-const smaller = "would shrink volumes, which OpenStack does not support";
+const shrinkReason = "would shrink volumes, which OpenStack does not support";
 
 /** Removes the arguments that can change on an existing cluster, through Nova, on the guest or by replacing members. */
-function withoutMachines(servers: Raw): Raw {
+function withoutChangeableArguments(servers: Raw): Raw {
   if (isUnknown(servers)) return servers;
   const {
     flavor: _,
@@ -50,23 +50,23 @@ function withoutMachines(servers: Raw): Raw {
   } = servers;
   if (memberOverrides === undefined || hasUnknown(memberOverrides))
     return { ...rest, ...(memberOverrides !== undefined && { memberOverrides }) };
-  const own = Object.entries(memberOverrides as Record<string, Raw>)
+  const fixedOverrides = Object.entries(memberOverrides as Record<string, Raw>)
     .map(([name, { flavor: __, zone: ___, ...others }]) => [name, others] as const)
     .filter(([, others]) => Object.keys(others).length > 0);
-  return { ...rest, ...(own.length > 0 && { memberOverrides: Object.fromEntries(own) }) };
+  return { ...rest, ...(fixedOverrides.length > 0 && { memberOverrides: Object.fromEntries(fixedOverrides) }) };
 }
 
 /** Returns the members whose requested image has changed, which is either all of them or none. */
-export function rebuilt(was: Raw, wanted: Raw, members: string[]): string[] {
-  const [before, then] = [imageOf(was), imageOf(wanted)];
-  return before !== undefined && then !== undefined && before !== then ? members : [];
+export function rebuilt(previous: Raw, desired: Raw, members: string[]): string[] {
+  const [before, after] = [imageOf(previous), imageOf(desired)];
+  return before !== undefined && after !== undefined && before !== after ? members : [];
 }
 
 /** Returns the members whose requested flavor has changed. */
-export const resized = (was: Raw, wanted: Raw, members: string[]): string[] =>
+export const resized = (previous: Raw, desired: Raw, members: string[]): string[] =>
   members.filter((name) => {
-    const [before, then] = [flavorOf(was, name), flavorOf(wanted, name)];
-    return before !== undefined && then !== undefined && before !== then;
+    const [before, after] = [flavorOf(previous, name), flavorOf(desired, name)];
+    return before !== undefined && after !== undefined && before !== after;
   });
 
 /** Stored in `flavors` and `images` when only Nova can tell what a server has. It equals no flavor or image name. */
@@ -84,17 +84,17 @@ export function flavorOf(servers: Raw, name: string): string | undefined {
 export const imageOf = ({ image }: Raw): string | undefined =>
   typeof image === "string" && !isUnknown(image) ? image : undefined;
 
-const argument = (key: string): string => (key === "volumeSize" ? "volume.size" : key);
+const argumentName = (key: string): string => (key === "volumeSize" ? "volume.size" : key);
 
 /** Returns the previous overrides of the staying members, merged with the desired overrides of all other members. */
-function overrides(was: Raw, wanted: Raw, stay: string[]): unknown {
-  const of = (servers: Raw, holds: (name: string) => boolean) =>
-    Object.entries((servers.memberOverrides ?? {}) as Raw).filter(([name]) => holds(name));
-  const all = Object.fromEntries([
-    ...of(was, (name) => stay.includes(name)),
-    ...of(wanted, (name) => !stay.includes(name)),
+function mergeOverrides(previous: Raw, desired: Raw, staying: string[]): unknown {
+  const overridesWhere = (servers: Raw, predicate: (name: string) => boolean) =>
+    Object.entries((servers.memberOverrides ?? {}) as Raw).filter(([name]) => predicate(name));
+  const merged = Object.fromEntries([
+    ...overridesWhere(previous, (name) => staying.includes(name)),
+    ...overridesWhere(desired, (name) => !staying.includes(name)),
   ]);
   // Both `undefined` and `{}` mean no overrides. Return the desired form, so that the two compare as equal.
-  const none = Object.keys(all).length + Object.keys((wanted.memberOverrides ?? {}) as Raw).length === 0;
-  return none ? wanted.memberOverrides : all;
+  const isEmpty = Object.keys(merged).length + Object.keys((desired.memberOverrides ?? {}) as Raw).length === 0;
+  return isEmpty ? desired.memberOverrides : merged;
 }

@@ -9,9 +9,9 @@ export const hasUnknown = (value: unknown): boolean =>
   isUnknown(value) || (typeof value === "object" && value !== null && Object.values(value).some(hasUnknown));
 
 /** Returns the keys whose values are known and differ. */
-export function differing(was: unknown, wanted: unknown): string[] {
-  if (isUnknown(wanted)) return [];
-  const [olds, news] = [was ?? {}, wanted ?? {}] as [Record<string, unknown>, Record<string, unknown>];
+export function differing(previous: unknown, desired: unknown): string[] {
+  if (isUnknown(desired)) return [];
+  const [olds, news] = [previous ?? {}, desired ?? {}] as [Record<string, unknown>, Record<string, unknown>];
   return [...new Set([...Object.keys(olds), ...Object.keys(news)])].filter(
     (key) => !hasUnknown(news[key]) && !isDeepStrictEqual(olds[key], news[key]),
   );

@@ -12,20 +12,20 @@ export interface Volume {
 /** Returns a member's requested volume: the one for its role in `volumes`, or else the cluster-wide one. */
 export function volumeOf(servers: Raw, name: string): Volume {
   if (isUnknown(servers) || isUnknown(servers.volumes)) return {};
-  const own = (servers.volumes as Record<string, Raw> | undefined)?.[name];
-  const { size, type } = own ?? { size: servers.volumeSize, type: servers.volumeType };
+  const roleVolume = (servers.volumes as Record<string, Raw> | undefined)?.[name];
+  const { size, type } = roleVolume ?? { size: servers.volumeSize, type: servers.volumeType };
   return { ...(typeof size === "number" && { size }), ...(typeof type === "string" && !isUnknown(type) && { type }) };
 }
 
 /** Returns the requested growth of a member's volume in GiB: negative if it would shrink, and 0 while it is unknown. */
-export function growthOf(was: Raw, wanted: Raw, name: string): number {
-  const [before, then] = [volumeOf(was, name).size, volumeOf(wanted, name).size];
-  return before === undefined || then === undefined ? 0 : then - before;
+export function growthOf(previous: Raw, desired: Raw, name: string): number {
+  const [before, after] = [volumeOf(previous, name).size, volumeOf(desired, name).size];
+  return before === undefined || after === undefined ? 0 : after - before;
 }
 
 /** Returns the new size of a member's volume in GiB, or undefined if it does not grow. */
-export const newSizeOf = (was: Raw, wanted: Raw, name: string): number | undefined =>
-  growthOf(was, wanted, name) > 0 ? volumeOf(wanted, name).size : undefined;
+export const newSizeOf = (previous: Raw, desired: Raw, name: string): number | undefined =>
+  growthOf(previous, desired, name) > 0 ? volumeOf(desired, name).size : undefined;
 
 /** Returns the name of the argument that sets the size or type of a member's volume. */
 export function volumeArgument(servers: Raw, name: string, key: keyof Volume): string {

@@ -11,13 +11,13 @@ import type { RunContext } from "./runContext";
 export async function spaceOn(
   guest: Guest,
   folder: string,
-  without: string[] = [],
+  excluded: string[] = [],
 ): Promise<{ held: number; free: number }> {
-  const words = ["-sb", ...without.map((name) => `--exclude=${name}`), folder];
-  const answer = await guest.probe(
-    sh`df --block-size=1 --output=avail ${mountPoint} | tail -n 1; du ${words} 2>/dev/null | cut -f 1 || true`,
+  const duArguments = ["-sb", ...excluded.map((name) => `--exclude=${name}`), folder];
+  const output = await guest.probe(
+    sh`df --block-size=1 --output=avail ${mountPoint} | tail -n 1; du ${duArguments} 2>/dev/null | cut -f 1 || true`,
   );
-  const [free = 0, held = 0] = answer.trim().split(/\s+/).map(Number);
+  const [free = 0, held = 0] = output.trim().split(/\s+/).map(Number);
   return { held, free };
 }
 
@@ -30,13 +30,13 @@ export async function setAside(
   cluster: RunContext,
   member: Member,
   folder: string,
-  notes: string[] = [],
+  stateFiles: string[] = [],
 ): Promise<void> {
   const { owner } = cluster.spec;
   const guest = await cluster.guest(member.name);
   await mark(guest, owner, member, { hasHadData: true, left: true });
-  const aside = `${folder}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
-  await guest.run(sh`[ ! -e ${folder} ] || mv -T ${folder} ${aside}
-rm -f ${notes}; sync -f ${mountPoint}`);
+  const destination = `${folder}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
+  await guest.run(sh`[ ! -e ${folder} ] || mv -T ${folder} ${destination}
+rm -f ${stateFiles}; sync -f ${mountPoint}`);
   await mark(guest, owner, member, { hasHadData: false, left: false });
 }

@@ -47,30 +47,30 @@ export function doubtsAbout(
 ): Doubt[] {
   const servers = Object.keys(known);
   const server = servers.find((each) => each.toLowerCase() === `${desired.vendor} ${desired.version}`);
-  const all = [...new Set(servers.map((each) => each.split(" ")[0]))].join(" or ");
+  const vendors = [...new Set(servers.map((each) => each.split(" ")[0]))].join(" or ");
   return settings.flatMap((setting): Doubt[] => {
-    const knowing = servers.filter((each) => known[each]!.some(isMeantBy(setting)));
-    if (server === undefined ? knowing.length > 0 : knowing.includes(server)) return [];
-    const meant =
-      knowing.length > 0
+    const supportingServers = servers.filter((each) => known[each]!.some(isMeantBy(setting)));
+    if (server === undefined ? supportingServers.length > 0 : supportingServers.includes(server)) return [];
+    const suggestion =
+      supportingServers.length > 0
         ? undefined
         : Object.values(known)
             .flat()
             .find((name) => isMisspelt(plain(setting), name));
-    if (meant !== undefined)
+    if (suggestion !== undefined)
       return [
         {
           setting,
           isMisspelt: true,
-          why: `is not a ${all} setting. Did you mean ${meant}? Correct the name or remove the setting`,
+          why: `is not a ${vendors} setting. Did you mean ${suggestion}? Correct the name or remove the setting`,
         },
       ];
-    const what = knowing.length > 0 ? `exists in ${knowing.join(", ")}, but is not` : "is not";
+    const prefix = supportingServers.length > 0 ? `exists in ${supportingServers.join(", ")}, but is not` : "is not";
     return [
       {
         setting,
         isMisspelt: false,
-        why: `${what} a known ${server ?? all} setting. \`pulumi up\` will refuse it unless a later release or a plugin in the image provides it`,
+        why: `${prefix} a known ${server ?? vendors} setting. \`pulumi up\` will refuse it unless a later release or a plugin in the image provides it`,
       },
     ];
   });
@@ -81,10 +81,11 @@ export function doubtsAbout(
  * underscores. No two known settings are this similar, so a later release is unlikely to add one that is.
  */
 export function isMisspelt(given: string, name: string): boolean {
-  const [words, others] = [given, name].map((each) => each.split(/[-_]/)) as [string[], string[]];
+  const [givenWords, nameWords] = [given, name].map((each) => each.split(/[-_]/)) as [string[], string[]];
   return (
-    words.join("") === others.join("") ||
-    (words.length === others.length && words.every((word, index) => isOneErrorFrom(word, others[index]!)))
+    givenWords.join("") === nameWords.join("") ||
+    (givenWords.length === nameWords.length &&
+      givenWords.every((word, index) => isWithinOneTypo(word, nameWords[index]!)))
   );
 }
 
@@ -92,14 +93,20 @@ export function isMisspelt(given: string, name: string): boolean {
  * Checks whether two words differ by at most one typo: a missing, extra or wrong letter, or two swapped letters. A
  * different first letter or a different digit is assumed to be intentional.
  */
-function isOneErrorFrom(word: string, other: string): boolean {
+function isWithinOneTypo(word: string, other: string): boolean {
   if (word === other) return true;
-  const most = Math.min(word.length, other.length);
-  let begin = 0;
-  while (begin < most && word[begin] === other[begin]) begin++;
-  let end = 0;
-  while (end < most - begin && word.at(-1 - end) === other.at(-1 - end)) end++;
-  const [differs, from] = [word, other].map((each) => each.slice(begin, each.length - end)) as [string, string];
-  if (begin === 0 || /\d/.test(differs + from)) return false;
-  return (differs.length <= 1 && from.length <= 1) || (from.length === 2 && differs === `${from[1]}${from[0]}`);
+  const shorterLength = Math.min(word.length, other.length);
+  let prefixLength = 0;
+  while (prefixLength < shorterLength && word[prefixLength] === other[prefixLength]) prefixLength++;
+  let suffixLength = 0;
+  while (suffixLength < shorterLength - prefixLength && word.at(-1 - suffixLength) === other.at(-1 - suffixLength))
+    suffixLength++;
+  const [typed, expected] = [word, other].map((each) => each.slice(prefixLength, each.length - suffixLength)) as [
+    string,
+    string,
+  ];
+  if (prefixLength === 0 || /\d/.test(typed + expected)) return false;
+  return (
+    (typed.length <= 1 && expected.length <= 1) || (expected.length === 2 && typed === `${expected[1]}${expected[0]}`)
+  );
 }

@@ -15,7 +15,7 @@ export interface Membership<Status> {
   idle: { toResize: string[]; toRebuild: string[] };
 }
 
-const notLookedAt: UnknownStatus = { is: "unreachable", why: "not observed" };
+const notObserved: UnknownStatus = { is: "unreachable", why: "not observed" };
 
 /**
  * Groups the members for planning. A member that is down and due for a rebuild gets the status that
@@ -24,15 +24,15 @@ const notLookedAt: UnknownStatus = { is: "unreachable", why: "not observed" };
 export function membershipOf<Status extends MemberStatus>(
   { members, forget = [], pending = noServerChanges }: Desired,
   observed: Record<string, Status>,
-  underNewServer: (status: Status) => Status,
+  afterServerReplaced: (status: Status) => Status,
 ): Membership<Status | UnknownStatus> {
   const isDown = (name: string) => observed[name]?.is === "down";
   const toResize = members.filter((name) => name in pending.resize && isDown(name));
   const toRebuild = members.filter((name) => name in pending.rebuild && isDown(name));
 
-  const sightOf = (name: string) =>
-    toRebuild.includes(name) ? underNewServer(observed[name]!) : (observed[name] ?? notLookedAt);
-  const staying = members.map((name): [string, Status | UnknownStatus] => [name, sightOf(name)]);
+  const statusOf = (name: string) =>
+    toRebuild.includes(name) ? afterServerReplaced(observed[name]!) : (observed[name] ?? notObserved);
+  const staying = members.map((name): [string, Status | UnknownStatus] => [name, statusOf(name)]);
 
   const leaving = Object.entries(observed)
     .filter(([name]) => !members.includes(name))

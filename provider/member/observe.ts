@@ -33,8 +33,8 @@ export async function lookAtOwnVolume(
   member: Member,
   { below, server }: { below: string; server?: string },
 ): Promise<OwnVolume | Unseen> {
-  const look = passive ? lookAtVolume : lookOnceAttached;
-  const [volume, answer] = await look(guest, spec.owner, member, below);
+  const observeVolumeOf = passive ? lookAtVolume : lookOnceAttached;
+  const [volume, answer] = await observeVolumeOf(guest, spec.owner, member, below);
   const { disk, why, hasHadData, left, chosenOver, held, writtenBy } = volume;
   if (disk === "absent") return { is: "unreachable", why: `its volume ${member.volume} is not attached` };
   if (disk === "foreign" && server === undefined) return { is: "foreign", why: why ?? "unknown" };
@@ -69,21 +69,24 @@ export const tellCertificates = (folder: string, optionsFile: string, title: str
 [ -s ${folder}/server.key ] && [ -s ${folder}/server.pem ] || echo keyless=yes
 ! ${areRead(folder)} || echo "record=$(sed -n 's/^# ${title} //p' ${optionsFile} 2>/dev/null)"`;
 
-type Answers = Record<string, string | undefined>;
+type ScriptOutput = Record<string, string | undefined>;
 
 /** Parses the output of the package commands above. `missing` lists the packages that are not fully installed. */
 export const packagesIn = (
-  { version = "", guarded, unheld: loose = "" }: Answers,
+  { version = "", guarded, unheld: unheldPackage = "" }: ScriptOutput,
   missing: string[],
   { spec }: RunContext,
 ): { installed: boolean; version?: string; unheld?: true } => ({
   installed: missing.length === 0 && isVersion(softwareOf(spec.options), version) && guarded === "yes",
   ...(version !== "" && { version: majorOf(version) }),
-  ...(loose !== "" && { unheld: true as const }),
+  ...(unheldPackage !== "" && { unheld: true as const }),
 });
 
 /** Parses the output of `printCertificatesScript` into a member's certificate status. */
-export const certificatesIn = ({ bundle = "", record, dropped }: Answers, { spec, authority }: RunContext): Certified =>
+export const certificatesIn = (
+  { bundle = "", record, dropped }: ScriptOutput,
+  { spec, authority }: RunContext,
+): Certified =>
   certified(spec.authorities ?? defaultAuthorities, authority, {
     bundle: Buffer.from(bundle, "base64").toString(),
     record,

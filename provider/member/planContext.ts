@@ -20,15 +20,15 @@ export function planContextOf<Status extends MemberStatus>(
   desired: Desired,
   observed: Record<string, Status>,
   membership: Membership<Status>,
-  hops: UpgradePaths,
+  upgradePaths: UpgradePaths,
 ): PlanContext<Status> {
   const { members, version, pending = noServerChanges } = desired;
-  const hop = hopsOf(version, answering(members, observed), pending, hops);
-  return { ...membership, desired, observed, upgrades: hop, pending: withHops(pending, hop) };
+  const upgrades = hopsOf(version, reachableMembers(members, observed), pending, upgradePaths);
+  return { ...membership, desired, observed, upgrades, pending: withHops(pending, upgrades) };
 }
 
 /** Returns the members whose host status is known. */
-const answering = (members: string[], observed: Record<string, MemberStatus>): Statuses<Prepared> =>
+const reachableMembers = (members: string[], observed: Record<string, MemberStatus>): Statuses<Prepared> =>
   members.flatMap((name): Statuses<Prepared> => {
     const status = observed[name];
     return status && "installed" in status ? [[name, status]] : [];
@@ -44,7 +44,7 @@ export const waitsForImage = (
 ): boolean => name in pending.rebuild && !down.toRebuild.includes(name);
 
 /** The datastore-specific input of `planHostPreparation`. */
-interface Guests<Status> {
+interface HostPreparation<Status> {
   /** The members whose hosts must be prepared. */
   guests: Statuses<Prepared>;
   /** Members whose packages are installed one member at a time, because the installation may restart the database. */
@@ -61,10 +61,10 @@ interface Guests<Status> {
  */
 export function prepareMembers<Status extends MemberStatus>(
   context: PlanContext<Status>,
-  { guests, inTurn = [], mayRun, evidence }: Guests<Status>,
+  { guests, inTurn = [], mayRun, evidence }: HostPreparation<Status>,
 ): Step<"rebuild" | "resize" | "install" | "mount" | "configure">[] {
-  const { desired, counted, upgrades: hop, pending, idle: down } = context;
-  const bare = namesWhere(
+  const { desired, counted, upgrades, pending, idle: down } = context;
+  const toInstall = namesWhere(
     guests,
     ({ installed, unheld }, name) => (!installed || unheld === true) && !waitsForImage(context, name),
   );
@@ -73,15 +73,15 @@ export function prepareMembers<Status extends MemberStatus>(
     ...offlineServerSteps("rebuild", down.toRebuild, pending.rebuild),
     ...offlineServerSteps("resize", down.toResize, pending.resize),
     ...installs(
-      bare.filter((name) => !inTurn.includes(name)),
-      hop,
+      toInstall.filter((name) => !inTurn.includes(name)),
+      upgrades,
     ),
-    ...bare.filter((name) => inTurn.includes(name)).flatMap((name) => installs([name], hop)),
+    ...toInstall.filter((name) => inTurn.includes(name)).flatMap((name) => installs([name], upgrades)),
     ...together("mount", unmounted).map((step) => ({ ...step, ...noteFor("volume", counted) })),
     ...configures(
       desired.authorities ?? defaultAuthorities,
       counted.filter(([name, status]) => desired.members.includes(name) || mayRun(status)),
-      (holds) => namesWhere(guests, holds),
+      (predicate) => namesWhere(guests, predicate),
       { settings: noteFor("settings", counted).note, evidence: evidence(counted) },
     ),
   ];
@@ -94,18 +94,18 @@ export function prepareMembers<Status extends MemberStatus>(
  */
 export const restartsOf = <Action extends string>(
   on: string[],
-  { upgrades: hop, pending: { resize, rebuild } }: Pick<PlanContext<unknown>, "upgrades" | "pending">,
-  comesBack: (name: string) => Step<Action>[],
+  { upgrades, pending: { resize, rebuild } }: Pick<PlanContext<unknown>, "upgrades" | "pending">,
+  rejoinSteps: (name: string) => Step<Action>[],
 ): Step<Action | "restart" | "resize" | "rebuild" | "install" | "mount" | "configure">[][] =>
   on.map((name) => {
     if (rebuild[name] !== undefined)
       return [
         { do: "rebuild", on: [name], note: rebuild[name] },
         ...offlineServerSteps("resize", name in resize ? [name] : [], resize),
-        ...installs([name], hop),
+        ...installs([name], upgrades),
         { do: "mount", on: [name] },
         { do: "configure", on: [name] },
-        ...comesBack(name),
+        ...rejoinSteps(name),
       ];
     return [
       resize[name] === undefined ? { do: "restart", on: [name] } : { do: "resize", on: [name], note: resize[name] },

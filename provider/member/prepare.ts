@@ -27,24 +27,24 @@ export interface Installation extends ServerPackages {
 export async function installVersion(
   cluster: RunContext,
   member: Member,
-  { packages, prefer, offers, ...own }: Installation,
+  { packages, prefer, offers, ...serverPackages }: Installation,
 ): Promise<void> {
   const { name } = member;
-  const { server, families, unit } = own;
+  const { server, families, unit } = serverPackages;
   const guest = await cluster.guest(name);
   await takeSource(guest, cluster);
   const version = await versionToInstall(cluster, member, server);
   if (version !== undefined) await prefer(guest, version);
   await installPackages(guest, packages(version)).catch(async (error) => {
     const offered = await offers(guest);
-    if (!offered.some((debian) => isVersion({ version }, debian)))
+    if (!offered.some((packageVersion) => isVersion({ version }, packageVersion)))
       refuseOther(server, version, `${name} is offered`, offered.join(", "));
     throw error;
   });
   refuseOther(server, version, `${name} has`, await guest.probe(installedVersion(server.name)));
   await holdPackages(guest, families);
   if (!hasEnded(await stateOf(guest, unit))) return;
-  const failure = await (await fetchUpgrade(cluster, member, own))();
+  const failure = await (await fetchUpgrade(cluster, member, serverPackages))();
   if (failure) throw failure;
 }
 

@@ -4,7 +4,7 @@ import { isHeld } from "../guest/volume";
 import type { State } from "../planning/spec";
 
 /** The `status` row of a member that is held stopped. */
-interface KeptStopped {
+interface HeldMemberReport {
   role: string;
   state: string;
   wrong?: { what: string };
@@ -18,7 +18,7 @@ interface KeptStopped {
 export async function reportIfHeld(
   guest: Guest,
   { unit, server, wanted: desired }: { unit: string; server: string; wanted: State | undefined },
-): Promise<KeptStopped | undefined> {
+): Promise<HeldMemberReport | undefined> {
   if (!isDown(unit) || !(await isHeld(guest))) return undefined;
   const wrong = { what: `${server} on ${guest.name} is held stopped, but should be running` };
   return { role: "stopped", state: "held", ...(desired !== "stopped" && { wrong }) };

@@ -42,10 +42,10 @@ export const otherGuests = (cluster: RunContext, name: string): Promise<Guest>[]
 
 /** Wraps an operation on several members as an action handler that runs it once per step, not once per member. */
 export const once =
-  <Options, Planned extends { on: string[] }>(
-    act: (cluster: RunContext<Options>, members: Member[], step: Planned) => Promise<void>,
+  <Options, PlannedStep extends { on: string[] }>(
+    operation: (cluster: RunContext<Options>, members: Member[], step: PlannedStep) => Promise<void>,
   ) =>
-  async (cluster: RunContext<Options>, { name }: Member, step: Planned): Promise<void> => {
+  async (cluster: RunContext<Options>, { name }: Member, step: PlannedStep): Promise<void> => {
     const members = [...cluster.spec.members, ...cluster.leaving].filter((each) => step.on.includes(each.name));
-    if (name === step.on[0]) await act(cluster, members, step);
+    if (name === step.on[0]) await operation(cluster, members, step);
   };

@@ -41,12 +41,12 @@ export type MemberStatus =
  * A member status in which a member that is down either has data or has none. `Host` holds the datastore's fields for
  * any reachable member, and `View` the fields that a running database reports about itself.
  */
-export type StatusOf<Own extends Prepared, View> =
+export type StatusOf<Host extends Prepared, View> =
   | UnknownStatus
-  | ({ is: "down"; data: boolean } & Own)
-  | ({ is: "starting" } & Own)
-  | ({ is: "silent"; why: string } & Own)
-  | ({ is: "up" } & View & Own);
+  | ({ is: "down"; data: boolean } & Host)
+  | ({ is: "starting" } & Host)
+  | ({ is: "silent"; why: string } & Host)
+  | ({ is: "up" } & View & Host);
 
 export type Statuses<Status> = [name: string, status: Status][];
 
@@ -55,14 +55,14 @@ export const namesOf = (statuses: Statuses<unknown>): string[] => statuses.map((
 /** Returns the members, with their statuses, that satisfy a predicate. */
 export const sightsWhere = <Status>(
   statuses: Statuses<Status>,
-  holds: (status: Status, name: string) => boolean,
-): Statuses<Status> => statuses.filter(([name, status]) => holds(status, name));
+  predicate: (status: Status, name: string) => boolean,
+): Statuses<Status> => statuses.filter(([name, status]) => predicate(status, name));
 
 /** Returns the names of the members that satisfy a predicate. */
 export const namesWhere = <Status>(
   statuses: Statuses<Status>,
-  holds: (status: Status, name: string) => boolean,
-): string[] => namesOf(sightsWhere(statuses, holds));
+  predicate: (status: Status, name: string) => boolean,
+): string[] => namesOf(sightsWhere(statuses, predicate));
 
 /**
  * Summarises members for a message. Members with the same description are listed together: "db-1, db-2 are down; db-3

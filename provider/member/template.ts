@@ -10,9 +10,9 @@ export const cnf: Escape = (value) => `"${String(value).replace(/[\\"]/g, "\\$&"
 
 /** Quotes a value for a Redis configuration file, in the same way as `CONFIG REWRITE`. */
 export function conf(value: unknown): string {
-  const escaped = String(value).replace(/[^ !#-[\]-\uffff]/g, (letter) => {
-    if (letter === "\\" || letter === '"') return `\\${letter}`;
-    const code = letter.charCodeAt(0).toString(16).padStart(2, "0");
+  const escaped = String(value).replace(/[^ !#-[\]-\uffff]/g, (character) => {
+    if (character === "\\" || character === '"') return `\\${character}`;
+    const code = character.charCodeAt(0).toString(16).padStart(2, "0");
     return `\\x${code}`;
   });
   return `"${escaped}"`;
@@ -31,7 +31,7 @@ export const word: Escape = (value) => {
 };
 
 /** Compiled templates by path. They are cached because some are rendered every time a member is observed. */
-const compiled = new Map<string, ejs.TemplateFunction>();
+const compiledTemplates = new Map<string, ejs.TemplateFunction>();
 
 /**
  * Renders a template from the `templates` subdirectory of `folder`. Every value goes through `escape`, in place of the
@@ -39,7 +39,7 @@ const compiled = new Map<string, ejs.TemplateFunction>();
  */
 export function render(folder: string, file: string, escape: Escape, data: object): string {
   const path = join(folder, "templates", `${file}.ejs`);
-  const template = compiled.get(path) ?? ejs.compile(readFileSync(path, "utf8"), { escape });
-  compiled.set(path, template);
+  const template = compiledTemplates.get(path) ?? ejs.compile(readFileSync(path, "utf8"), { escape });
+  compiledTemplates.set(path, template);
   return template(data);
 }

@@ -10,7 +10,7 @@ import type { RunContext } from "./runContext";
 import { refuseOther, type ServerPackage } from "./versions";
 
 /** The file that records the last `upgradeTrigger` upgrade of a member. Like the packages, it is on the root disk. */
-const upgradedFile = "/usr/local/lib/datastores/upgraded";
+const upgradeMarkerFile = "/usr/local/lib/datastores/upgraded";
 
 /** The packages of a database that are upgraded together, and the unit that runs its server. */
 export interface ServerPackages {
@@ -21,21 +21,21 @@ export interface ServerPackages {
 }
 
 /** Returns a hash of `upgradeTrigger`, which does not reveal its value, or undefined if it is not set. */
-function wantedUpgrade(options: unknown): string | undefined {
+function desiredUpgradeHash(options: unknown): string | undefined {
   const { upgradeTrigger } = (options ?? {}) as { upgradeTrigger?: string };
   return upgradeTrigger ? createHash("sha256").update(upgradeTrigger).digest("hex") : undefined;
 }
 
 /** Returns the hash of the last upgrade that was applied on a guest. */
-const upgradeOn = async (guest: Guest): Promise<string> =>
-  (await guest.probe(sh`cat ${upgradedFile} 2>/dev/null || true`)).trim();
+const readUpgradeMarker = async (guest: Guest): Promise<string> =>
+  (await guest.probe(sh`cat ${upgradeMarkerFile} 2>/dev/null || true`)).trim();
 
 /** A shell command that prints the hash of the last upgrade that was applied on a member. */
-export const tellUpgraded = `echo "upgraded=$(cat ${upgradedFile} 2>/dev/null)"`;
+export const tellUpgraded = `echo "upgraded=$(cat ${upgradeMarkerFile} 2>/dev/null)"`;
 
 /** Checks whether a member has had the requested upgrade, given the output of `printUpgradeMarkerScript`. */
 export function isUpgraded({ upgraded }: Record<string, string | undefined>, { spec }: RunContext): boolean {
-  const desired = wantedUpgrade(spec.options);
+  const desired = desiredUpgradeHash(spec.options);
   return desired === undefined || upgraded === desired;
 }
 
@@ -49,52 +49,62 @@ export async function takeSource(guest: Guest, { spec }: RunContext): Promise<vo
  * A function that installs downloaded packages. It returns its error instead of throwing, because the server must be
  * started again either way.
  */
-type Install = () => Promise<Error | undefined>;
+type InstallUpgrade = () => Promise<Error | undefined>;
 
 /**
  * Downloads the latest release of a member's packages if an upgrade is pending. The server is still running at this
  * point, so a failed download causes no downtime. Returns a function that installs the packages once the server is
  * down.
  */
-export async function fetchUpgrade(cluster: RunContext, member: Member, packages: ServerPackages): Promise<Install> {
-  const desired = wantedUpgrade(cluster.spec.options);
+export async function fetchUpgrade(
+  cluster: RunContext,
+  member: Member,
+  packages: ServerPackages,
+): Promise<InstallUpgrade> {
+  const desired = desiredUpgradeHash(cluster.spec.options);
   const guest = await cluster.guest(member.name);
-  if (desired === undefined || (await upgradeOn(guest)) === desired) return async () => undefined;
+  if (desired === undefined || (await readUpgradeMarker(guest)) === desired) return async () => undefined;
   await takeSource(guest, cluster);
   const names = (await guest.probe(installedAmong(packages.families))).split("\n").filter(Boolean);
   guest.log(`downloading the latest release of ${packages.server.title ?? packages.server.name}`);
-  await fetchNewest(guest, names, packages.server);
-  return () => installNewest(guest, names, packages.unit, desired);
+  await downloadLatest(guest, names, packages.server);
+  return () => installLatest(guest, names, packages.unit, desired);
 }
 
 /** Downloads the latest release of the packages. Refuses a different major version, which only `version` may select. */
-async function fetchNewest(guest: Guest, names: string[], server: ServerPackage): Promise<void> {
-  const fetched = `/run/datastores/fetched`;
+async function downloadLatest(guest: Guest, names: string[], server: ServerPackage): Promise<void> {
+  const downloadMarker = `/run/datastores/fetched`;
   await runApt(
     guest,
     sh`
-rm -f ${fetched}; mkdir -p ${dirname(fetched)}
-dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --only-upgrade --allow-change-held-packages --download-only ${names} && touch ${fetched}`,
+rm -f ${downloadMarker}; mkdir -p ${dirname(downloadMarker)}
+dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --only-upgrade --allow-change-held-packages --download-only ${names} && touch ${downloadMarker}`,
     900,
   );
-  if ((await guest.probe(sh`[ ! -e ${fetched} ] || echo yes`)) === "") throw await failure(guest, "upgrade", names);
+  if ((await guest.probe(sh`[ ! -e ${downloadMarker} ] || echo yes`)) === "")
+    throw await failure(guest, "upgrade", names);
   const installed = majorOf(await versionOn(guest, server.name));
   refuseOther(server, installed, `${guest.name} is offered`, await guest.probe(offeredVersion(server.name)));
 }
 
 /** Installs the downloaded packages while the server is down, and keeps it down. */
-async function installNewest(guest: Guest, names: string[], unit: string, sum: string): Promise<Error | undefined> {
-  const stayDown = `/run/systemd/system/${unit}.d/upgrade.conf`;
+async function installLatest(
+  guest: Guest,
+  names: string[],
+  unit: string,
+  upgradeHash: string,
+): Promise<Error | undefined> {
+  const blockStartDropIn = `/run/systemd/system/${unit}.d/upgrade.conf`;
   await runApt(
     guest,
     // Packages start their servers when installed. Prevent that, because the restart step must control the start.
     sh`
-mkdir -p ${dirname(stayDown)}; printf '[Service]\\nExecCondition=/bin/false\\n' >${stayDown}; systemctl daemon-reload
+mkdir -p ${dirname(blockStartDropIn)}; printf '[Service]\\nExecCondition=/bin/false\\n' >${blockStartDropIn}; systemctl daemon-reload
 apt-mark unhold ${names} >/dev/null
-${apt} -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install --only-upgrade ${names} && echo ${sum} >${upgradedFile}
+${apt} -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install --only-upgrade ${names} && echo ${upgradeHash} >${upgradeMarkerFile}
 apt-mark hold ${names} >/dev/null
-rm -f ${stayDown}; systemctl daemon-reload`,
+rm -f ${blockStartDropIn}; systemctl daemon-reload`,
     1800,
   );
-  return (await upgradeOn(guest)) === sum ? undefined : failure(guest, "upgrade", names);
+  return (await readUpgradeMarker(guest)) === upgradeHash ? undefined : failure(guest, "upgrade", names);
 }

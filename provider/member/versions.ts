@@ -13,11 +13,11 @@ export interface ServerPackage {
 }
 
 /** Checks whether a Debian package version, such as `1:10.11.6-0+deb12u1`, belongs to the desired major version. */
-export const isVersion = ({ version }: { version?: string }, debian: string): boolean =>
-  version === undefined || debian.replace(/^\d+:/, "").startsWith(`${version}.`);
+export const isVersion = ({ version }: { version?: string }, packageVersion: string): boolean =>
+  version === undefined || packageVersion.replace(/^\d+:/, "").startsWith(`${version}.`);
 
 /** Returns the `version` option or, if it is not set, the major version that the other members have. */
-const versionOfAll = async (cluster: RunContext, name: string, server: ServerPackage): Promise<string | undefined> =>
+const clusterVersion = async (cluster: RunContext, name: string, server: ServerPackage): Promise<string | undefined> =>
   softwareOf(cluster.spec.options).version ?? (await majorAmong(otherGuests(cluster, name), server.name));
 
 /**
@@ -29,7 +29,7 @@ export const versionToInstall = async (
   member: Member,
   server: ServerPackage,
 ): Promise<string | undefined> =>
-  (await versionOfAll(cluster, member.name, server)) ??
+  (await clusterVersion(cluster, member.name, server)) ??
   (await lookAtVolume(await cluster.guest(member.name), cluster.spec.owner, member, ":"))[0].writtenBy;
 
 /**
@@ -41,16 +41,21 @@ export async function refuseOtherThanOthers(
   { name }: Member,
   server: ServerPackage,
 ): Promise<void> {
-  const version = await versionOfAll(cluster, name, server);
+  const version = await clusterVersion(cluster, name, server);
   const guest = await cluster.guest(name);
   refuseOther(server, version, `${name} has`, await versionOn(guest, server.name));
 }
 
 /** Refuses a package version that does not belong to the desired major version. */
-export function refuseOther(server: ServerPackage, desired: string | undefined, who: string, debian: string): void {
-  const version = debian.trim();
+export function refuseOther(
+  server: ServerPackage,
+  desired: string | undefined,
+  messagePrefix: string,
+  packageVersion: string,
+): void {
+  const version = packageVersion.trim();
   if (version === "" || isVersion({ version: desired }, version)) return;
-  const observed = [who, server.title, version].filter(Boolean).join(" ");
+  const observed = [messagePrefix, server.title, version].filter(Boolean).join(" ");
   throw new Refused(
     "must run the same major version of the database on all members, as set by `version`",
     `${observed}, but ${desired} is required`,

@@ -52,18 +52,18 @@ export const commonRules = {
  * without members stands for the same step on any member, in the plan as well as in the preview.
  */
 export function unapprovedSteps(plan: Step[], approved: Approved, rules: ApprovalRules): Step[] {
-  const affected = ({ do: action, on, argument: what }: Step): string[] =>
-    rules[action]?.affects === "argument" && what !== undefined ? [what] : on;
-  const all = [...approved.steps, ...(approved.implied ?? [])];
+  const affectedMembers = ({ do: action, on, argument }: Step): string[] =>
+    rules[action]?.affects === "argument" && argument !== undefined ? [argument] : on;
+  const approvedSteps = [...approved.steps, ...(approved.implied ?? [])];
   return plan.flatMap((step) => {
     const { required, coveredBy = [] } = rules[step.do]!;
     // An idle server's database is already down, so resizing or rebuilding it disrupts nothing.
     if (required === "never" || step.argument === "idle") return [];
     if (required === "unlessResuming" && approved.resuming) return [];
-    const listed = all.filter((each) => each.do === step.do || coveredBy.includes(each.do));
+    const listed = approvedSteps.filter((each) => each.do === step.do || coveredBy.includes(each.do));
     const isForAnyMember = approved.resuming || step.on.length === 0 || listed.some(({ on }) => on.length === 0);
     if (listed.length > 0 && isForAnyMember) return [];
-    const missing = affected(step).filter((name) => !listed.flatMap(affected).includes(name));
+    const missing = affectedMembers(step).filter((name) => !listed.flatMap(affectedMembers).includes(name));
     return listed.length === 0 || missing.length > 0 ? [{ do: step.do, on: missing }] : [];
   });
 }

@@ -6,11 +6,11 @@ import { noServerChanges, type PendingServerChanges } from "./spec";
  * Checks whether a step briefly takes a serving member out of service. Steps on members that are down or unresponsive
  * do not count, because those are already out of service and the rest of the cluster is waiting for them.
  */
-export const takesAway = ({ do: act, argument: what }: Pick<Step, "do" | "argument">): boolean =>
-  ["restart", "resize", "rebuild"].includes(act) && what !== "idle" && what !== "silent";
+export const takesAway = ({ do: action, argument }: Pick<Step, "do" | "argument">): boolean =>
+  ["restart", "resize", "rebuild"].includes(action) && argument !== "idle" && argument !== "silent";
 
 /** The status fields that a rollout reads. All datastores have them. */
-interface Told {
+interface RolloutStatus {
   is: string;
   configured?: boolean;
   current?: boolean;
@@ -22,7 +22,7 @@ interface Told {
  * is applied to all members, and stops at the first one that fails.
  */
 export const isWell = (members: string[], observed: Record<string, unknown>): boolean =>
-  members.every((name) => (observed[name] as Told | undefined)?.is === "up") &&
+  members.every((name) => (observed[name] as RolloutStatus | undefined)?.is === "up") &&
   Object.keys(observed).every((name) => members.includes(name));
 
 /**
@@ -37,7 +37,11 @@ export function deferredByCanary(
   observed: Record<string, unknown>,
   pending: PendingServerChanges = noServerChanges,
 ): string[] {
-  if (!isWell(members, observed) || !members.every((name) => waits(name, observed[name] as Told, pending))) return [];
+  if (
+    !isWell(members, observed) ||
+    !members.every((name) => hasPendingChange(name, observed[name] as RolloutStatus, pending))
+  )
+    return [];
   return members.slice(0, -1);
 }
 
@@ -51,23 +55,26 @@ export function stillKeptBack(
   pending: PendingServerChanges,
 ): string[] {
   const others = members.slice(0, -1);
-  const { [members.at(-1)!]: canary, ...rest } = observed as Record<string, Told>;
-  const isUntouched = isWell(others, rest) && others.every((name) => waits(name, rest[name]!, pending));
+  const { [members.at(-1)!]: canary, ...rest } = observed as Record<string, RolloutStatus>;
+  const isUntouched = isWell(others, rest) && others.every((name) => hasPendingChange(name, rest[name]!, pending));
   return isUntouched && canary?.hasHadData === true ? others : [];
 }
 
-const waits = (name: string, { configured, current }: Told, { resize, rebuild }: PendingServerChanges): boolean =>
-  configured === false || current === false || name in resize || name in rebuild;
+const hasPendingChange = (
+  name: string,
+  { configured, current }: RolloutStatus,
+  { resize, rebuild }: PendingServerChanges,
+): boolean => configured === false || current === false || name in resize || name in rebuild;
 
 /**
  * Returns the statuses with the deferred members shown as up to date, so that the planner leaves them alone. Their
  * versions are dropped, and their packages count as installed even if they are not of the desired version.
  */
-export const without = <Seen>(deferred: string[], observed: Record<string, Seen>): Record<string, Seen> =>
+export const without = <Status>(deferred: string[], observed: Record<string, Status>): Record<string, Status> =>
   Object.fromEntries(
     Object.entries(observed).map(([name, status]) => {
       if (!deferred.includes(name)) return [name, status];
-      const { version, writtenBy: _, ...rest } = status as Seen & Told & Versioned;
+      const { version, writtenBy: _, ...rest } = status as Status & RolloutStatus & Versioned;
       return [
         name,
         {
@@ -75,7 +82,7 @@ export const without = <Seen>(deferred: string[], observed: Record<string, Seen>
           configured: true,
           ...(version !== undefined && { installed: true }),
           ...(rest.current === undefined ? {} : { current: true }),
-        } as Seen,
+        } as Status,
       ];
     }),
   );

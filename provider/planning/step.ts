@@ -14,16 +14,16 @@ export interface Step<Action extends string = string> {
 }
 
 /** Returns one step that runs on all of these members in parallel, or no step if the list is empty. */
-export const together = <Action extends string>(what: Action, on: string[]): Step<Action>[] =>
-  on.length === 0 ? [] : [{ do: what, on }];
+export const together = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
+  on.length === 0 ? [] : [{ do: action, on }];
 
 /** Returns one step per member, for actions that must not overlap, such as joins and leaves. */
-export const oneByOne = <Action extends string>(what: Action, on: string[]): Step<Action>[] =>
-  on.flatMap((name) => together(what, [name]));
+export const oneByOne = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
+  on.flatMap((name) => together(action, [name]));
 
 /** Returns a step without members for each action that is set to true. A later plan determines the members. */
-export const announced = <Action extends string>(acts: Record<Action, boolean>): Step<Action>[] =>
-  (Object.keys(acts) as Action[]).filter((act) => acts[act]).map((act) => ({ do: act, on: [] }));
+export const announced = <Action extends string>(actions: Record<Action, boolean>): Step<Action>[] =>
+  (Object.keys(actions) as Action[]).filter((action) => actions[action]).map((action) => ({ do: action, on: [] }));
 
 /**
  * Returns steps that restart unresponsive members one at a time. A member may recover by itself once another has been
@@ -37,13 +37,13 @@ export const restartsOfSilent = (on: string[]): Step<"restart">[] =>
  * with the same target flavor or image change in parallel.
  */
 export const offlineServerSteps = <Action extends "resize" | "rebuild">(
-  act: Action,
+  action: Action,
   on: string[],
-  given: Record<string, string>,
+  targets: Record<string, string>,
 ): Step<Action>[] =>
-  [...new Set(on.map((name) => given[name]!))].map((note) => ({
-    do: act,
-    on: on.filter((name) => given[name] === note),
+  [...new Set(on.map((name) => targets[name]!))].map((note) => ({
+    do: action,
+    on: on.filter((name) => targets[name] === note),
     argument: "idle",
     note,
   }));
@@ -53,12 +53,12 @@ export const offlineServerSteps = <Action extends "resize" | "rebuild">(
  * must remain even if one more member fails. The limit is at least one, because every restart takes a member out.
  * `noun` is the term for these members in the reason.
  */
-export function mostAway(count: number, note = "members"): { most: number; because: string } {
+export function mostAway(count: number, noun = "members"): { most: number; because: string } {
   const most = Math.max(1, Math.ceil(count / 2) - 2);
   const next = most + 1;
   return {
     most,
-    because: `a majority of the ${count} ${note} must remain even if one more fails. A limit of ${next} needs at least ${2 * next + 3} ${note}`,
+    because: `a majority of the ${count} ${noun} must remain even if one more fails. A limit of ${next} needs at least ${2 * next + 3} ${noun}`,
   };
 }
 
@@ -71,44 +71,44 @@ export function mostAway(count: number, note = "members"): { most: number; becau
  */
 export function inBatches<Action extends string>(
   queues: Step<Action>[][][],
-  most: number,
-  inTurn: Action[],
+  batchSize: number,
+  sequentialActions: Action[],
 ): Step<Action>[] {
-  const [now, later] = [queues.slice(0, most), queues.slice(most)];
-  const likeness = (round: Step<Action>[]) => JSON.stringify(round.map(({ on: _, to: __, ...how }) => how));
-  const rounds = Array.from({ length: Math.max(0, ...now.map(({ length }) => length)) }, (_, index) =>
-    now.flatMap((queue) => queue.slice(index, index + 1)),
+  const [batch, remaining] = [queues.slice(0, batchSize), queues.slice(batchSize)];
+  const signatureOf = (round: Step<Action>[]) => JSON.stringify(round.map(({ on: _, to: __, ...rest }) => rest));
+  const rounds = Array.from({ length: Math.max(0, ...batch.map(({ length }) => length)) }, (_, index) =>
+    batch.flatMap((queue) => queue.slice(index, index + 1)),
   );
   const steps = rounds.flatMap((round) =>
-    [...new Set(round.map(likeness))].flatMap((like) => {
-      const [first, ...others] = round.filter((each) => likeness(each) === like) as [
+    [...new Set(round.map(signatureOf))].flatMap((signature) => {
+      const [first, ...others] = round.filter((each) => signatureOf(each) === signature) as [
         Step<Action>[],
         ...Step<Action>[][],
       ];
       return first.flatMap((step, index) => {
-        const all = [step, ...others.map((each) => each[index]!)];
-        return inTurn.includes(step.do) ? all : [{ ...step, on: all.flatMap(({ on }) => on) }];
+        const matchingSteps = [step, ...others.map((each) => each[index]!)];
+        return sequentialActions.includes(step.do)
+          ? matchingSteps
+          : [{ ...step, on: matchingSteps.flatMap(({ on }) => on) }];
       });
     }),
   );
-  return later.length === 0 ? steps : [...steps, ...inBatches(later, most, inTurn)];
+  return remaining.length === 0 ? steps : [...steps, ...inBatches(remaining, batchSize, sequentialActions)];
 }
 
 /** Returns a step's note for a preview: the first description of this pending change in the members' statuses. */
 export const noteFor = (
-  argument: "settings" | "volume" | "passwords",
+  field: "settings" | "volume" | "passwords",
   statuses: [name: string, status: object][],
 ): Pick<Step, "note"> => {
-  const note = statuses
-    .map(([, status]) => (status as Partial<Record<typeof argument, string>>)[argument])
-    .find(Boolean);
+  const note = statuses.map(([, status]) => (status as Partial<Record<typeof field, string>>)[field]).find(Boolean);
   return note === undefined ? {} : { note };
 };
 
 /** Formats steps as the lines shown in previews, logs and golden files. */
 export const describe = (plan: Step[]): string[] =>
-  plan.map(({ do: act, on, to, note }) => {
+  plan.map(({ do: action, on, to, note }) => {
     const target = to === undefined ? undefined : `to ${to}`;
     const remark = note === undefined ? undefined : `(${note})`;
-    return [act, ...on, target, remark].filter((part) => part !== undefined).join(" ");
+    return [action, ...on, target, remark].filter((part) => part !== undefined).join(" ");
   });

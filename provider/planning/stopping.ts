@@ -5,14 +5,14 @@ import type { Step } from "./step";
  * The status fields that a shutdown reads. All datastores have them. `held` means that the volume's marker prevents the
  * database from starting.
  */
-interface Told {
+interface ShutdownStatus {
   is: string;
   held?: unknown;
   installed?: boolean;
   mounted?: boolean;
 }
 
-interface Resting<Status> {
+interface ShutdownInput<Status> {
   members: string[];
   /** The statuses of all members that count for quorum, including leaving ones. */
   sights: [name: string, status: Status][];
@@ -34,43 +34,45 @@ const note = "stopped until `state` is running again";
  *
  * Members that are already down are held first and in parallel, because that stops nothing.
  */
-export function planShutdown<Status extends Told>({
+export function planShutdown<Status extends ShutdownStatus>({
   members,
   sights: statuses,
   evidence,
   isIn,
   inOrder,
-}: Resting<Status>): Step<"hold">[] {
-  const those = (holds: (status: Status, name: string) => boolean) =>
-    statuses.filter(([name, status]) => holds(status, name)).map(([name]) => name);
-  const begins = "set `state` to running and let `pulumi up` finish, then stop the cluster";
-  const unseen = those(({ is }) => is === "unreachable" || is === "foreign");
-  if (unseen.length > 0)
+}: ShutdownInput<Status>): Step<"hold">[] {
+  const membersWhere = (predicate: (status: Status, name: string) => boolean) =>
+    statuses.filter(([name, status]) => predicate(status, name)).map(([name]) => name);
+  const runFirstAdvice = "set `state` to running and let `pulumi up` finish, then stop the cluster";
+  const unobserved = membersWhere(({ is }) => is === "unreachable" || is === "foreign");
+  if (unobserved.length > 0)
     throw new Refused(
       "cannot stop the cluster while the state of a member or its volume is unknown",
       evidence,
-      `fix ${unseen.join(", ")} and run \`pulumi up\` again. Or ${begins}`,
+      `fix ${unobserved.join(", ")} and run \`pulumi up\` again. Or ${runFirstAdvice}`,
     );
-  const others = those((_, name) => !members.includes(name));
-  if (others.length > 0)
+  const leaving = membersWhere((_, name) => !members.includes(name));
+  if (leaving.length > 0)
     throw new Refused(
       "cannot stop the cluster while members still have to leave it",
       evidence,
-      `${begins}. The first run removes ${others.join(", ")}`,
+      `${runFirstAdvice}. The first run removes ${leaving.join(", ")}`,
     );
-  const waiting = those(({ is, held }) => is !== "down" || !held);
-  const down = those(({ is, held }) => is === "down" && !held);
-  const begun = those(({ held }) => held !== undefined).length > 0;
-  if (!begun && those((status) => !isIn(status)).length > 0 && down.length < statuses.length)
-    throw new Refused("cannot stop a running cluster unless all members have joined it", evidence, begins);
-  const bare = those(({ is, held, installed, mounted }) => is === "down" && !held && !(installed && mounted));
-  if (bare.length > 0)
+  const toHold = membersWhere(({ is, held }) => is !== "down" || !held);
+  const down = membersWhere(({ is, held }) => is === "down" && !held);
+  const hasBegun = membersWhere(({ held }) => held !== undefined).length > 0;
+  if (!hasBegun && membersWhere((status) => !isIn(status)).length > 0 && down.length < statuses.length)
+    throw new Refused("cannot stop a running cluster unless all members have joined it", evidence, runFirstAdvice);
+  const unprepared = membersWhere(
+    ({ is, held, installed, mounted }) => is === "down" && !held && !(installed && mounted),
+  );
+  if (unprepared.length > 0)
     throw new Refused(
       "cannot hold a member stopped before its packages are installed and its volume is mounted",
       evidence,
-      `${begins}. The first run prepares ${bare.join(", ")}`,
+      `${runFirstAdvice}. The first run prepares ${unprepared.join(", ")}`,
     );
-  return [down, ...inOrder(waiting.filter((name) => !down.includes(name)))]
+  return [down, ...inOrder(toHold.filter((name) => !down.includes(name)))]
     .filter((on) => on.length > 0)
     .map((on) => ({ do: "hold", on, note }));
 }

@@ -31,11 +31,11 @@ export function softwareOf(options: unknown): Software {
 /** Fills in the previously requested version for an installed member whose version has not been observed yet. */
 export const withVersion = <Status extends Versioned & { installed: boolean }>(
   status: Status,
-  was: { version?: string } | undefined,
+  previousOptions: { version?: string } | undefined,
 ): Status =>
-  !status.installed || from(status) !== undefined || was?.version === undefined
+  !status.installed || sourceVersion(status) !== undefined || previousOptions?.version === undefined
     ? status
-    : { ...status, version: was.version };
+    : { ...status, version: previousOptions.version };
 
 /** A change of a member's major version. */
 export interface MajorUpgrade {
@@ -43,7 +43,8 @@ export interface MajorUpgrade {
   to: string;
 }
 
-const wordsOf = (hop: MajorUpgrade | undefined): string | undefined => hop && `${hop.from} to ${hop.to}`;
+const describeUpgrade = (upgrade: MajorUpgrade | undefined): string | undefined =>
+  upgrade && `${upgrade.from} to ${upgrade.to}`;
 
 /** Compares major versions numerically, so that 9.1 is older than 10.11. */
 export function isOlder(version: string, than: string): boolean {
@@ -55,12 +56,12 @@ export function isOlder(version: string, than: string): boolean {
 }
 
 /** Returns the version that a member upgrades from: the one that last opened its data, or else the installed one. */
-const from = ({ version, writtenBy }: Versioned): string | undefined => writtenBy ?? version;
+const sourceVersion = ({ version, writtenBy }: Versioned): string | undefined => writtenBy ?? version;
 
-type Members = [name: string, status: Versioned][];
+type VersionsByMember = [name: string, status: Versioned][];
 
 /** Describes the members' versions and the desired version for a refusal. Members that match are listed together. */
-function evidence(members: Members, desired: string | undefined): string {
+function describeVersions(members: VersionsByMember, desired: string | undefined): string {
   const namesByDescription = new Map<string, string[]>();
   for (const [name, { version, writtenBy }] of members) {
     const data = writtenBy === undefined ? "" : ` and data written by ${writtenBy}`;
@@ -80,74 +81,78 @@ function evidence(members: Members, desired: string | undefined): string {
  */
 export function hopsOf(
   desired: string | undefined,
-  members: Members,
+  members: VersionsByMember,
   { rebuild }: PendingServerChanges,
-  hops: UpgradePaths,
+  upgradePaths: UpgradePaths,
 ): Record<string, MajorUpgrade> {
-  const versions = [...new Set(members.flatMap(([, status]) => from(status) ?? []))];
+  const versions = [...new Set(members.flatMap(([, status]) => sourceVersion(status) ?? []))];
   if (desired === undefined && versions.length > 1)
     throw new Refused(
       "must set `version` while the members have different major versions",
-      evidence(members, desired),
+      describeVersions(members, desired),
       `set \`version\` to ${JSON.stringify(newestOf(versions))}, and \`image\` to an image that provides it`,
     );
   const to = desired ?? versions[0];
   if (to === undefined) return {};
-  const withVersions = members.filter(([, status]) => from(status) !== undefined);
-  refuseOlder(to, withVersions, members, rebuild);
-  refuseUntried(to, withVersions, hops);
+  const withVersions = members.filter(([, status]) => sourceVersion(status) !== undefined);
+  refuseDowngrade(to, withVersions, members, rebuild);
+  refuseUnsupportedUpgrade(to, withVersions, upgradePaths);
   const withoutImage = withVersions.filter(
     ([name, { version }]) => version !== undefined && version !== to && !(name in rebuild),
   );
   if (withoutImage.length > 0)
     throw new Refused(
       "cannot change `version` without changing `image`",
-      evidence(withoutImage, to),
+      describeVersions(withoutImage, to),
       "in the same change, set `image` to an image whose package sources offer that version. Or revert `version`",
     );
-  const changing = withVersions.filter(([, status]) => from(status) !== to);
-  return Object.fromEntries(changing.map(([name, status]) => [name, { from: from(status)!, to }]));
+  const changing = withVersions.filter(([, status]) => sourceVersion(status) !== to);
+  return Object.fromEntries(changing.map(([name, status]) => [name, { from: sourceVersion(status)!, to }]));
 }
 
 /**
  * Refuses to open data with an older version than the one that last opened them. For a member that will be rebuilt,
  * only the data count, because the installed version disappears with the old image.
  */
-function refuseOlder(
+function refuseDowngrade(
   to: string,
-  withVersions: Members,
-  members: Members,
+  withVersions: VersionsByMember,
+  members: VersionsByMember,
   rebuild: PendingServerChanges["rebuild"],
 ): void {
-  const older = withVersions.filter(([name, status]) => {
+  const downgraded = withVersions.filter(([name, status]) => {
     const { version } = status;
-    const was = from(status)!;
-    return isOlder(to, was) || (version !== undefined && isOlder(version, was) && !(name in rebuild));
+    const source = sourceVersion(status)!;
+    return isOlder(to, source) || (version !== undefined && isOlder(version, source) && !(name in rebuild));
   });
-  if (older.length === 0) return;
-  const newest = newestOf(older.map(([, status]) => from(status)!));
-  const names = older.map(([name]) => name).join(", ");
-  const otherWay =
-    older.length < members.length
+  if (downgraded.length === 0) return;
+  const newest = newestOf(downgraded.map(([, status]) => sourceVersion(status)!));
+  const names = downgraded.map(([name]) => name).join(", ");
+  const alternative =
+    downgraded.length < members.length
       ? `. If other running members have all the data of ${names}, you can instead recreate each affected member: ${madeAnew}`
       : "";
   throw new Refused(
     "cannot downgrade a member whose data were opened by a newer version",
-    evidence(older, to),
-    `set \`version\` to ${JSON.stringify(newest)}, and \`image\` to an image that provides it. To return to the older version, restore a backup into a new cluster${otherWay}`,
+    describeVersions(downgraded, to),
+    `set \`version\` to ${JSON.stringify(newest)}, and \`image\` to an image that provides it. To return to the older version, restore a backup into a new cluster${alternative}`,
   );
 }
 
 /** Refuses an upgrade path that the vendor's documentation does not list. */
-function refuseUntried(to: string, withVersions: Members, hops: UpgradePaths): void {
-  const untried = withVersions.filter(([, status]) => from(status) !== to && !hops.to[from(status)!]?.includes(to));
-  if (untried.length === 0) return;
-  const known = hops.to[from(untried[0]![1])!] ?? [];
-  const versions = known.map((each) => JSON.stringify(each)).join(" or ");
+function refuseUnsupportedUpgrade(to: string, withVersions: VersionsByMember, upgradePaths: UpgradePaths): void {
+  const unsupported = withVersions.filter(
+    ([, status]) => sourceVersion(status) !== to && !upgradePaths.to[sourceVersion(status)!]?.includes(to),
+  );
+  if (unsupported.length === 0) return;
+  const supportedTargets = upgradePaths.to[sourceVersion(unsupported[0]![1])!] ?? [];
+  const versions = supportedTargets.map((each) => JSON.stringify(each)).join(" or ");
   throw new Refused(
     "cannot upgrade between these major versions, because the vendor does not support that path",
-    `${evidence(untried, to)}; see ${hops.document}`,
-    known.length > 0 ? `upgrade to ${versions} first, or revert \`version\`` : "revert `version` to its previous value",
+    `${describeVersions(unsupported, to)}; see ${upgradePaths.document}`,
+    supportedTargets.length > 0
+      ? `upgrade to ${versions} first, or revert \`version\``
+      : "revert `version` to its previous value",
   );
 }
 
@@ -158,20 +163,23 @@ export const madeAnew =
 const newestOf = (versions: string[]): string => versions.reduce((best, each) => (isOlder(best, each) ? each : best));
 
 /** Appends each member's major upgrade, if it has one, to the note of its rebuild. */
-export const withHops = (pending: PendingServerChanges, hops: Record<string, MajorUpgrade>): PendingServerChanges => ({
+export const withHops = (
+  pending: PendingServerChanges,
+  upgrades: Record<string, MajorUpgrade>,
+): PendingServerChanges => ({
   ...pending,
   rebuild: Object.fromEntries(
     Object.entries(pending.rebuild).map(([name, image]) => [
       name,
-      hops[name] === undefined ? image : `${image}, ${wordsOf(hops[name])}`,
+      upgrades[name] === undefined ? image : `${image}, ${describeUpgrade(upgrades[name])}`,
     ]),
   ),
 });
 
 /** Returns the steps that install packages in parallel, one step per distinct major upgrade, which its note names. */
-export const installs = (on: string[], hop: Record<string, MajorUpgrade>): Step<"install">[] =>
-  [...new Set(on.map((name) => wordsOf(hop[name])))].map((note) => ({
+export const installs = (on: string[], upgrades: Record<string, MajorUpgrade>): Step<"install">[] =>
+  [...new Set(on.map((name) => describeUpgrade(upgrades[name])))].map((note) => ({
     do: "install",
-    on: on.filter((name) => wordsOf(hop[name]) === note),
+    on: on.filter((name) => describeUpgrade(upgrades[name]) === note),
     ...(note !== undefined && { note }),
   }));

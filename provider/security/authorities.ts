@@ -8,13 +8,13 @@ export const defaultAuthorities = ["1"];
  * Returns the reason why an existing cluster cannot make this change of CAs in one run, if there is one. Members and
  * clients need time to trust a CA before it signs.
  */
-export function wrongStep(was: string[], wanted: string[]): string | undefined {
-  const [[signs], [signer]] = [was as [string], wanted as [string]];
+export function wrongStep(previous: string[], desired: string[]): string | undefined {
+  const [[currentSigner], [signer]] = [previous as [string], desired as [string]];
   const list = (names: string[]) => JSON.stringify(names);
-  if (!was.includes(signer))
-    return `cannot list "${signer}" first, because members and clients do not trust it yet and would reject its certificates. Apply ${list([...was, signer])} first, then move it to the front in the next change`;
-  if (!wanted.includes(signs))
-    return `cannot remove "${signs}" yet, because it signed the current certificates. Apply ${list([signer, ...was.filter((name) => name !== signer)])} first so that "${signer}" signs, then remove "${signs}" in the next change`;
+  if (!previous.includes(signer))
+    return `cannot list "${signer}" first, because members and clients do not trust it yet and would reject its certificates. Apply ${list([...previous, signer])} first, then move it to the front in the next change`;
+  if (!desired.includes(currentSigner))
+    return `cannot remove "${currentSigner}" yet, because it signed the current certificates. Apply ${list([signer, ...previous.filter((name) => name !== signer)])} first so that "${signer}" signs, then remove "${currentSigner}" in the next change`;
   return undefined;
 }
 
@@ -37,16 +37,16 @@ type Statuses = [name: string, status: object & Certified & { is: string; hasHad
 export const ofAnotherRun = (name: string): string => `${name} of another run`;
 
 /** Checks whether a member trusts a CA that is no longer desired. */
-export const drops = (wanted: string[], { authorities = [] }: Certified): boolean =>
-  authorities.some((name) => ![...wanted, ...wanted.map(ofAnotherRun)].includes(name));
+export const drops = (desired: string[], { authorities = [] }: Certified): boolean =>
+  authorities.some((name) => ![...desired, ...desired.map(ofAnotherRun)].includes(name));
 
 /** Checks whether a member's certificates need no change. */
-const isSettled = (wanted: string[], { authorities, unloaded }: Certified): boolean =>
-  authorities === undefined || (!unloaded && authorities.join() === wanted.join());
+const isUpToDate = (desired: string[], { authorities, unloaded }: Certified): boolean =>
+  authorities === undefined || (!unloaded && authorities.join() === desired.join());
 
 /** Checks whether any member's certificates need to change. */
-export const rotates = (wanted: string[], observed: Record<string, unknown>): boolean =>
-  Object.values(observed).some((status) => !isSettled(wanted, status as Certified));
+export const rotates = (desired: string[], observed: Record<string, unknown>): boolean =>
+  Object.values(observed).some((status) => !isUpToDate(desired, status as Certified));
 
 /** A member that has certificates. */
 type CertifiedMember = Certified & { name: string; authorities: string[] };
@@ -62,30 +62,34 @@ type CertifiedMember = Certified & { name: string; authorities: string[] };
  * `settings` describes the changed settings, and `evidence` describes the members for a refusal.
  */
 export function configures(
-  wanted: string[],
+  desired: string[],
   statuses: Statuses,
-  on: (holds: (status: { configured: boolean } & Certified) => boolean) => string[],
+  membersWhere: (predicate: (status: { configured: boolean } & Certified) => boolean) => string[],
   { settings, evidence }: { settings: string | undefined; evidence: string },
 ): Step<"configure">[] {
   const members = statuses.some(([, { hasHadData }]) => hasHadData) ? certifiedMembers(statuses) : [];
-  const isChanging = members.some((member) => !isSettled(wanted, member));
+  const isChanging = members.some((member) => !isUpToDate(desired, member));
   if (isChanging && statuses.some(([, { is }]) => is === "silent" || is === "starting"))
     throw new Refused(
       "cannot change certificates while a member is starting or unresponsive",
       evidence,
       "wait for members that are starting. Fix or restart any unresponsive database. Then run `pulumi up` again",
     );
-  const { trusting, signing, dropped, last } = stagesOf(wanted, members);
+  const { trusting, signing, dropped, last } = rotationStages(desired, members);
   const note = [settings, ...last].filter((each) => each !== undefined);
   const lastStep = together(
     "configure" as const,
-    on((status) => !status.configured || !isSettled(wanted, status)),
+    membersWhere((status) => !status.configured || !isUpToDate(desired, status)),
   ).map((step) => ({
     ...step,
     ...(dropped.length > 0 && { argument: "drop" }),
     ...(note.length > 0 && { note: note.join(", ") }),
   }));
-  return [...stage("trust", trusting, trusts(wanted)), ...stage("sign", signing, signs(wanted[0] ?? "")), ...lastStep];
+  return [
+    ...stageSteps("trust", trusting, trustNote(desired)),
+    ...stageSteps("sign", signing, signNote(desired[0] ?? "")),
+    ...lastStep,
+  ];
 }
 
 const certifiedMembers = (statuses: Statuses): CertifiedMember[] =>
@@ -96,29 +100,29 @@ const certifiedMembers = (statuses: Statuses): CertifiedMember[] =>
  * the members that then need a certificate from the new signer. `last` describes the work left for the final step, and
  * `dropped` names the CAs that it removes.
  */
-function stagesOf(wanted: string[], members: CertifiedMember[]) {
-  const [signer = ""] = wanted;
+function rotationStages(desired: string[], members: CertifiedMember[]) {
+  const [signer = ""] = desired;
   const isSigned = ({ authorities }: CertifiedMember) => authorities[0] === signer;
-  const lacksOne = ({ authorities }: CertifiedMember) => !wanted.every((name) => authorities.includes(name));
+  const lacksAuthority = ({ authorities }: CertifiedMember) => !desired.every((name) => authorities.includes(name));
   const trusted = new Set(members.flatMap(({ authorities }) => authorities));
-  const dropped = [...trusted].filter((name) => !wanted.includes(name));
+  const dropped = [...trusted].filter((name) => !desired.includes(name));
   const allSigned = members.every(isSigned);
-  const trusting = allSigned ? [] : members.filter((member) => member.unloaded || lacksOne(member));
+  const trusting = allSigned ? [] : members.filter((member) => member.unloaded || lacksAuthority(member));
   const signing = dropped.length === 0 ? [] : members.filter((member) => member.unloaded || !isSigned(member));
   const last = [
-    trusting.length === 0 && members.some(lacksOne) && trusts(wanted),
-    signing.length === 0 && !allSigned && signs(signer),
+    trusting.length === 0 && members.some(lacksAuthority) && trustNote(desired),
+    signing.length === 0 && !allSigned && signNote(signer),
     dropped.length > 0 && `drops authority ${dropped.join(", ")}`,
   ].filter((each) => each !== false);
-  const namesOf = (some: CertifiedMember[]) => some.map(({ name }) => name);
+  const namesOf = (group: CertifiedMember[]) => group.map(({ name }) => name);
   return { trusting: namesOf(trusting), signing: namesOf(signing), dropped, last };
 }
 
-const stage = (argument: string, on: string[], note: string): Step<"configure">[] =>
+const stageSteps = (argument: string, on: string[], note: string): Step<"configure">[] =>
   together("configure" as const, on).map((step) => ({ ...step, argument, note }));
-const trusts = (wanted: string[]) =>
-  wanted.length === 1 ? `trusts authority ${wanted[0]}` : `trusts authorities ${wanted.join(", ")}`;
-const signs = (signer: string) => `certificates signed by authority ${signer}`;
+const trustNote = (desired: string[]) =>
+  desired.length === 1 ? `trusts authority ${desired[0]}` : `trusts authorities ${desired.join(", ")}`;
+const signNote = (signer: string) => `certificates signed by authority ${signer}`;
 
 /**
  * Returns a status for storage, without its `authorities` if they are the default. That keeps it equal to the states
@@ -135,8 +139,12 @@ export function kept<Status extends object>(status: Status): Status {
  * Restores the CA names that `omitDefaultAuthorities` left out. A member without a stored status is assumed to have the
  * previously desired CAs.
  */
-export function recalled<Status extends object>(status: Status, memory: object | undefined, was: string[]): Status {
+export function recalled<Status extends object>(
+  status: Status,
+  stored: object | undefined,
+  previous: string[],
+): Status {
   if ((status as Certified).authorities !== undefined || !(status as { configured?: boolean }).configured)
     return status;
-  return { ...status, authorities: memory !== undefined && "configured" in memory ? defaultAuthorities : was };
+  return { ...status, authorities: stored !== undefined && "configured" in stored ? defaultAuthorities : previous };
 }

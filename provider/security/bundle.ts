@@ -21,13 +21,13 @@ export const bundle = ({ certificate, trusted = [] }: Pick<Authority, "certifica
 export const certificatesIn = (text: string): string[] =>
   text.match(/-----BEGIN CERTIFICATE-----[^-]*-----END CERTIFICATE-----/g) ?? [];
 
-export const isSame = (some: string, other: string): boolean => some.trim() === other.trim();
+export const isSame = (one: string, other: string): boolean => one.trim() === other.trim();
 
 /**
  * Returns the name in the subject of a CA that this run does not know. If a desired CA has the same name, this one was
  * left by an interrupted run and is named as such.
  */
-function nameOf(pem: string, names: string[]): string {
+function nameFromSubject(pem: string, names: string[]): string {
   const [, name = "1"] = /^CN=\S+ authority(?: (\S+))?$/m.exec(new X509Certificate(pem).subject) ?? [];
   return names.includes(name) ? ofAnotherRun(name) : name;
 }
@@ -43,13 +43,15 @@ export function certified(
 ): Certified {
   if (text === "") return {};
   const known = each(authority);
-  const named = (pem: string): string =>
-    names[known.findIndex(({ certificate }) => isSame(certificate, pem))] ?? nameOf(pem, names);
+  const authorityName = (pem: string): string =>
+    names[known.findIndex(({ certificate }) => isSame(certificate, pem))] ?? nameFromSubject(pem, names);
   const trusted = known.map(({ certificate }) => sumOf(certificate));
   return {
-    authorities: certificatesIn(text).map(named),
+    authorities: certificatesIn(text).map(authorityName),
     ...(record !== sha256(text) && { unloaded: true as const }),
-    ...(dropped.split(" ").some((sum) => sum !== "" && !trusted.includes(sum)) && { remembers: true as const }),
+    ...(dropped.split(" ").some((checksum) => checksum !== "" && !trusted.includes(checksum)) && {
+      remembers: true as const,
+    }),
   };
 }
 
@@ -61,11 +63,14 @@ export const sumOf = (certificate: string): string => sha256(certificate.trim())
  * bundle that this run does not know has no key. It signs nothing, and stays trusted while other members may still
  * present its certificates.
  */
-export function afterStep(what: string | undefined, wanted: Authority, present: string): Authority {
-  if (what !== "trust" && what !== "sign") return wanted;
-  const known = each(wanted);
-  const has = (those: Authority[], pem: string) => those.find(({ certificate }) => isSame(certificate, pem));
-  const there = certificatesIn(present).map((pem) => has(known, pem) ?? { certificate: `${pem}\n`, key: "" });
-  const [first, second] = what === "trust" ? [there, known] : [known.slice(0, 1), [...there, ...known]];
-  return ofThese(second.reduce((all, one) => (has(all, one.certificate) ? all : [...all, one]), first));
+export function afterStep(stage: string | undefined, desired: Authority, currentBundle: string): Authority {
+  if (stage !== "trust" && stage !== "sign") return desired;
+  const known = each(desired);
+  const findIn = (authorities: Authority[], pem: string) =>
+    authorities.find(({ certificate }) => isSame(certificate, pem));
+  const current = certificatesIn(currentBundle).map(
+    (pem) => findIn(known, pem) ?? { certificate: `${pem}\n`, key: "" },
+  );
+  const [first, second] = stage === "trust" ? [current, known] : [known.slice(0, 1), [...current, ...known]];
+  return ofThese(second.reduce((all, one) => (findIn(all, one.certificate) ? all : [...all, one]), first));
 }

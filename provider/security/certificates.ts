@@ -2,7 +2,7 @@ import { createPrivateKey, KeyObject, randomBytes, webcrypto } from "node:crypto
 import type { Authority } from "../document/inputs";
 
 /** Loads the X.509 library on first use, so that a preview without changes does not have to wait for it. */
-async function signer(): Promise<typeof import("@peculiar/x509")> {
+async function loadX509(): Promise<typeof import("@peculiar/x509")> {
   await import("reflect-metadata");
   return import("@peculiar/x509");
 }
@@ -13,33 +13,29 @@ const lifetime = 10 * 365 * day;
 /** The renewal window. The next run reissues a leaf certificate that expires within it. */
 const renewBefore = 365 * day;
 
-const pair = () =>
+const generateKeyPair = () =>
   webcrypto.subtle.generateKey(algorithm, true, ["sign", "verify"]) as Promise<webcrypto.CryptoKeyPair>;
 const serialNumber = () => `00${randomBytes(15).toString("hex")}`;
-const span = () => ({ notBefore: new Date(Date.now() - day), notAfter: new Date(Date.now() + lifetime) });
+const validityPeriod = () => ({ notBefore: new Date(Date.now() - day), notAfter: new Date(Date.now() + lifetime) });
 
 const exportKey = (key: webcrypto.CryptoKey) => KeyObject.from(key).export({ type: "pkcs8", format: "pem" }) as string;
-const importKey = (text: string) =>
-  webcrypto.subtle.importKey(
-    "pkcs8",
-    createPrivateKey(text).export({ type: "pkcs8", format: "der" }),
-    algorithm,
-    true,
-    ["sign"],
-  ) as Promise<webcrypto.CryptoKey>;
+const importKey = (pem: string) =>
+  webcrypto.subtle.importKey("pkcs8", createPrivateKey(pem).export({ type: "pkcs8", format: "der" }), algorithm, true, [
+    "sign",
+  ]) as Promise<webcrypto.CryptoKey>;
 
 /**
  * Creates a certificate authority for one cluster, under one of the names in `authorities`. Its key stays encrypted in
  * Pulumi's state. Guests receive the certificates that it signs, but never its key.
  */
 export async function newAuthority(cluster: string, name = "1"): Promise<Authority> {
-  const x509 = await signer();
-  const keys = await pair();
+  const x509 = await loadX509();
+  const keys = await generateKeyPair();
   const title = name === "1" ? "authority" : `authority ${name}`;
   const certificate = await x509.X509CertificateGenerator.createSelfSigned({
     serialNumber: serialNumber(),
     name: `CN=${cluster} ${title}`,
-    ...span(),
+    ...validityPeriod(),
     signingAlgorithm: algorithm,
     keys,
     extensions: [
@@ -52,31 +48,31 @@ export async function newAuthority(cluster: string, name = "1"): Promise<Authori
 }
 
 /** The name and address of a member, which its certificate lists as subject alternative names. */
-type Named = Record<"name" | "address", string>;
+type MemberIdentity = Record<"name" | "address", string>;
 
 /** Issues a member's certificate for server and client authentication, because members also connect to each other. */
 export const newLeaf = async (authority: Authority, name: string, address: string) =>
-  leafOf(authority, name, [{ name, address }], await pair());
+  issueLeaf(authority, name, [{ name, address }], await generateKeyPair());
 
 /** Issues one RSA certificate for all members of a cluster, for a database that supports nothing else. */
-export async function newSharedLeaf(authority: Authority, cluster: string, members: Named[]) {
+export async function newSharedLeaf(authority: Authority, cluster: string, members: MemberIdentity[]) {
   const rsa = {
     name: "RSASSA-PKCS1-v1_5",
     modulusLength: 3072,
     publicExponent: new Uint8Array([1, 0, 1]),
     hash: "SHA-256",
   };
-  return leafOf(authority, cluster, members, await webcrypto.subtle.generateKey(rsa, true, ["sign", "verify"]));
+  return issueLeaf(authority, cluster, members, await webcrypto.subtle.generateKey(rsa, true, ["sign", "verify"]));
 }
 
-async function leafOf(authority: Authority, name: string, members: Named[], keys: webcrypto.CryptoKeyPair) {
-  const x509 = await signer();
+async function issueLeaf(authority: Authority, name: string, members: MemberIdentity[], keys: webcrypto.CryptoKeyPair) {
+  const x509 = await loadX509();
   const issuer = new x509.X509Certificate(authority.certificate);
   const certificate = await x509.X509CertificateGenerator.create({
     serialNumber: serialNumber(),
     subject: `CN=${name}`,
     issuer: issuer.subject,
-    ...span(),
+    ...validityPeriod(),
     signingKey: await importKey(authority.key),
     publicKey: keys.publicKey,
     signingAlgorithm: algorithm,
@@ -102,7 +98,7 @@ export async function isLeaf(
   name: string,
   address: string,
 ): Promise<boolean> {
-  const x509 = await signer();
+  const x509 = await loadX509();
   try {
     const leaf = new x509.X509Certificate(certificate);
     const issuer = new x509.X509Certificate(authority.certificate);

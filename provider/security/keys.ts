@@ -1,28 +1,28 @@
 import { isUnknown } from "../document/unknowns";
 
 /** The comment on each key that this package authorizes. It identifies keys to remove once they are no longer used. */
-const ours = "pulumi-openstack-datastores";
+const managedKeyComment = "pulumi-openstack-datastores";
 
 /** Returns the base64 part of a public key, without the options before it and the comment after it. */
 const blobOf = (text: string): string | undefined =>
   text.trimStart().startsWith("#") ? undefined : /(?:^|\s)(AAAA[\w+/]+=*)(?=\s|$)/.exec(text)?.[1];
 
-export const isSameKey = (some: string, other: string): boolean =>
-  blobOf(some) !== undefined && blobOf(some) === blobOf(other);
+export const isSameKey = (one: string, other: string): boolean =>
+  blobOf(one) !== undefined && blobOf(one) === blobOf(other);
 
 /** Checks whether a line authorizes the key unconditionally, that is, without options before it. */
-const letsIn = (line: string, key: string): boolean => isSameKey(line, key) && /^\s*(ssh|ecdsa|sk)-/.test(line);
+const authorizes = (line: string, key: string): boolean => isSameKey(line, key) && /^\s*(ssh|ecdsa|sk)-/.test(line);
 
-const linesOf = (file: string): string[] =>
+const splitLines = (file: string): string[] =>
   file.split("\n").filter((line, index, all) => line !== "" || index < all.length - 1);
-const fileOf = (lines: string[]): string => lines.map((line) => `${line}\n`).join("");
+const joinLines = (lines: string[]): string => lines.map((line) => `${line}\n`).join("");
 
 /** Returns the contents of an `authorized_keys` file with `key` added, unless it is already authorized. */
 export function admitting(file: string, key: string): string {
-  const lines = linesOf(file);
-  if (lines.some((line) => letsIn(line, key))) return file;
+  const lines = splitLines(file);
+  if (lines.some((line) => authorizes(line, key))) return file;
   const [type, blob] = key.trim().split(/\s+/);
-  return fileOf([...lines, `${type} ${blob} ${ours}`]);
+  return joinLines([...lines, `${type} ${blob} ${managedKeyComment}`]);
 }
 
 /**
@@ -30,27 +30,27 @@ export function admitting(file: string, key: string): string {
  * package added. Keys added by others stay. Throws if the current key is not authorized, because that would lock the
  * provider out.
  */
-export function dismissing(file: string, former: string[], present: string): string {
-  const lines = linesOf(file);
-  if (!lines.some((line) => letsIn(line, present)))
+export function dismissing(file: string, previousKeys: string[], currentKey: string): string {
+  const lines = splitLines(file);
+  if (!lines.some((line) => authorizes(line, currentKey)))
     throw new Error(
       "cannot remove the previous SSH key, because the new key is missing from `authorized_keys`. Run `pulumi up` again to add it",
     );
-  const goes = (line: string) =>
-    !isSameKey(line, present) &&
+  const shouldRemove = (line: string) =>
+    !isSameKey(line, currentKey) &&
     blobOf(line) !== undefined &&
-    (former.some((key) => isSameKey(line, key)) || line.endsWith(` ${ours}`));
-  return lines.some(goes) ? fileOf(lines.filter((line) => !goes(line))) : file;
+    (previousKeys.some((key) => isSameKey(line, key)) || line.endsWith(` ${managedKeyComment}`));
+  return lines.some(shouldRemove) ? joinLines(lines.filter((line) => !shouldRemove(line))) : file;
 }
 
-interface Known {
+interface StoredKeys {
   access: { privateKey: string };
   formerKeys?: string[];
 }
 
 /** Returns the private keys of earlier runs that members may still accept, because their removal is not confirmed. */
-export const formerKeys = (present: string, olds?: Known): string[] =>
-  olds ? [...new Set([olds.access.privateKey, ...(olds.formerKeys ?? [])])].filter((key) => key !== present) : [];
+export const formerKeys = (currentKey: string, olds?: StoredKeys): string[] =>
+  olds ? [...new Set([olds.access.privateKey, ...(olds.formerKeys ?? [])])].filter((key) => key !== currentKey) : [];
 
 /** Checks whether the SSH key is changing, or an earlier change is unfinished. An unknown key counts as unchanged. */
 export const changesKey = (

@@ -15,17 +15,17 @@ export const passwordsOf = ({
  * `rootPassword` is omitted, the current password stays.
  */
 export function rotation(
-  was: Passwords,
-  { rootPassword = was.rootPassword, formerPasswords }: Partial<Passwords>,
+  previous: Passwords,
+  { rootPassword = previous.rootPassword, formerPasswords }: Partial<Passwords>,
 ): string | undefined {
-  const [olds, news] = [passwordsOf(was), passwordsOf({ rootPassword, formerPasswords })];
+  const [olds, news] = [passwordsOf(previous), passwordsOf({ rootPassword, formerPasswords })];
   if (isDeepStrictEqual(olds, news)) return undefined;
   if (hasUnknown(news)) return "password may change";
-  const ended = olds.filter((password) => !news.includes(password)).length;
+  const revoked = olds.filter((password) => !news.includes(password)).length;
   const former = news.length - 1;
   const clauses = [
     olds[0] !== news[0] && "new password",
-    ended > 0 && `${ended} former ${ended === 1 ? "password" : "passwords"} revoked`,
+    revoked > 0 && `${revoked} former ${revoked === 1 ? "password" : "passwords"} revoked`,
     former > 0 && `${former} former ${former === 1 ? "password" : "passwords"} still valid`,
   ];
   return clauses.filter(Boolean).join(", ");

@@ -18,12 +18,12 @@ export const hostname: PreflightCheck = ({ name, sight: status }) => {
  * but a client that uses a wrong DNS record would reach another machine.
  */
 export const resolved: PreflightCheck = ({ sight: status }, others) => {
-  const wrong = others.filter(({ name, address }) => {
+  const misresolved = others.filter(({ name, address }) => {
     const found = status.names[name]?.filter((each) => !/^(127\.|::1$|fe80:)/.test(each)) ?? [];
     return found.length > 0 && !found.includes(address);
   });
-  if (wrong.length === 0) return undefined;
-  const saw = wrong.map(
+  if (misresolved.length === 0) return undefined;
+  const saw = misresolved.map(
     ({ name, address }) => `${name} resolves to ${status.names[name]!.join(", ")}, but its address is ${address}`,
   );
   return {
@@ -68,12 +68,12 @@ export const mtu: PreflightCheck = ({ sight: status }, _, reference) => {
 };
 
 /** The connection outcomes which mean that a host is unreachable. Other outcomes do not indicate a network problem. */
-const unreached = ["silent", "No route to host", "Network is unreachable", "Connection timed out"];
+const unreachableOutcomes = ["silent", "No route to host", "Network is unreachable", "Connection timed out"];
 
 /** Returns the ports that a connection attempt did not reach, each with its outcome. */
-const closedPorts = (calls: Record<string, string> = {}): string[] =>
+const unreachablePorts = (calls: Record<string, string> = {}): string[] =>
   Object.entries(calls)
-    .filter(([, outcome]) => unreached.includes(outcome))
+    .filter(([, outcome]) => unreachableOutcomes.includes(outcome))
     .map(([port, outcome]) => `${port} (${outcome === "silent" ? "no answer" : outcome})`);
 
 /**
@@ -82,7 +82,7 @@ const closedPorts = (calls: Record<string, string> = {}): string[] =>
  */
 export const isReached: PreflightCheck = ({ name }, others) => {
   const callers = others
-    .map((other) => ({ caller: other.name, closed: closedPorts(other.sight.calls[name]) }))
+    .map((other) => ({ caller: other.name, closed: unreachablePorts(other.sight.calls[name]) }))
     .filter(({ closed }) => closed.length > 0);
   if (callers.length === 0) return undefined;
   return {
@@ -99,12 +99,12 @@ export const isReached: PreflightCheck = ({ name }, others) => {
  * socket unit, which the installation handles.
  */
 export const ports: PreflightCheck = ({ sight: status, needs }) => {
-  const held = Object.entries(status.listeners).filter(([, holder]) => !holder.startsWith("systemd "));
-  if (held.length === 0) return undefined;
+  const portsInUse = Object.entries(status.listeners).filter(([, holder]) => !holder.startsWith("systemd "));
+  if (portsInUse.length === 0) return undefined;
   return {
     grave: true,
     rule: `cannot use a host on which the ports of ${needs.server} are already in use`,
-    saw: held.map(([port, holder]) => `port ${port} is used by ${holder}`).join("; "),
+    saw: portsInUse.map(([port, holder]) => `port ${port} is used by ${holder}`).join("; "),
     wayForward: "stop and disable that program, or give the member a dedicated server",
   };
 };

@@ -21,11 +21,11 @@ export const rivals: PreflightCheck = ({ sight: status, needs }) => {
 };
 
 /** The seconds for which apt's daily job may be expected to hold the apt locks. */
-const daily = 120;
+const dailyAptJobSeconds = 120;
 
 /** Checks that no long-running process holds the apt locks. The installation waits at most ten minutes for them. */
 export const apter: PreflightCheck = ({ sight: { apter: holder } }) => {
-  if (holder === undefined || holder.seconds <= daily) return undefined;
+  if (holder === undefined || holder.seconds <= dailyAptJobSeconds) return undefined;
   return {
     rule: "no process should hold the apt lock for long",
     saw: `${holder.who} holds the lock and has been running for ${duration(holder.seconds)}`,
@@ -44,11 +44,14 @@ export const restarts: PreflightCheck = (machine) => {
   const blacklist = needs.packages.map((name) => `"${name}"; `).join("");
   const causes = [
     status.upgrades &&
-      !isSpared(machine) && {
+      !isExcludedFromAutoUpgrades(machine) && {
         what: `upgrades ${needs.server}`,
-        remedy: setOption(`Package-Blacklist { ${blacklist}}`, "99-datastore"),
+        remedy: setOptionCommand(`Package-Blacklist { ${blacklist}}`, "99-datastore"),
       },
-    status.reboots && { what: "reboots the machine", remedy: setOption('Automatic-Reboot "false"', "99-no-reboot") },
+    status.reboots && {
+      what: "reboots the machine",
+      remedy: setOptionCommand('Automatic-Reboot "false"', "99-no-reboot"),
+    },
   ].filter((cause) => cause !== false);
   if (causes.length === 0) return undefined;
   return {
@@ -59,13 +62,13 @@ export const restarts: PreflightCheck = (machine) => {
 };
 
 /** Checks whether unattended-upgrades skips the server's packages, or will once they are installed. */
-function isSpared({ newcomer, sight: status, needs }: Machine): boolean {
+function isExcludedFromAutoUpgrades({ newcomer, sight: status, needs }: Machine): boolean {
   if (newcomer !== undefined) return true;
   const patterns = status.spared.split(/\s+/).filter(Boolean);
-  const beginnings = patterns.map((pattern) => pattern.replace(/^\^|\.\*$/g, ""));
-  return needs.packages.every((name) => beginnings.some((beginning) => name.startsWith(beginning)));
+  const prefixes = patterns.map((pattern) => pattern.replace(/^\^|\.\*$/g, ""));
+  return needs.packages.every((name) => prefixes.some((prefix) => name.startsWith(prefix)));
 }
 
 /** Returns the shell command that sets an unattended-upgrades option. */
-const setOption = (option: string, file: string): string =>
+const setOptionCommand = (option: string, file: string): string =>
   `\`echo 'Unattended-Upgrade::${option};' | sudo tee /etc/apt/apt.conf.d/${file}\``;

@@ -7,13 +7,13 @@ import type { PreflightCheck } from "./check";
 export const memory: PreflightCheck = ({ sight: status, needs }) => {
   if (!status.memory) return undefined;
   const { total, available } = status.memory;
-  const { room, ...least } = needs.memory;
-  const fits = least.mib <= Math.min(available, total * 0.9);
+  const { room, ...minimum } = needs.memory;
+  const fits = minimum.mib <= Math.min(available, total * 0.9);
   // The kernel reserves part of the flavor's memory, so allow a 10% margin.
   if (fits && (room === undefined || room.mib * 0.9 <= total)) return undefined;
-  const { mib, by } = fits && room !== undefined ? room : least;
+  const { mib, by } = fits && room !== undefined ? room : minimum;
   return {
-    grave: least.mib > total,
+    grave: minimum.mib > total,
     rule: `must have enough memory for ${needs.server}`,
     saw: `${available} of ${total} MiB are free, but ${mib} MiB are needed (${by})`,
     wayForward:
@@ -25,8 +25,8 @@ export const memory: PreflightCheck = ({ sight: status, needs }) => {
  * Checks that a host with swap has a low swappiness. Otherwise the kernel swaps out an idle buffer pool to grow the
  * page cache (MariaDB: Configuring Linux for MariaDB).
  */
-export const swap: PreflightCheck = ({ sight: { container, memory: present, swappiness = 0 } }) => {
-  const size = present?.swap ?? 0;
+export const swap: PreflightCheck = ({ sight: { container, memory: hostMemory, swappiness = 0 } }) => {
+  const size = hostMemory?.swap ?? 0;
   if (container || size === 0 || swappiness <= 10) return undefined;
   return {
     rule: "the kernel should not swap out database memory while other memory is available",
@@ -42,18 +42,18 @@ export const swap: PreflightCheck = ({ sight: { container, memory: present, swap
 export const files: PreflightCheck = ({ sight: status, needs }) => {
   if (!status.files) return undefined;
   const { wanted: desired, by, packaged } = needs.files;
-  const most = Math.min(status.files.most, status.files.unit ?? packaged);
-  if (most >= desired) return undefined;
-  const kernel = status.files.most < desired ? ". Also raise fs.nr_open to at least that value" : "";
+  const limit = Math.min(status.files.most, status.files.unit ?? packaged);
+  if (limit >= desired) return undefined;
+  const kernelAdvice = status.files.most < desired ? ". Also raise fs.nr_open to at least that value" : "";
   return {
     rule: "the open file limit should be as high as the database needs",
-    saw: `${needs.unit} may open ${most} files, but needs ${desired} (${by})`,
-    wayForward: `lower the settings in \`configuration\`, or run \`sudo systemctl edit ${needs.unit}\` and set LimitNOFILE=${desired}${kernel}`,
+    saw: `${needs.unit} may open ${limit} files, but needs ${desired} (${by})`,
+    wayForward: `lower the settings in \`configuration\`, or run \`sudo systemctl edit ${needs.unit}\` and set LimitNOFILE=${desired}${kernelAdvice}`,
   };
 };
 
 /** The free space, in MiB, that a host needs to keep writing the logs that explain its failures. */
-const logSpace = 500;
+const minLogSpaceMib = 500;
 
 /**
  * Checks that the root file system is writable and has space for the packages, their indexes and the files that the
@@ -67,7 +67,7 @@ export const space: PreflightCheck = ({ newcomer, needs, sight: { readOnly, spac
       saw: `${readOnly} is read-only`,
       wayForward: "find the cause with `findmnt /` and `sudo dmesg`. Images with a read-only root are not supported",
     };
-  const desired = newcomer ? needs.space : logSpace;
+  const desired = newcomer ? needs.space : minLogSpaceMib;
   if (free === undefined || free.mib >= desired) return undefined;
   return {
     grave: true,
@@ -79,7 +79,7 @@ export const space: PreflightCheck = ({ newcomer, needs, sight: { readOnly, spac
 };
 
 /** The smallest usable fraction of a volume. An encrypted volume loses a few MiB to its header. */
-const withoutHeader = 0.95;
+const minUsableFraction = 0.95;
 
 /**
  * Checks that a member's volume is writable and at least as large as requested. The volume is found by its ID, so a
@@ -95,7 +95,7 @@ export const volume: PreflightCheck = ({ sight: status, volumeSize, volume: id }
       saw: "its volume is read-only",
       wayForward: `run \`openstack volume set --read-write ${id}\`, then \`openstack server reboot --hard\``,
     };
-  if (volumeSize === undefined || mib >= volumeSize * 1024 * withoutHeader) return undefined;
+  if (volumeSize === undefined || mib >= volumeSize * 1024 * minUsableFraction) return undefined;
   return {
     grave: true,
     rule: "cannot use a data volume that is smaller than `volume.size`",

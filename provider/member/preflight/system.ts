@@ -4,11 +4,11 @@ import type { PreflightCheck } from "./check";
 export const debian: PreflightCheck = ({ sight: { apt, init, title }, needs }) => {
   const hasOtherInit = init !== undefined && init !== "systemd";
   if (apt !== false && !hasOtherInit) return undefined;
-  const lack = apt === false ? "without apt" : `with ${init} as process 1`;
+  const problem = apt === false ? "without apt" : `with ${init} as process 1`;
   return {
     grave: true,
     rule: "cannot use a host that lacks apt or systemd",
-    saw: `${title ?? "an unknown system"}, ${lack}`,
+    saw: `${title ?? "an unknown system"}, ${problem}`,
     wayForward: `recreate the cluster with \`image\` set to a Debian ${needs.release} image`,
   };
 };
@@ -45,7 +45,7 @@ export const oneRelease: PreflightCheck = ({ sight: { apt, release, title } }, _
 };
 
 /** The units that provide a host's disks, network and first-boot setup. */
-const mattering =
+const essentialUnits =
   /\.(mount|swap)$|^(cloud-(init|init-local|init-main|init-network|config|final)|networking|systemd-networkd|NetworkManager|dbus|systemd-udevd)\.service$/;
 
 /** Checks that a host has booted successfully and is not shutting down. */
@@ -57,7 +57,7 @@ export const booted: PreflightCheck = ({ sight: { state, failed } }) => {
       saw: `systemd reports the state ${state}`,
       wayForward: "wait until it has booted, then run `pulumi up` again",
     };
-  const broken = failed.filter((unit) => mattering.test(unit));
+  const broken = failed.filter((unit) => essentialUnits.test(unit));
   if (broken.length === 0) return undefined;
   return {
     rule: "a host should boot without failures in its disk, network or cloud-init units",
