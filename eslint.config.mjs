@@ -91,7 +91,7 @@ const importRules = [
       modules("components(/|$)|provider(/index|/lifecycle)?$", "the command line must not change a cluster"),
       modules(
         "guest/(ssh|guests)$|datastores/(?!datastore$)",
-        "the command line reaches guests through provider/run/reach and must not import a specific datastore",
+        "the command line reaches guests through provider/run/connect and must not import a specific datastore",
       ),
     ],
   },
@@ -124,10 +124,10 @@ const importRules = [
     ],
   },
   {
-    place: ["requirements", "asked", "quota", "supply"].map((file) => `provider/preview/${file}.ts`),
+    place: ["requirements", "clusterRequest", "quota", "cloudResources"].map((file) => `provider/preview/${file}.ts`),
     forbidden: [
       evaluatesOnly("requirement checks do no I/O", [
-        ...["./asked", "./before", "./memory", "./quota", "./refusals", "./supply"],
+        ...["./clusterRequest", "./earlyChecks", "./memory", "./quota", "./refusals", "./cloudResources"],
         ...["../document/servers", "../document/volumes", "../document/unknowns"],
       ]),
     ],

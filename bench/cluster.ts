@@ -3,18 +3,18 @@ import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import execa from "execa";
 import { connect, type Connection } from "../provider/guest/ssh";
-import { optionsText } from "../provider/datastores/galera/settings/configuration";
+import { renderOptionsFile } from "../provider/datastores/galera/settings/configuration";
 import type { Stack } from "../demo/stack";
 import type { Engine } from "../tools/engine";
-import { begin } from "./interruption";
-import { judged, measure, median, table, type Measured } from "./measure";
+import { startInterruptible } from "./interruption";
+import { formatResult, measure, median, table, type Measurement } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
-import { inTurn, resourcesOf, stackOf, type Kind } from "./stacks";
+import { variantOrder, countResources, createStack, type Variant } from "./stacks";
 
 const rounds = 7;
 const names = [1, 2, 3].map((number) => `shop1-${number}`);
 
-interface Life extends Measured {
+interface Sample extends Measurement {
   /** The part of `seconds` that the shell script took after `pulumi up`. */
   shell?: number;
   /** The number of SSH logins to each guest during the creation. */
@@ -26,23 +26,23 @@ interface Life extends Measured {
  * package. Each cluster is verified as soon as its creation ends.
  */
 export async function cluster(engine: Engine, folder: string): Promise<string> {
-  const lives: Record<Kind, Life[]> = { plain: [], ours: [] };
-  const resources: Partial<Record<Kind, Record<string, number>>> = {};
+  const samples: Record<Variant, Sample[]> = { plain: [], ours: [] };
+  const resources: Partial<Record<Variant, Record<string, number>>> = {};
   for (let round = 0; round <= rounds; round++)
-    for (const kind of inTurn(round)) {
-      const stack = await stackOf(kind, engine, folder, { clusters: 1, members: 3 });
-      const life = await live(kind, stack, folder);
-      resources[kind] = await resourcesOf(stack);
+    for (const kind of variantOrder(round)) {
+      const stack = await createStack(kind, engine, folder, { clusters: 1, members: 3 });
+      const sample = await measureOnce(kind, stack, folder);
+      resources[kind] = await countResources(stack);
       await stack.pulumi(["destroy", "--yes", "--skip-preview", "--remove"]);
-      console.error(`${round === 0 ? "warm-up" : `round ${round}`}, ${kind}: ${life.seconds.toFixed(1)} s`);
-      if (round > 0) lives[kind].push(life);
+      console.error(`${round === 0 ? "warm-up" : `round ${round}`}, ${kind}: ${sample.seconds.toFixed(1)} s`);
+      if (round > 0) samples[kind].push(sample);
     }
   deepEqual(resources.ours, resources.plain);
-  return told(lives);
+  return formatReport(samples);
 }
 
-async function live(kind: Kind, stack: Stack, folder: string): Promise<Life> {
-  const life: Life = { ...(await measure(stack.pulumi(["up", "--yes", "--skip-preview"]))), logins: [] };
+async function measureOnce(kind: Variant, stack: Stack, folder: string): Promise<Sample> {
+  const sample: Sample = { ...(await measure(stack.pulumi(["up", "--yes", "--skip-preview"]))), logins: [] };
   const addresses = (
     JSON.parse((await stack.pulumi(["stack", "output", "addresses", "--json"])).stdout) as string[][]
   )[0]!;
@@ -54,7 +54,7 @@ async function live(kind: Kind, stack: Stack, folder: string): Promise<Life> {
     for (const self of members)
       writeFileSync(
         join(scratch, `${self.address}.cnf`),
-        optionsText(
+        renderOptionsFile(
           {
             owner: { project: "", stack: "", cluster: "shop1" },
             members,
@@ -65,12 +65,12 @@ async function live(kind: Kind, stack: Stack, folder: string): Promise<Life> {
         ),
       );
     const shell = await measure(
-      begin(
+      startInterruptible(
         () => execa(join(__dirname, "cluster.sh"), [stack.keyFile, scratch, ...addresses], { detached: true }),
         true,
       ),
     );
-    Object.assign(life, { seconds: life.seconds + shell.seconds, shell: shell.seconds });
+    Object.assign(sample, { seconds: sample.seconds + shell.seconds, shell: shell.seconds });
   }
   const connections = await Promise.all(
     addresses.map((address, index) =>
@@ -86,15 +86,15 @@ async function live(kind: Kind, stack: Stack, folder: string): Promise<Life> {
     ),
   );
   try {
-    life.logins = await Promise.all(connections.map(whole));
+    sample.logins = await Promise.all(connections.map(verifyMember));
   } finally {
     connections.forEach((connection) => connection.close());
   }
-  return life;
+  return sample;
 }
 
 /** Checks that a member is Synced and correctly set up. Returns the number of earlier SSH logins. */
-async function whole({ guest }: Connection): Promise<number> {
+async function verifyMember({ guest }: Connection): Promise<number> {
   const asked = ["wsrep_cluster_size", "wsrep_cluster_status", "wsrep_local_state_comment"];
   const rows = await guest.probe(
     `mariadb -NBe "SHOW STATUS WHERE Variable_name IN ('${asked.join("', '")}')" | sort; findmnt -no FSTYPE /var/lib/datastore; systemctl is-enabled mariadb; journalctl -q -t sshd -g '^Accepted publickey' | wc -l`,
@@ -107,15 +107,15 @@ async function whole({ guest }: Connection): Promise<number> {
   return Number(logins) - 1;
 }
 
-function told({ plain, ours }: Record<Kind, Life[]>): string {
-  const all = (lives: Life[]) => median(lives.map(({ seconds }) => seconds));
+function formatReport({ plain, ours }: Record<Variant, Sample[]>): string {
+  const all = (samples: Sample[]) => median(samples.map(({ seconds }) => seconds));
   const [a, b] = [all(plain), all(ours)];
-  const row = (what: string, lives: Life[], seconds: number) => [
+  const row = (what: string, samples: Sample[], seconds: number) => [
     what,
     seconds,
-    `${lives.map((life) => life.seconds.toFixed(1)).join(", ")}`,
-    Math.max(...lives.map(({ mebibytes }) => mebibytes)),
-    [...new Set(lives.flatMap(({ logins }) => logins))].sort().join(", "),
+    `${samples.map((sample) => sample.seconds.toFixed(1)).join(", ")}`,
+    Math.max(...samples.map(({ mebibytes }) => mebibytes)),
+    [...new Set(samples.flatMap(({ logins }) => logins))].sort().join(", "),
   ];
   const ratio = estimateRatio(ours.map(({ seconds }, round) => seconds / plain[round]!.seconds));
   const middle = ours.find(({ seconds }) => seconds === b)!;
@@ -124,15 +124,15 @@ function told({ plain, ours }: Record<Kind, Life[]>): string {
 ${table(["", "seconds, median", "each", "peak MiB of `pulumi up`", "logins to a guest"], [row("(a) plain resources, then the shortest shell script", plain, a), row("(b) this package", ours, b)])}
 
 ${formatRatio("(b)/(a)", ratio, 1)}
-${judged("Logins of (b) to a guest", Math.max(...ours.flatMap(({ logins }) => logins)), 1)}
+${formatResult("Logins of (b) to a guest", Math.max(...ours.flatMap(({ logins }) => logins)), 1)}
 
 Of (a), the script takes ${median(plain.map(({ shell }) => shell!)).toFixed(1)} s. Of (b):
 
-${table(["until", "seconds", "since the last"], passages(middle))}`;
+${table(["until", "seconds", "since the last"], milestones(middle))}`;
 }
 
 /** Returns the milestones in a run's output. Ignores the diagnostics at the end, which repeat the same lines. */
-function passages({ lines: all, seconds }: Life): (string | number)[][] {
+function milestones({ lines: all, seconds }: Sample): (string | number)[][] {
   const again = all.findIndex(({ line }) => line.startsWith("Diagnostics:"));
   const lines = again < 0 ? all : all.slice(0, again);
   const marks: [string, number][] = [];

@@ -2,20 +2,20 @@ import type { ChildProcess } from "node:child_process";
 
 /** The running child processes, and whether each leads its own process group. */
 const running = new Map<ChildProcess, boolean>();
-let wanted = false;
+let signalReceived = false;
 
 /** Returns whether a signal has been received. */
-export const interrupted = (): boolean => wanted;
+export const interrupted = (): boolean => signalReceived;
 
 /**
  * Handles signals by stopping the child processes and refusing to start new ones. The measurement then fails, and its
  * caller cleans up.
  */
-export function heed(log: (line: string) => void): void {
+export function handleSignals(log: (line: string) => void): void {
   for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"])
     process.on(signal, () => {
-      if (!wanted) log("interrupted: stopping the running processes, then cleaning up");
-      wanted = true;
+      if (!signalReceived) log("interrupted: stopping the running processes, then cleaning up");
+      signalReceived = true;
       // A terminal sends Ctrl-C to the whole process group. Other signals reach only this process.
       for (const [child, leads] of running)
         if (leads) killGroup(child);
@@ -23,13 +23,13 @@ export function heed(log: (line: string) => void): void {
     });
 }
 
-export function goOn(): void {
-  if (wanted) throw new Error("interrupted");
+export function throwIfInterrupted(): void {
+  if (signalReceived) throw new Error("interrupted");
 }
 
 /** Starts a process that is stopped on a signal. If it `leads` a process group, the group is killed when it exits. */
-export function begin<T extends ChildProcess>(start: () => T, leads = false): T {
-  goOn();
+export function startInterruptible<T extends ChildProcess>(start: () => T, leads = false): T {
+  throwIfInterrupted();
   const child = start();
   running.set(child, leads);
   child.once("exit", () => {

@@ -1,10 +1,10 @@
 import { rmSync } from "node:fs";
 import { cpus, totalmem } from "node:os";
 import { down, folder as devcloud, checkHostRequirements, reserve, up } from "../devcloud";
-import { reason } from "../provider/errors";
+import { errorMessage } from "../provider/errors";
 import { engine } from "../tools/engine";
 import { cluster } from "./cluster";
-import { goOn, heed, interrupted } from "./interruption";
+import { throwIfInterrupted, handleSignals, interrupted } from "./interruption";
 import { phases } from "./phases";
 import { previews } from "./previews";
 
@@ -18,15 +18,15 @@ async function bench(named: string[]): Promise<void> {
   // An earlier run may have left servers with the same names.
   await down(log);
   remove();
-  goOn();
+  throwIfInterrupted();
   const tools = await engine(log);
-  goOn();
+  throwIfInterrupted();
   await up(log);
   console.log(
     `${cpus().length} × ${cpus()[0]?.model}, ${Math.round(totalmem() / 2 ** 30)} GiB, Node.js ${process.versions.node}\n`,
   );
   for (const [name, part] of Object.entries(parts)) {
-    goOn();
+    throwIfInterrupted();
     if (named.length === 0 || named.includes(name)) console.log(`${await part(tools, folder)}\n`);
   }
 }
@@ -37,7 +37,7 @@ async function attempt(act: () => unknown): Promise<void> {
     await act();
   } catch (error) {
     process.exitCode = 1;
-    console.error(reason(error));
+    console.error(errorMessage(error));
   }
 }
 
@@ -51,7 +51,7 @@ async function main(named: string[]): Promise<void> {
   await checkHostRequirements(log);
   const release = await reserve(log);
   // Before this point a signal may end the process, because there is nothing to clean up.
-  heed(log);
+  handleSignals(log);
   await attempt(() =>
     bench(named).catch((error) => {
       // Failures are expected after an interruption.
@@ -63,6 +63,6 @@ async function main(named: string[]): Promise<void> {
 }
 
 main(process.argv.slice(2)).catch((error) => {
-  console.error(reason(error));
+  console.error(errorMessage(error));
   process.exitCode = 1;
 });

@@ -1,7 +1,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import type execa from "execa";
 
-export interface Measured {
+export interface Measurement {
   seconds: number;
   /** Peak memory of the process and its descendants. Each shared page is counted once. */
   mebibytes: number;
@@ -10,10 +10,10 @@ export interface Measured {
 }
 
 /** Waits for a process to end and measures its time and memory. */
-export async function measure(child: execa.ExecaChildProcess): Promise<Measured> {
+export async function measure(child: execa.ExecaChildProcess): Promise<Measurement> {
   const began = process.hrtime.bigint();
   const since = () => Number(process.hrtime.bigint() - began) / 1e9;
-  const lines: Measured["lines"] = [];
+  const lines: Measurement["lines"] = [];
   let rest = "";
   child.stdout?.on("data", (part: Buffer) => {
     const [last = "", ...whole] = (rest + part.toString()).split("\n").reverse();
@@ -21,14 +21,14 @@ export async function measure(child: execa.ExecaChildProcess): Promise<Measured>
     lines.push(...whole.reverse().map((line) => ({ at: since(), line })));
   });
   let mebibytes = 0;
-  const look = setInterval(() => {
+  const sampler = setInterval(() => {
     mebibytes = Math.max(mebibytes, memoryOf(child.pid!));
   }, 250);
   try {
     await child;
     return { seconds: since(), mebibytes, lines };
   } finally {
-    clearInterval(look);
+    clearInterval(sampler);
   }
 }
 
@@ -60,7 +60,7 @@ function read(file: string, pattern: RegExp): number[] {
 export const median = (values: number[]): number => [...values].sort((a, b) => a - b)[Math.floor(values.length / 2)]!;
 
 /** Formats a measured value and whether it meets its upper limit. */
-export const judged = (what: string, value: number, most: number): string =>
+export const formatResult = (what: string, value: number, most: number): string =>
   `- ${what}: **${Number.isInteger(value) ? value : value.toFixed(2)}**. Aim: at most ${most}, ${value <= most ? "met" : "**not met**"}.`;
 
 /** Formats a Markdown table. */

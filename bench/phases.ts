@@ -1,8 +1,8 @@
 import { join } from "node:path";
 import { newKey, publicHalf } from "../test/provider/guest/sshd";
-import { Companion } from "./companion";
-import { judged, median, table } from "./measure";
-import { installationTakes } from "./simulated";
+import { HelperProcess } from "./helperProcess";
+import { formatResult, median, table } from "./measure";
+import { installationMilliseconds } from "./simulated";
 
 const few = 3;
 const many = 50;
@@ -12,7 +12,7 @@ const rounds = 3;
 const steps = ["install", "mount", "configure"];
 const headings = ["login", "lease", "observe and preflight", ...steps, "observe again", "all"];
 
-interface Life {
+interface Sample {
   size: number;
   marks: Record<string, number>;
   /** Peak memory of the run's process. */
@@ -25,17 +25,17 @@ interface Life {
  * slowly as real ones.
  */
 export async function phases(): Promise<string> {
-  const lives: Life[] = [];
+  const samples: Sample[] = [];
   for (let round = 0; round < rounds; round++)
     for (const size of round % 2 === 0 ? sizes : [...sizes].reverse()) {
-      const life = await live(size);
-      console.error(`${size} guests: ${life.marks.all!.toFixed(1)} s`);
-      lives.push(life);
+      const sample = await measureOnce(size);
+      console.error(`${size} guests: ${sample.marks.all!.toFixed(1)} s`);
+      samples.push(sample);
     }
-  return told(lives);
+  return formatReport(samples);
 }
 
-async function live(size: number): Promise<Life> {
+async function measureOnce(size: number): Promise<Sample> {
   const privateKey = newKey();
   const members = Array.from({ length: size }, (_, index) => ({
     name: `shop1-${index + 1}`,
@@ -43,26 +43,26 @@ async function live(size: number): Promise<Life> {
     server: `server-${index}`,
     volume: `volume-${index}`,
   }));
-  const guests = new Companion("the simulated guests", join(__dirname, "simulated.ts"), [
+  const guests = new HelperProcess("the simulated guests", join(__dirname, "simulated.ts"), [
     members.map(({ address }) => address).join(),
     publicHalf(privateKey).wire.toString("base64"),
   ]);
-  const run = new Companion("the run's process", join(__dirname, "run.js"));
+  const run = new HelperProcess("the run's process", join(__dirname, "run.js"));
   try {
-    await guests.says("ready", 60);
-    run.tell({ members, privateKey, steps });
-    await run.says("all", 180, [guests]);
-    guests.tell({ ask: "logins" });
-    const { mebibytes, ...marks } = run.said as Record<string, number>;
-    return { size, marks, mebibytes: mebibytes!, logins: await guests.says("logins", 10) };
+    await guests.waitFor("ready", 60);
+    run.send({ members, privateKey, steps });
+    await run.waitFor("all", 180, [guests]);
+    guests.send({ ask: "logins" });
+    const { mebibytes, ...marks } = run.received as Record<string, number>;
+    return { size, marks, mebibytes: mebibytes!, logins: await guests.waitFor("logins", 10) };
   } finally {
     await Promise.all([guests.end(), run.end()]);
   }
 }
 
-function told(lives: Life[]): string {
-  const installation = installationTakes / 1000;
-  const of = (size: number) => lives.filter((life) => life.size === size);
+function formatReport(samples: Sample[]): string {
+  const installation = installationMilliseconds / 1000;
+  const of = (size: number) => samples.filter((sample) => sample.size === size);
   const took = (size: number, what = "all") => median(of(size).map(({ marks }) => marks[what]!));
   const ratio = (size: number, without = 0) => (took(size) - without) / (took(few) - without);
   const rows = sizes.map((size) => [
@@ -89,7 +89,7 @@ function told(lives: Life[]): string {
 
 ${table(head, rows)}
 
-${judged(`The time for ${many} guests relative to ${few}`, ratio(many), 1.3)}
-${judged("The same without the simulated installation", ratio(many, installation), 1.3)}
-${judged("Logins to a guest", Math.max(...lives.flatMap(({ logins }) => logins)), 1)}`;
+${formatResult(`The time for ${many} guests relative to ${few}`, ratio(many), 1.3)}
+${formatResult("The same without the simulated installation", ratio(many, installation), 1.3)}
+${formatResult("Logins to a guest", Math.max(...samples.flatMap(({ logins }) => logins)), 1)}`;
 }

@@ -2,9 +2,9 @@ import { join } from "node:path";
 import type { Stack } from "../demo/stack";
 import { pretended } from "../test/package/pretence";
 import type { Engine } from "../tools/engine";
-import { measure, median, table, type Measured } from "./measure";
+import { measure, median, table, type Measurement } from "./measure";
 import { estimateRatio, formatRatio } from "./ratio";
-import { inTurn, stackOf, type Kind } from "./stacks";
+import { variantOrder, createStack, type Variant } from "./stacks";
 
 const members = 5;
 /** The numbers of clusters, each with the number of pairs of previews to run. */
@@ -21,25 +21,25 @@ const sizes = [
 export async function previews(engine: Engine, folder: string): Promise<string> {
   const rows: (string | number)[][] = [];
   const results: string[] = [];
-  const stacks = {} as Record<Kind, Stack>;
-  const states = {} as Record<Kind, string>;
-  for (const kind of inTurn(0)) {
-    stacks[kind] = await stackOf(kind, engine, join(folder, "previews"), { clusters: 1, members });
-    states[kind] = await made(stacks[kind]);
+  const stacks = {} as Record<Variant, Stack>;
+  const states = {} as Record<Variant, string>;
+  for (const kind of variantOrder(0)) {
+    stacks[kind] = await createStack(kind, engine, join(folder, "previews"), { clusters: 1, members });
+    states[kind] = await createSimulatedState(stacks[kind]);
   }
   for (const [clusters, runs] of sizes) {
-    for (const kind of inTurn(0)) await become(stacks[kind], states[kind], clusters);
-    const pairs: Record<Kind, Measured>[] = [];
+    for (const kind of variantOrder(0)) await importCopies(stacks[kind], states[kind], clusters);
+    const pairs: Record<Variant, Measurement>[] = [];
     for (let run = 0; run <= runs; run++) {
-      const pair = {} as Record<Kind, Measured>;
-      for (const kind of inTurn(run)) pair[kind] = await preview(stacks[kind]);
+      const pair = {} as Record<Variant, Measurement>;
+      for (const kind of variantOrder(run)) pair[kind] = await preview(stacks[kind]);
       // The first pair is a warm-up.
       if (run > 0) pairs.push(pair);
     }
-    const took = (kind: Kind) => median(pairs.map((pair) => pair[kind].seconds));
+    const took = (kind: Variant) => median(pairs.map((pair) => pair[kind].seconds));
     // The machine's speed drifts, so only the two previews of one pair are compared.
     const ratio = estimateRatio(pairs.map(({ plain, ours }) => ours.seconds / plain.seconds));
-    const most = (kind: Kind) => Math.max(...pairs.map((pair) => pair[kind].mebibytes)).toFixed(0);
+    const most = (kind: Variant) => Math.max(...pairs.map((pair) => pair[kind].mebibytes)).toFixed(0);
     console.error(
       `${clusters} clusters: plain ${took("plain").toFixed(1)} s, ours ${took("ours").toFixed(1)} s, ratio ${ratio.mean.toFixed(2)}`,
     );
@@ -53,10 +53,10 @@ ${table(["clusters × members", "plain resources, seconds", "this package, secon
 ${results.join("\n")}`;
 }
 
-const preview = ({ pulumi }: Stack): Promise<Measured> => measure(pulumi(["preview", "--expect-no-changes"]));
+const preview = ({ pulumi }: Stack): Promise<Measurement> => measure(pulumi(["preview", "--expect-no-changes"]));
 
 /** Runs `pulumi up` against the simulated cloud and returns the exported state. */
-async function made(stack: Stack): Promise<string> {
+async function createSimulatedState(stack: Stack): Promise<string> {
   await pretended(
     stack,
     Array.from({ length: members }, (_, index) => `shop1-${index + 1}`),
@@ -75,7 +75,7 @@ const copyOf = (text: string, number: number, ids: string[]): string =>
   );
 
 /** Imports the given number of copies of the cluster into a stack. */
-async function become({ pulumi }: Stack, state: string, clusters: number): Promise<void> {
+async function importCopies({ pulumi }: Stack, state: string, clusters: number): Promise<void> {
   const stored = JSON.parse(state) as { deployment: { resources: Resource[] } };
   const ids = stored.deployment.resources.flatMap(({ type, id }) =>
     type.startsWith("openstack:") && id && /^[0-9a-f-]{36}$/.test(id) ? [id] : [],

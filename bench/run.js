@@ -3,9 +3,9 @@
 const { readFileSync } = require("fs");
 const { newAuthority } = require("../dist/provider/security/certificates");
 const { galera } = require("../dist/provider/datastores/galera");
-const { lease } = require("../dist/provider/guest/lease");
-const { names } = require("../dist/provider/planning/spec");
-const { reach } = require("../dist/provider/run/reach");
+const { acquireLeases } = require("../dist/provider/guest/lease");
+const { memberNamesOf } = require("../dist/provider/planning/spec");
+const { connectToCluster } = require("../dist/provider/run/connect");
 const { reconcile } = require("../dist/provider/run/reconcile");
 
 async function run({ members, privateKey, steps }) {
@@ -16,7 +16,7 @@ async function run({ members, privateKey, steps }) {
     last = Date.now();
   };
   const authority = await newAuthority("shop1");
-  const { guests, cluster } = reach(
+  const { guests, cluster } = connectToCluster(
     {
       datastore: "galera",
       owner: { project: "bench", stack: "bench", cluster: "shop1" },
@@ -32,9 +32,9 @@ async function run({ members, privateKey, steps }) {
     { leaving: [], pins: {}, log: () => undefined },
   );
   mark("the authority");
-  const all = await Promise.all(names(cluster.spec).map(guests.reach));
+  const all = await Promise.all(memberNamesOf(cluster.spec).map(guests.reach));
   mark("login");
-  const held = await lease(all, cluster.run, "bench");
+  const held = await acquireLeases(all, cluster.run, "bench");
   mark("lease");
   const plan = (spec, seen) => galera.plan(spec, seen).filter((step) => steps.includes(step.do));
   await reconcile({ ...galera, plan }, cluster, { steps: [], resuming: false }, (line) => {

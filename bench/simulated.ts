@@ -7,8 +7,8 @@ import { answer } from "../test/support/machine";
  * The milliseconds that a real guest needs for a command, and to download and install MariaDB. Measured with `npm run bench
  * -- cluster`.
  */
-const commandTakes = 30;
-export const installationTakes = 15_000;
+const commandMilliseconds = 30;
+export const installationMilliseconds = 15_000;
 
 /** A simulated guest that supports only the parallel phases. */
 class Simulated {
@@ -30,7 +30,7 @@ class Simulated {
     const written = (path: string) => this.files[path] ?? "";
     const marker = written("/var/lib/datastore/.datastore.json").trim();
     if (has("EPOCHREALTIME")) return answer(command, this.name);
-    if (has("systemd-run", "datastores-install")) this.installedAt = Date.now() + installationTakes;
+    if (has("systemd-run", "datastores-install")) this.installedAt = Date.now() + installationMilliseconds;
     else if (has("ActiveState datastores-install"))
       return this.installation() === "running" ? "activating\n" : "inactive\n";
     else if (has("journalctl")) return "Setting up packages\n";
@@ -63,7 +63,7 @@ function serve(guest: Simulated, command: string, channel: ServerChannel): void 
       channel.write(guest.answer(command, stdin));
       channel.exit(0);
       channel.end();
-    }, commandTakes),
+    }, commandMilliseconds),
   );
 }
 

@@ -3,23 +3,23 @@ import { join } from "node:path";
 import execa from "execa";
 import { stack, type Stack } from "../demo/stack";
 import type { Engine } from "../tools/engine";
-import { begin } from "./interruption";
+import { startInterruptible } from "./interruption";
 
 /** The variant under test: plain OpenStack resources as the baseline, or this package. */
-export type Kind = "plain" | "ours";
+export type Variant = "plain" | "ours";
 
 /** Returns the order of the variants in a round. It alternates, because the machine's speed drifts. */
-export const inTurn = (round: number): Kind[] => (round % 2 === 0 ? ["plain", "ours"] : ["ours", "plain"]);
+export const variantOrder = (round: number): Variant[] => (round % 2 === 0 ? ["plain", "ours"] : ["ours", "plain"]);
 
 /** Creates a stack of one variant in its own folder below `folder`. */
-export async function stackOf(
-  kind: Kind,
+export async function createStack(
+  kind: Variant,
   engine: Engine,
   folder: string,
   { clusters, members }: { clusters: number; members: number },
 ): Promise<Stack> {
   const found = await stack(engine, join(__dirname, kind), join(folder, kind), "bench");
-  const made: Stack = { ...found, pulumi: (args, options) => begin(() => found.pulumi(args, options)) };
+  const made: Stack = { ...found, pulumi: (args, options) => startInterruptible(() => found.pulumi(args, options)) };
   const { stdout: publicKey } = await execa("ssh-keygen", ["-y", "-f", made.keyFile]);
   const text = (values: Record<string, string | number>) =>
     Object.entries(values).flatMap(([key, value]) => ["--plaintext", `${key}=${value}`]);
@@ -33,7 +33,7 @@ export async function stackOf(
 }
 
 /** Counts a stack's OpenStack resources by type. */
-export async function resourcesOf({ pulumi }: Stack): Promise<Record<string, number>> {
+export async function countResources({ pulumi }: Stack): Promise<Record<string, number>> {
   const { deployment } = JSON.parse((await pulumi(["stack", "export"])).stdout) as {
     deployment: { resources: { type: string }[] };
   };

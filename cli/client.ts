@@ -1,31 +1,31 @@
 import { Readable, type Writable } from "node:stream";
-import { byName } from "../provider/datastores";
+import { datastoreByName } from "../provider/datastores";
 import { Refused } from "../provider/errors";
 import type { Guest } from "../provider/guest/guest";
-import { lease } from "../provider/guest/lease";
+import { acquireLeases } from "../provider/guest/lease";
 import type { Outputs } from "../provider/document/inputs";
-import { clusterOf, reached } from "./stack";
+import { findClusterOfMember, connectToCluster } from "./stack";
 
 type Logger = (line: string) => void;
 
 /** Runs a command in a member's database as the administrator, and returns its output. */
-export const client = (clusters: Outputs[], member: string, args: string[], log: Logger): Promise<string> =>
+export const runStatement = (clusters: Outputs[], member: string, args: string[], log: Logger): Promise<string> =>
   withMemberLease(clusters, member, log, ({ cluster }, guest) =>
-    byName(clusterOf(clusters, member).datastore).cli.command(cluster, guest, args),
+    datastoreByName(findClusterOfMember(clusters, member).datastore).cli.command(cluster, guest, args),
   );
 
 /** Example commands for the datastores whose clients cannot read statements from standard input. */
 const exampleCommands: Record<string, string> = { redis: "CLUSTER NODES", mongodb: "'db.hello()'" };
 
 /** Streams statements of any length, such as a dump, into a member's database, and writes its output to `to`. */
-export async function load(
+export async function streamStatements(
   clusters: Outputs[],
   member: string,
   { from, to }: { from: Readable; to: Writable },
   log: Logger,
 ): Promise<void> {
-  const { datastore } = clusterOf(clusters, member);
-  const { stdinCommand } = byName(datastore).cli;
+  const { datastore } = findClusterOfMember(clusters, member);
+  const { stdinCommand } = datastoreByName(datastore).cli;
   if (stdinCommand === undefined)
     throw new Refused(
       `cannot read ${datastore} commands from standard input`,
@@ -50,13 +50,13 @@ async function withMemberLease<Result>(
   clusters: Outputs[],
   member: string,
   log: Logger,
-  action: (connection: ReturnType<typeof reached>, guest: Guest) => Promise<Result>,
+  action: (connection: ReturnType<typeof connectToCluster>, guest: Guest) => Promise<Result>,
 ): Promise<Result> {
-  const state = clusterOf(clusters, member);
-  const connection = reached(state, log);
+  const state = findClusterOfMember(clusters, member);
+  const connection = connectToCluster(state, log);
   try {
     const guest = await connection.guests.reach(member);
-    const memberLease = await lease(
+    const memberLease = await acquireLeases(
       [guest],
       connection.cluster.run,
       `${state.owner.project}/${state.owner.stack}: client ${member}`,

@@ -1,12 +1,12 @@
 import { readFileSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
 import { Command, CommanderError, InvalidArgumentError } from "commander";
-import { reason } from "../provider/errors";
-import { client, load } from "./client";
-import { logs, type Journal } from "./logs";
-import { clustersOf, type Where } from "./stack";
-import { statusOf } from "./status";
-import { text } from "./text";
+import { errorMessage } from "../provider/errors";
+import { runStatement, streamStatements } from "./client";
+import { printJournal, type JournalOptions } from "./logs";
+import { readClusters, type StackLocation } from "./stack";
+import { inspectCluster } from "./status";
+import { formatClusterStatus } from "./statusText";
 import { unlock } from "./unlock";
 
 /** The program's standard streams. Results go to `out`; progress and errors go to `error`. */
@@ -33,7 +33,7 @@ interface CommandContext extends Terminal {
 }
 
 /** Runs one subcommand and returns its exit code. Code 2 means that the command itself failed. */
-export async function run(args: string[], terminal: Terminal): Promise<number> {
+export async function runCli(args: string[], terminal: Terminal): Promise<number> {
   const { out, error } = terminal;
   const log = (line: string) => void error.write(`${line}\n`);
   const program = new Command(name)
@@ -58,7 +58,7 @@ export async function run(args: string[], terminal: Terminal): Promise<number> {
     return context.code;
   } catch (failure) {
     if (failure instanceof CommanderError) return failure.exitCode === 0 ? 0 : 2;
-    log(`${name}: ${reason(failure).replace(/\s*\n\s*/g, " ")}`);
+    log(`${name}: ${errorMessage(failure).replace(/\s*\n\s*/g, " ")}`);
     return 2;
   }
 }
@@ -73,11 +73,15 @@ function addStatus(context: CommandContext): void {
     .action(
       async (
         clusterArgument: string | undefined,
-        { cluster, json, ...where }: Where & { cluster?: string; json?: boolean },
+        { cluster, json, ...where }: StackLocation & { cluster?: string; json?: boolean },
       ) => {
-        const states = await clustersOf(where, clusterArgument ?? cluster);
-        const clusters = await Promise.all(states.map((state) => statusOf(state, where, log)));
-        print(json ? JSON.stringify({ clusters }, null, 2) : clusters.map((each) => text(each, colours)).join("\n\n"));
+        const states = await readClusters(where, clusterArgument ?? cluster);
+        const clusters = await Promise.all(states.map((state) => inspectCluster(state, where, log)));
+        print(
+          json
+            ? JSON.stringify({ clusters }, null, 2)
+            : clusters.map((each) => formatClusterStatus(each, colours)).join("\n\n"),
+        );
         context.code = clusters.every(({ well }) => well) ? 0 : 1;
       },
     );
@@ -90,9 +94,9 @@ function addLogs(context: CommandContext): void {
     .option("--lines <number>", "number of most recent lines to print", parseCount, 50)
     .option("--follow", "keep printing new lines until Ctrl-C")
     .addHelpText("after", logsHelp)
-    .action(async (member: string, { lines, follow, ...where }: Where & Omit<Journal, "to">) => {
-      const states = await clustersOf(where);
-      context.code = (await logs(states, member, { lines, follow, to: out }, log)) ? interruptedExitCode : 0;
+    .action(async (member: string, { lines, follow, ...where }: StackLocation & Omit<JournalOptions, "to">) => {
+      const states = await readClusters(where);
+      context.code = (await printJournal(states, member, { lines, follow, to: out }, log)) ? interruptedExitCode : 0;
     });
 }
 
@@ -101,13 +105,13 @@ function addClient({ command, print, log, input, out }: CommandContext): void {
     .argument("<member>", "name of the member, such as orders-1")
     .argument("[args...]", "statement or command to run (default: read standard input)")
     .addHelpText("after", clientHelp)
-    .action(async (member: string, args: string[], where: Where, self: Command) => {
-      if (args.length > 0) return print(await client(await clustersOf(where), member, args, log));
+    .action(async (member: string, args: string[], where: StackLocation, self: Command) => {
+      if (args.length > 0) return print(await runStatement(await readClusters(where), member, args, log));
       if (input.isTTY)
         self.error(
           `error: must give a statement to run on ${member}. Pass it after the member's name, or redirect standard input, as in \`client ${member} <dump.sql\``,
         );
-      await load(await clustersOf(where), member, { from: input, to: out }, log);
+      await streamStatements(await readClusters(where), member, { from: input, to: out }, log);
     });
 }
 
@@ -117,8 +121,8 @@ function addUnlock(context: CommandContext): void {
     .argument("<cluster>", "name of the cluster, such as orders")
     .option("--force", "remove each member's lease and terminate the commands that a run left running")
     .addHelpText("after", unlockHelp)
-    .action(async (cluster: string, { force = false, ...where }: Where & { force?: boolean }) => {
-      const [state] = await clustersOf(where, cluster);
+    .action(async (cluster: string, { force = false, ...where }: StackLocation & { force?: boolean }) => {
+      const [state] = await readClusters(where, cluster);
       const { lines, free } = await unlock(state!, force, where, log);
       print(lines.join("\n"));
       context.code = free ? 0 : 1;

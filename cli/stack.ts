@@ -1,18 +1,18 @@
 import { execFile } from "node:child_process";
 import { promisify } from "node:util";
-import { outputs, parse, type Outputs } from "../provider/document/inputs";
+import { outputsSchema, parseOrThrow, type Outputs } from "../provider/document/inputs";
 import { afterInterruption, entriesOf, interruptedRuns, journalIdOf, type Journal } from "../provider/document/journal";
-import { reach } from "../provider/run/reach";
-import { leavers, names, type Member } from "../provider/planning/spec";
+import { connectToCluster as reach } from "../provider/run/connect";
+import { leavingMembersOf, memberNamesOf, type Member } from "../provider/planning/spec";
 
 /** The `--cwd` and `--stack` options that select the stack. They are passed on to `pulumi`. */
-export interface Where {
+export interface StackLocation {
   cwd?: string;
   stack?: string;
 }
 
 /** Returns the flags that select the same stack in another command. */
-export const flags = ({ cwd, stack }: Where): string[] =>
+export const stackFlags = ({ cwd, stack }: StackLocation): string[] =>
   Object.entries({ "--cwd": cwd, "--stack": stack }).flatMap(([flag, value]) => (value ? [flag, value] : []));
 
 const clusterType = "pulumi-nodejs:dynamic/datastores:Cluster";
@@ -27,7 +27,7 @@ interface Resource {
 }
 
 /** Reads the clusters from the stack's state. Returns only the cluster with the given name, if there is one. */
-export async function clustersOf(where: Where, clusterName?: string): Promise<Outputs[]> {
+export async function readClusters(where: StackLocation, clusterName?: string): Promise<Outputs[]> {
   const all = (await exportResources(where)).filter((each) => !each.delete && each.outputs);
   const clusters = all.filter((each) => each.type === clusterType);
   const named = clusters.filter(({ id }) => clusterName === undefined || id === clusterName);
@@ -41,7 +41,7 @@ export async function clustersOf(where: Where, clusterName?: string): Promise<Ou
     );
   return named.map(({ id, outputs: stored }) => {
     const mismatch = `cannot read the state of ${id} with this version of the package. Use the version that wrote the state`;
-    const state = parse(outputs, revealSecrets(stored), mismatch);
+    const state = parseOrThrow(outputsSchema, revealSecrets(stored), mismatch);
     const journal = all.find((each) => each.type === journalType && each.id === journalIdOf(state));
     return journal ? withUnfinishedRuns(state, revealSecrets(journal.outputs) as Journal) : state;
   });
@@ -56,14 +56,17 @@ function withUnfinishedRuns(state: Outputs, journal: Journal): Outputs {
 }
 
 /** Returns a cluster's members, including leaving members whose removal no run has confirmed yet. */
-export const everyone = (state: Outputs): Member[] => [...state.members, ...leavers(state, state.known)];
+export const membersIncludingLeaving = (state: Outputs): Member[] => [
+  ...state.members,
+  ...leavingMembersOf(state, state.known),
+];
 
 /** Returns the cluster that contains a member. Throws if there is none. */
-export function clusterOf(clusters: Outputs[], member: string): Outputs {
-  const found = clusters.find((each) => names({ members: everyone(each) }).includes(member));
+export function findClusterOfMember(clusters: Outputs[], member: string): Outputs {
+  const found = clusters.find((each) => memberNamesOf({ members: membersIncludingLeaving(each) }).includes(member));
   if (!found)
     throw new Error(
-      `cannot find member ${member} in the stack. Available members: ${names({ members: clusters.flatMap(everyone) }).join(", ")}`,
+      `cannot find member ${member} in the stack. Available members: ${memberNamesOf({ members: clusters.flatMap(membersIncludingLeaving) }).join(", ")}`,
     );
   return found;
 }
@@ -72,9 +75,9 @@ export function clusterOf(clusters: Outputs[], member: string): Outputs {
 const connectTimeoutSeconds = 10;
 
 /** Returns a cluster's run context and SSH connections, based on its stored state. The caller must close `guests`. */
-export const reached = (state: Outputs, log: (line: string) => void): ReturnType<typeof reach> =>
+export const connectToCluster = (state: Outputs, log: (line: string) => void): ReturnType<typeof reach> =>
   reach(state, {
-    leaving: leavers(state, state.known),
+    leaving: leavingMembersOf(state, state.known),
     pins: state.pins,
     former: state.formerKeys,
     seconds: connectTimeoutSeconds,
@@ -82,10 +85,10 @@ export const reached = (state: Outputs, log: (line: string) => void): ReturnType
   });
 
 /** Reads the stack's resources through a pipe, so that their secrets are never written to disk or shown in an error. */
-async function exportResources(where: Where): Promise<Resource[]> {
+async function exportResources(where: StackLocation): Promise<Resource[]> {
   const { stdout } = await promisify(execFile)(
     "pulumi",
-    ["stack", "export", "--show-secrets", "--non-interactive", ...flags(where)],
+    ["stack", "export", "--show-secrets", "--non-interactive", ...stackFlags(where)],
     { maxBuffer: Infinity },
   ).catch((error: { code?: unknown; stderr?: string }) => {
     throw new Error(describeExportFailure(error));

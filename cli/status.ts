@@ -1,18 +1,18 @@
 import { desiredState } from "../provider/core/desired";
 import { planCluster } from "../provider/core/plan";
-import { byName } from "../provider/datastores";
-import type { AnyDatastore, Report } from "../provider/datastores/datastore";
+import { datastoreByName } from "../provider/datastores";
+import type { AnyDatastore, MemberReport } from "../provider/datastores/datastore";
 import type { RunContext } from "../provider/member/runContext";
-import { reason, Refused, TimedOut } from "../provider/errors";
-import { holder } from "../provider/guest/lease";
+import { errorMessage, Refused, TimedOut } from "../provider/errors";
+import { readLeaseHolder } from "../provider/guest/lease";
 import { sh } from "../provider/guest/shell";
-import { mountPoint, usage } from "../provider/guest/volume";
-import type { Access, Outputs } from "../provider/document/inputs";
-import { dueOf, givenBefore } from "../provider/cloud/machines";
-import { describe } from "../provider/planning/step";
+import { mountPoint, readVolumeUsage } from "../provider/guest/volume";
+import type { SshAccess, Outputs } from "../provider/document/inputs";
+import { findPendingServerChanges, recordedServerSpecs } from "../provider/cloud/serverUpdater";
+import { describeSteps } from "../provider/planning/step";
 import { observe } from "../provider/run/reconcile";
-import { names, type Member } from "../provider/planning/spec";
-import { everyone, flags, reached, type Where } from "./stack";
+import { memberNamesOf, type Member } from "../provider/planning/spec";
+import { membersIncludingLeaving, stackFlags, connectToCluster, type StackLocation } from "./stack";
 
 /** The fraction of a volume in use from which `status` reports a problem. */
 const diskUsageThreshold = 0.9;
@@ -30,7 +30,7 @@ export interface ClusterStatus {
   plan: string[];
   /** The violations of `locality` and `availabilityZones` that the last run or refresh found. */
   warnings: string[];
-  wrong: Wrong[];
+  wrong: Problem[];
 }
 
 interface Disk {
@@ -52,7 +52,7 @@ export interface MemberStatus {
   version: string | null;
 }
 
-export interface Wrong {
+export interface Problem {
   /** The affected member, or null if the problem concerns the whole cluster. */
   member: string | null;
   what: string;
@@ -67,10 +67,14 @@ interface NextPlan {
 }
 
 /** Inspects all members of a cluster in parallel, and returns its status. Changes nothing and takes no lease. */
-export async function statusOf(state: Outputs, where: Where, log: (line: string) => void): Promise<ClusterStatus> {
-  const datastore = byName(state.datastore);
-  const members = everyone(state);
-  const { guests, cluster } = reached(state, log);
+export async function inspectCluster(
+  state: Outputs,
+  where: StackLocation,
+  log: (line: string) => void,
+): Promise<ClusterStatus> {
+  const datastore = datastoreByName(state.datastore);
+  const members = membersIncludingLeaving(state);
+  const { guests, cluster } = connectToCluster(state, log);
   try {
     // Read the leases only after all connection attempts, so that they are current when the volumes are inspected.
     const connected = Promise.allSettled(members.map(({ name }) => cluster.guest(name)));
@@ -80,7 +84,7 @@ export async function statusOf(state: Outputs, where: Where, log: (line: string)
     const nextPlan = holders.then((leaseHolders): Promise<NextPlan> | NextPlan =>
       leaseHolders.some(Boolean) ? { lines: [] } : planNextRun(datastore, { ...cluster, passive: true }, state),
     );
-    const inspections = members.map((member) => inspectMember({ it: datastore, cluster, state, where }, member));
+    const inspections = members.map((member) => inspectMember({ datastore, cluster, state, where }, member));
     const [observed, leaseHolders, next] = await Promise.all([Promise.all(inspections), holders, nextPlan]);
     const underWay = leaseHolders.find(Boolean) ?? null;
     const wrong = [
@@ -106,7 +110,7 @@ export async function statusOf(state: Outputs, where: Where, log: (line: string)
 const leaseHolderOf = (cluster: RunContext<unknown>, name: string): Promise<string> =>
   cluster
     .guest(name)
-    .then(holder)
+    .then(readLeaseHolder)
     .catch(() => "");
 
 /** Returns the problems that concern the whole cluster rather than one member. */
@@ -114,10 +118,10 @@ function clusterProblems(
   { status, failure }: Outputs,
   { lines, refused }: NextPlan,
   isBusy: boolean,
-  where: Where,
-): Wrong[] {
-  const pulumi = (subcommand: string) => sh`pulumi ${[subcommand, ...flags(where)]}`;
-  const wrong: Wrong[] = [];
+  where: StackLocation,
+): Problem[] {
+  const pulumi = (subcommand: string) => sh`pulumi ${[subcommand, ...stackFlags(where)]}`;
+  const wrong: Problem[] = [];
   if (status === "failed" && !isBusy) {
     const why = failure ? `: ${failure.join("; ")}` : "";
     wrong.push({ member: null, what: `the last \`pulumi up\` did not finish${why}`, next: pulumi("up") });
@@ -135,9 +139,13 @@ function clusterProblems(
 /** Returns the steps that the planner would produce from the current state, or its refusal. */
 async function planNextRun(datastore: AnyDatastore, cluster: RunContext<unknown>, state: Outputs): Promise<NextPlan> {
   const observed = await observe(datastore, cluster);
-  const pending = dueOf(names(state), givenBefore(state.members, state), state.servers);
+  const pending = findPendingServerChanges(
+    memberNamesOf(state),
+    recordedServerSpecs(state.members, state),
+    state.servers,
+  );
   try {
-    return { lines: describe(planCluster(datastore, desiredState(cluster.spec, { pending }), observed).steps) };
+    return { lines: describeSteps(planCluster(datastore, desiredState(cluster.spec, { pending }), observed).steps) };
   } catch (error) {
     if (error instanceof Refused) return { lines: [], refused: error.message };
     throw error;
@@ -145,23 +153,23 @@ async function planNextRun(datastore: AnyDatastore, cluster: RunContext<unknown>
 }
 
 interface InspectionContext {
-  it: AnyDatastore;
+  datastore: AnyDatastore;
   cluster: RunContext<unknown>;
   state: Outputs;
-  where: Where;
+  where: StackLocation;
 }
 
 /** Inspects one member. An unreachable member is reported as a problem instead of causing an error. */
 async function inspectMember(
   context: InspectionContext,
   member: Member,
-): Promise<{ status: MemberStatus; wrong: Wrong[] }> {
-  const { it: datastore, cluster, state } = context;
+): Promise<{ status: MemberStatus; wrong: Problem[] }> {
+  const { datastore, cluster, state } = context;
   const { name, address, server } = member;
-  const identity = { name, address, leaving: !names(state).includes(name) };
+  const identity = { name, address, leaving: !memberNamesOf(state).includes(name) };
   try {
     const guest = await cluster.guest(name);
-    const [report, disk = null] = await Promise.all([datastore.cli.report(cluster, member), usage(guest)]);
+    const [report, disk = null] = await Promise.all([datastore.cli.report(cluster, member), readVolumeUsage(guest)]);
     const { role, state: reportedState, lag, version = null } = report;
     const measures = lag ? { words: lag.words, ...lag.measures } : null;
     return {
@@ -169,11 +177,11 @@ async function inspectMember(
       wrong: memberProblems(context, member, report, disk),
     };
   } catch (error) {
-    const why = error instanceof TimedOut ? error.saw : reason(error);
+    const why = error instanceof TimedOut ? error.saw : errorMessage(error);
     const next = sh`openstack server show ${server}`;
     return {
       status: { ...identity, role: "unreachable", state: why, lag: null, disk: null, version: null },
-      wrong: [{ member: name, what: `cannot inspect ${name}: ${reason(error)}`, next }],
+      wrong: [{ member: name, what: `cannot inspect ${name}: ${errorMessage(error)}`, next }],
     };
   }
 }
@@ -182,15 +190,15 @@ async function inspectMember(
 function memberProblems(
   { state, where }: InspectionContext,
   member: Member,
-  report: Report,
+  report: MemberReport,
   disk: Disk | null,
-): Wrong[] {
+): Problem[] {
   const { name, address } = member;
   const onMember = (command: string) => sshCommandLine(state.access, address, command);
-  const wrong: Wrong[] = [];
+  const wrong: Problem[] = [];
   if (report.wrong) {
     const { what, shownBy } = report.wrong;
-    const journal = sh`npx pulumi-openstack-datastores logs ${[name, ...flags(where)]}`;
+    const journal = sh`npx pulumi-openstack-datastores logs ${[name, ...stackFlags(where)]}`;
     wrong.push({ member: name, what, next: shownBy ? onMember(shownBy) : journal });
   }
   if (disk && disk.used >= diskUsageThreshold * disk.size) {
@@ -201,18 +209,19 @@ function memberProblems(
 }
 
 /** Returns the `ssh` command line with which a user who has the key can run a command on a member as root. */
-function sshCommandLine({ user, bastion }: Access, address: string, command: string): string {
+function sshCommandLine({ user, bastion }: SshAccess, address: string, command: string): string {
   const args = [`${user}@${address}`, user === "root" ? command : `sudo ${command}`];
   if (bastion) args.unshift("-J", `${bastion.user}@${hostOf(bastion)}`);
   return sh`ssh ${args}`;
 }
 
-const hostOf = ({ host, port }: NonNullable<Access["bastion"]>) => (port === undefined ? host : `${host}:${port}`);
+const hostOf = ({ host, port }: NonNullable<SshAccess["bastion"]>) => (port === undefined ? host : `${host}:${port}`);
 
-const formatFullness = (disk: Disk): string => `${Math.floor((disk.used / disk.size) * 100)} %, ${gibOf(disk)}`;
+const formatFullness = (disk: Disk): string =>
+  `${Math.floor((disk.used / disk.size) * 100)} %, ${formatDiskUsage(disk)}`;
 
 /** Formats disk usage, for example `0.4 of 9.8 GiB` or `96 of 100 GiB`. */
-export function gibOf({ used, size }: Disk): string {
+export function formatDiskUsage({ used, size }: Disk): string {
   const [usedGib, sizeGib] = [used, size].map((bytes) => (bytes / 2 ** 30).toFixed(size < 100 * 2 ** 30 ? 1 : 0));
   return `${usedGib} of ${sizeGib} GiB`;
 }

@@ -27,7 +27,7 @@ const noBorders = Object.fromEntries(
  * Formats rows as a borderless table with a header. If the table is wider than the terminal, the cells of the column
  * named `wrapColumn` wrap onto further lines. If it is still too wide, the gap between columns shrinks.
  */
-export function table(head: string[], rows: string[][], wrapColumn?: string): string {
+export function formatTable(head: string[], rows: string[][], wrapColumn?: string): string {
   const cells = [head, ...rows].map((row) => row.map((cell) => stripVTControlCharacters(cell)));
   const widestOf = (column: number, parts: (cell: string) => string[]) =>
     Math.max(...cells.flatMap((row) => parts(row[column]!)).map(({ length }) => length));

@@ -1,11 +1,11 @@
-import { reason } from "../provider/errors";
-import { gripOf, letGo, type Command, type Grip } from "../provider/guest/lockHolder";
+import { errorMessage } from "../provider/errors";
+import { readLockHolder, forceUnlock, type LockingCommand, type LockHolder } from "../provider/guest/lockHolder";
 import { sh } from "../provider/guest/shell";
 import type { Outputs } from "../provider/document/inputs";
-import { everyone, flags, reached, type Where } from "./stack";
-import { harmless } from "./text";
+import { membersIncludingLeaving, stackFlags, connectToCluster, type StackLocation } from "./stack";
+import { stripControlCharacters } from "./statusText";
 
-export interface Unlocked {
+export interface UnlockResult {
   /** The output: at least one line per member, followed by advice if the cluster is locked. */
   lines: string[];
   /** Whether all members are unlocked. */
@@ -16,25 +16,25 @@ export interface Unlocked {
 export async function unlock(
   state: Outputs,
   force: boolean,
-  where: Where,
+  where: StackLocation,
   log: (line: string) => void,
-): Promise<Unlocked> {
-  const members = everyone(state);
-  const { guests } = reached(state, log);
+): Promise<UnlockResult> {
+  const members = membersIncludingLeaving(state);
+  const { guests } = connectToCluster(state, log);
   try {
     const results = await Promise.all(
       members.map(async ({ name }) => {
         try {
-          return describeLock(await (force ? letGo : gripOf)(await guests.reach(name)), force);
+          return describeLock(await (force ? forceUnlock : readLockHolder)(await guests.reach(name)), force);
         } catch (error) {
-          return { lines: [`cannot check the lock: ${reason(error)}`], free: false };
+          return { lines: [`cannot check the lock: ${errorMessage(error)}`], free: false };
         }
       }),
     );
     const width = Math.max(...members.map(({ name }) => name.length));
     const free = results.every((each) => each.free);
     const lines = results.flatMap((each, index) =>
-      each.lines.map((line) => `${members[index]!.name.padEnd(width)}  ${harmless(line)}`),
+      each.lines.map((line) => `${members[index]!.name.padEnd(width)}  ${stripControlCharacters(line)}`),
     );
     return { free, lines: free || force ? lines : [...lines, "", forceUnlockHint(state.owner.cluster, where)] };
   } finally {
@@ -42,12 +42,12 @@ export async function unlock(
   }
 }
 
-function forceUnlockHint(cluster: string, where: Where): string {
-  const command = sh`npx pulumi-openstack-datastores unlock ${[cluster, "--force", ...flags(where)]}`;
+function forceUnlockHint(cluster: string, where: StackLocation): string {
+  const command = sh`npx pulumi-openstack-datastores unlock ${[cluster, "--force", ...stackFlags(where)]}`;
   return `A lease expires 30 s after its run ends, unless one of the run's commands is still running.\nTo remove the leases and terminate those commands now, which also stops an active run:\n  ${command}`;
 }
 
-function describeLock({ lease, commands }: Grip, force: boolean): Unlocked {
+function describeLock({ lease, commands }: LockHolder, force: boolean): UnlockResult {
   const isAlive = lease !== undefined && lease.seconds > 0;
   const lines = commands.map((command) => describeCommand(command, force));
   if (lease) lines.unshift(describeLease(lease, force));
@@ -57,12 +57,12 @@ function describeLock({ lease, commands }: Grip, force: boolean): Unlocked {
   };
 }
 
-function describeLease({ title, seconds }: NonNullable<Grip["lease"]>, force: boolean): string {
+function describeLease({ title, seconds }: NonNullable<LockHolder["lease"]>, force: boolean): string {
   if (force) return `removed the lease of ${title}`;
   return seconds > 0 ? `held by ${title}; the lease expires in ${seconds} s` : `free; expired lease of ${title}`;
 }
 
-function describeCommand({ pid, elapsed, words, ended }: Command, force: boolean): string {
+function describeCommand({ pid, elapsed, words, ended }: LockingCommand, force: boolean): string {
   const description = `process ${pid} (running for ${elapsed}): ${words}`;
   if (!force) return `locked by ${description}`;
   if (ended === undefined)

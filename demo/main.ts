@@ -55,7 +55,7 @@ async function demo(): Promise<void> {
   await part("pulumi up: three servers become one Galera cluster", () => shown("up", "--yes"));
   await part("Query the members", () => askMembers(galera));
   await part("pulumi preview: nothing to do", () => shown("preview", "--expect-no-changes"));
-  if (keep) return tellHowToLookAround(galera);
+  if (keep) return printHowToExplore(galera);
   await galera.pulumi(["config", "set", "members", "5"]);
   await part("pulumi preview: what members 3 to 5 will do", () => shown("preview"));
   await part("pulumi up: two members join", () => shown("up", "--yes", "--skip-preview"));
@@ -67,7 +67,7 @@ async function demo(): Promise<void> {
 
 /** Waits for both tasks even if one fails, because cleanup cannot start while the other is running. */
 async function both<A, B>(a: Promise<A>, b: Promise<B>): Promise<[A, B]> {
-  for (const each of [a, b]) each.catch((error) => log(`${told(error)} (waiting for the other task to finish)`));
+  for (const each of [a, b]) each.catch((error) => log(`${messageOf(error)} (waiting for the other task to finish)`));
   const done = await Promise.allSettled([a, b]);
   for (const each of done) if (each.status === "rejected") throw each.reason;
   return done.map((each) => (each as PromiseFulfilledResult<unknown>).value) as [A, B];
@@ -99,7 +99,7 @@ async function askMembers(galera: Stack): Promise<void> {
   }
 }
 
-function tellHowToLookAround({ env, keyFile, program }: Stack): void {
+function printHowToExplore({ env, keyFile, program }: Stack): void {
   console.log(`
 The cluster and its OpenStack are still running. To explore them:
   cd ${program}
@@ -118,7 +118,7 @@ const clean = async (): Promise<void> => {
   rmSync(folder, { recursive: true, force: true });
 };
 
-const told = (error: unknown) => (error instanceof Error ? error.message : String(error));
+const messageOf = (error: unknown) => (error instanceof Error ? error.message : String(error));
 
 async function main(): Promise<void> {
   try {
@@ -127,14 +127,14 @@ async function main(): Promise<void> {
     // A demo that was killed or kept may have left resources that are in no state.
     if (existsSync(folder)) await part("Clean up after an earlier demo", clean);
   } catch (error) {
-    console.error(told(error));
+    console.error(messageOf(error));
     process.exit(1);
   }
   try {
     await demo();
   } catch (error) {
     process.exitCode = interrupted ? 130 : 1;
-    if (!interrupted) console.error(`\nThe demo failed: ${told(error)}`);
+    if (!interrupted) console.error(`\nThe demo failed: ${messageOf(error)}`);
   }
   if (!keep || process.exitCode) await part("Clean up", clean);
   console.log(`\n${times.map(([name, seconds]) => `${seconds.toFixed(1).padStart(7)} s  ${name}`).join("\n")}`);

@@ -1,7 +1,7 @@
 import execa from "execa";
 import { relative } from "node:path";
 import { styleText } from "node:util";
-import { table } from "../cli/table";
+import { formatTable } from "../cli/table";
 import type { Progress } from "../tools/progress";
 import * as devcloud from "./index";
 import { cloudsYaml } from "./index";
@@ -17,7 +17,7 @@ interface Command {
 
 const printTable = (head: string[], rows: (string | number)[][]) =>
   console.log(
-    `${table(
+    `${formatTable(
       head.map((word) => (process.stdout.isTTY ? styleText("bold", word) : word)),
       rows.map((row) => row.map(String)),
     )}\n`,

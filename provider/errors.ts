@@ -65,9 +65,9 @@ export class StepFailed extends Error {
     override readonly cause: unknown,
   ) {
     super(
-      `${step} ${member}: ${reason(cause)}${cause instanceof TimedOut ? ". Way forward: read `sudo journalctl -e` on the members named here, then run `pulumi up` again" : ""}`,
+      `${step} ${member}: ${errorMessage(cause)}${cause instanceof TimedOut ? ". Way forward: read `sudo journalctl -e` on the members named here, then run `pulumi up` again" : ""}`,
     );
   }
 }
 
-export const reason = (error: unknown): string => (error instanceof Error ? error.message : String(error));
+export const errorMessage = (error: unknown): string => (error instanceof Error ? error.message : String(error));

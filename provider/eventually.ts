@@ -1,7 +1,7 @@
 import { AsyncLocalStorage } from "node:async_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
 import { TimedOut } from "./errors";
-import { isAskedToEnd } from "./interruption";
+import { isRunCancelled } from "./interruption";
 
 /** Counters that increase while an operation makes progress, such as `{ "MiB received": 5120 }`. */
 export type Progress = Record<string, number>;
@@ -26,7 +26,7 @@ export interface WaitOptions {
 }
 
 /** The milliseconds between a wait's status lines, and between its progress measurements. */
-export const tellEvery = 10_000;
+export const waitProgressIntervalMs = 10_000;
 
 /** The bounds of the interval between checks, in milliseconds. */
 const pollInterval = { shortest: 200, longest: 1000 };
@@ -82,23 +82,23 @@ export async function eventually(
   let successes = 0;
   let lastLoggedAt = startedAt;
   const throwIfLate = async (result: string) => {
-    const isLate = () => secondsSince(tracker.moved) >= seconds;
+    const isLate = () => secondsSince(tracker.lastIncreaseAt) >= seconds;
     await tracker.measure(isLate());
     if (!isLate()) return;
-    const lastSeen = tracker.words === "" ? result : `${result}${tracker.words}, with no progress for ${seconds} s`;
+    const lastSeen = tracker.summary === "" ? result : `${result}${tracker.summary}, with no progress for ${seconds} s`;
     throw new TimedOut(description, Math.max(seconds, secondsSince(startedAt)), lastSeen);
   };
   for (;;) {
     const result = await checkOnce(check);
     successes = result === true ? successes + 1 : 0;
     if (successes >= steady) return;
-    if (isAskedToEnd())
+    if (isRunCancelled())
       throw new Interrupted(description, result === true ? "the condition was met, but not yet stable" : result);
     if (result !== true) {
       await throwIfLate(result);
-      if (log && Date.now() - lastLoggedAt >= tellEvery) {
+      if (log && Date.now() - lastLoggedAt >= waitProgressIntervalMs) {
         lastLoggedAt = Date.now();
-        log(`waiting for ${description}: ${result}${tracker.words} (${secondsSince(startedAt)} s)`);
+        log(`waiting for ${description}: ${result}${tracker.summary} (${secondsSince(startedAt)} s)`);
       }
     }
     await sleep(every ?? (successes > 0 ? pollInterval.shortest : pollDelay(Date.now() - startedAt)));
@@ -107,24 +107,24 @@ export async function eventually(
 
 /** Tracks the progress of a wait: the maximum of each counter, and the last time that one increased. */
 class ProgressTracker {
-  moved = Date.now();
-  private measured = this.moved;
-  private readonly furthest: Progress = {};
+  lastIncreaseAt = Date.now();
+  private lastMeasuredAt = this.lastIncreaseAt;
+  private readonly maximums: Progress = {};
 
   constructor(private readonly progress?: () => Promise<Progress>) {}
 
   /** Measures the progress if the interval has passed, or if the wait is about to time out. */
   async measure(isLastChance: boolean): Promise<void> {
-    if (!this.progress || (!isLastChance && Date.now() - this.measured < tellEvery)) return;
+    if (!this.progress || (!isLastChance && Date.now() - this.lastMeasuredAt < waitProgressIntervalMs)) return;
     const counters = Object.entries(await this.progress());
-    this.measured = Date.now();
-    const increased = counters.filter(([key, value]) => value > (this.furthest[key] ?? -Infinity));
-    if (increased.length > 0) this.moved = this.measured;
-    Object.assign(this.furthest, Object.fromEntries(increased));
+    this.lastMeasuredAt = Date.now();
+    const increased = counters.filter(([key, value]) => value > (this.maximums[key] ?? -Infinity));
+    if (increased.length > 0) this.lastIncreaseAt = this.lastMeasuredAt;
+    Object.assign(this.maximums, Object.fromEntries(increased));
   }
 
-  get words(): string {
-    const parts = Object.entries(this.furthest).map(([key, value]) => `${value} ${key}`);
+  get summary(): string {
+    const parts = Object.entries(this.maximums).map(([key, value]) => `${value} ${key}`);
     return parts.length === 0 ? "" : `, ${parts.join(", ")}`;
   }
 }

@@ -1,10 +1,10 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { Document } from "./document/changes";
+import type { ClusterDocument } from "./document/changes";
 import type { Outputs } from "./document/inputs";
 import { journalIdOf } from "./document/journal";
 import type { MemberGuardArgs } from "./index";
-import { names } from "./planning/spec";
-import { refuse } from "./preview/diff";
+import { memberNamesOf } from "./planning/spec";
+import { throwRefusal } from "./preview/diff";
 
 /**
  * Every member has a guard resource that depends on its server and volume, so Pulumi must delete the guard first. The
@@ -15,7 +15,7 @@ type Evidence = { is: "pending" } | { is: "deleted" } | { is: "settled"; needed:
 
 const evidence = new Map<string, Evidence>();
 
-type Identity = Pick<Document, "datastore" | "owner">;
+type Identity = Pick<ClusterDocument, "datastore" | "owner">;
 
 /** Notes that the cluster stays in the stack and has not yet shown which members it needs. */
 export const keepAllMembers = (cluster: Identity): void => void evidence.set(journalIdOf(cluster), { is: "pending" });
@@ -26,7 +26,7 @@ export const keepAllMembers = (cluster: Identity): void => void evidence.set(jou
  */
 export function releaseOtherMembers(state: Outputs): void {
   if (state.status === "failed" || !evidence.has(journalIdOf(state))) return;
-  evidence.set(journalIdOf(state), { is: "settled", needed: names({ members: state.known }) });
+  evidence.set(journalIdOf(state), { is: "settled", needed: memberNamesOf({ members: state.known }) });
 }
 
 /** Releases all members, because the whole cluster is being deleted. */
@@ -57,7 +57,7 @@ export const updateGuard = async (
 export async function removeGuard(_id: string, { cluster, member }: MemberGuardArgs): Promise<void> {
   const known = evidence.get(cluster);
   if (known?.is === "deleted" || (known?.is === "settled" && !known.needed.includes(member))) return;
-  refuse(
+  throwRefusal(
     `cannot delete the server and volume of ${member}, because its cluster has not shown that the member holds no ` +
       "needed data. Run `pulumi up` without --target and --exclude, and with `maintenance` off: it takes the member " +
       "out of the cluster first. If the stack no longer has the cluster and the data may be deleted, remove this " +

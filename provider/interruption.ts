@@ -10,7 +10,7 @@ let isCancelled = false;
  * Checks whether the engine has cancelled the run. After the first Ctrl-C the engine waits for running operations,
  * which can take hours. Always false in a process without a gRPC server, such as the command line.
  */
-export function isAskedToEnd(): boolean {
+export function isRunCancelled(): boolean {
   if (!isWatching) watchForCancel();
   return isCancelled;
 }

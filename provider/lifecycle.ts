@@ -1,18 +1,18 @@
 import type { dynamic } from "@pulumi/pulumi";
-import { changed, type Document, type Raw } from "./document/changes";
-import { outputs, parse, type Inputs, type Outputs } from "./document/inputs";
+import { changedProperties, type ClusterDocument, type RawProperties } from "./document/changes";
+import { outputsSchema, parseOrThrow, type Inputs, type Outputs } from "./document/inputs";
 import { afterInterruption, interruptedRuns } from "./document/journal";
-import { isUnknown, plain } from "./document/unknowns";
-import { reason } from "./errors";
+import { isUnknown, toPlainJson } from "./document/unknowns";
+import { errorMessage } from "./errors";
 import { keepAllMembers, releaseAllMembers, releaseOtherMembers } from "./guards";
-import type { Approved } from "./planning/approval";
+import type { ApprovedPlan } from "./planning/approval";
 import type { Member } from "./planning/spec";
 import { check as checkDocument } from "./preview/check";
-import { diff as diffDocument, needsNoGuest, noteRefresh, refuse } from "./preview/diff";
-import { forecast } from "./preview/forecast";
+import { diff as diffDocument, needsNoMemberAccess, recordRefresh, throwRefusal } from "./preview/diff";
+import { previewPlan } from "./preview/previewPlan";
 import { statusAfterRefresh } from "./preview/health";
 import { check as checkRequired } from "./preview/requirements";
-import { stepsOfCreation } from "./preview/storedPlan";
+import { creationSteps } from "./preview/storedPlan";
 import { allowReplacements, countReplacement } from "./replacements";
 
 export { createGuard, removeGuard, removeJournal, updateGuard } from "./guards";
@@ -23,7 +23,7 @@ export { create as createRequirements, update as updateRequirements } from "./pr
 const loadRunner = () => import("./run");
 
 export const checkRequirements: typeof checkRequired = (olds, news) => {
-  allowReplacements(news.document as Document, news.replace, news.before);
+  allowReplacements(news.document as ClusterDocument, news.replace, news.before);
   return checkRequired(olds, news);
 };
 
@@ -50,13 +50,13 @@ function isReplacedCopy({ members, authority }: Partial<Outputs>): boolean {
   return certificate !== undefined && certificate !== authority.certificate;
 }
 
-export function check(olds: Raw | undefined, news: Raw): Promise<dynamic.CheckResult> {
+export function check(olds: RawProperties | undefined, news: RawProperties): Promise<dynamic.CheckResult> {
   recordCertificate((olds ?? {}) as Partial<Inputs>);
-  keepAllMembers(news as Document);
+  keepAllMembers(news as ClusterDocument);
   return checkDocument(olds, news);
 }
 
-export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynamic.DiffResult> {
+export async function diff(id: string, olds: Outputs, news: RawProperties): Promise<dynamic.DiffResult> {
   if (isUnknown(news.members)) countReplacement(olds);
   const result = await diffDocument(id, olds, news);
   // A run may have been killed after the cluster released a member and before Pulumi deleted its server.
@@ -64,18 +64,18 @@ export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynami
   return result;
 }
 
-export async function create(news: Raw): Promise<dynamic.CreateResult> {
+export async function create(news: RawProperties): Promise<dynamic.CreateResult> {
   const resuming = interruptedRuns(undefined, news).length > 0;
   const { converge } = await loadRunner();
-  const outs = await converge(news, { steps: stepsOfCreation(news as Document), resuming });
+  const outs = await converge(news, { steps: creationSteps(news as ClusterDocument), resuming });
   recordCertificate(news as Partial<Inputs>);
   releaseOtherMembers(outs as Outputs);
-  return { id: (news as Document).owner.cluster, outs };
+  return { id: (news as ClusterDocument).owner.cluster, outs };
 }
 
-export async function update(_id: string, olds: Outputs, news: Raw): Promise<dynamic.UpdateResult> {
+export async function update(_id: string, olds: Outputs, news: RawProperties): Promise<dynamic.UpdateResult> {
   const { converge, pauseRecovery } = await loadRunner();
-  const outs = needsNoGuest(olds, news, changed(olds, news))
+  const outs = needsNoMemberAccess(olds, news, changedProperties(olds, news))
     ? storeArguments(olds, news)
     : await converge(news, approvedSteps(olds, news), olds);
   // An interrupted run may have ended the previous maintenance.
@@ -85,17 +85,17 @@ export async function update(_id: string, olds: Outputs, news: Raw): Promise<dyn
   return { outs };
 }
 
-const approvedSteps = (olds: Outputs, news: Raw): Approved => ({
-  steps: forecast(olds, news as Document).steps,
+const approvedSteps = (olds: Outputs, news: RawProperties): ApprovedPlan => ({
+  steps: previewPlan(olds, news as ClusterDocument).steps,
   resuming: interruptedRuns(olds, news).length > 0,
 });
 
 /** Returns the outputs of an update that changes no member. They keep what the journal knows of interrupted runs. */
-const storeArguments = (olds: Outputs, news: Raw): Raw =>
-  plain({
-    ...afterInterruption(olds, interruptedRuns(olds, news), (news as Document).members),
+const storeArguments = (olds: Outputs, news: RawProperties): RawProperties =>
+  toPlainJson({
+    ...afterInterruption(olds, interruptedRuns(olds, news), (news as ClusterDocument).members),
     login: undefined,
-    ...Object.fromEntries(changed(olds, news).map((key) => [key, undefined])),
+    ...Object.fromEntries(changedProperties(olds, news).map((key) => [key, undefined])),
     ...news,
     unfinished: undefined,
   });
@@ -104,13 +104,13 @@ const storeArguments = (olds: Outputs, news: Raw): Raw =>
  * Observes the members for `pulumi refresh`. It never throws, and an unreachable member keeps its last observed status.
  */
 export async function read(id: string, props: Outputs): Promise<dynamic.ReadResult> {
-  noteRefresh(id);
+  recordRefresh(id);
   try {
-    const { look } = await loadRunner();
-    const refreshed = (await look(parse(outputs, props, "state"), props)) as Outputs;
+    const { refreshOutputs } = await loadRunner();
+    const refreshed = (await refreshOutputs(parseOrThrow(outputsSchema, props, "state"), props)) as Outputs;
     return { id, props: { ...refreshed, status: statusAfterRefresh(refreshed) } };
   } catch (error) {
-    console.log(`[${id}] cannot observe the members for the refresh: ${reason(error)}`);
+    console.log(`[${id}] cannot observe the members for the refresh: ${errorMessage(error)}`);
     return { id, props };
   }
 }
@@ -122,12 +122,12 @@ export async function remove(_id: string, props: Outputs): Promise<void> {
   if (isReplacedCopy(props)) return;
   keepAllMembers(props);
   if (props.deletionProtection)
-    refuse(
+    throwRefusal(
       `cannot delete ${props.owner.cluster}, because it is protected from deletion. Set deletionProtection to false, ` +
         "run `pulumi up`, then destroy. If you only renamed its resource, give the resource " +
         `\`aliases: [{ name: "${props.owner.cluster}" }]\``,
     );
   releaseAllMembers(props);
-  const { tellOfKeptVolumes } = await loadRunner();
-  tellOfKeptVolumes(props.owner.cluster, props.known);
+  const { logKeptVolumes } = await loadRunner();
+  logKeptVolumes(props.owner.cluster, props.known);
 }

@@ -1,8 +1,8 @@
-import type { Document } from "./document/changes";
+import type { ClusterDocument } from "./document/changes";
 import type { Outputs } from "./document/inputs";
 import { journalIdOf } from "./document/journal";
 import type { Before } from "./index";
-import { refuse } from "./preview/diff";
+import { throwRefusal } from "./preview/diff";
 
 /**
  * Keeps Pulumi from replacing servers that no safety check has seen, as `--replace` and `pulumi state taint` would.
@@ -21,7 +21,7 @@ interface Allowance {
 const allowances = new Map<string, Allowance>();
 
 /** Records the replacements that this run has checked. */
-export function allowReplacements(cluster: Document, replace: string[] = [], before?: Before): void {
+export function allowReplacements(cluster: ClusterDocument, replace: string[] = [], before?: Before): void {
   allowances.set(journalIdOf(cluster), { replace, before, used: 0 });
 }
 
@@ -30,7 +30,7 @@ export function countReplacement(state: Outputs): void {
   const allowance = allowances.get(journalIdOf(state));
   if (!allowance) return refuseIfProtected(state);
   if (++allowance.used <= replaceableMembers(state, allowance).length) return;
-  refuse(
+  throwRefusal(
     `cannot replace a server, port or volume of ${state.owner.cluster} unless its member is in \`replace\`, because only ` +
       "that checks whether the cluster can spare the member. Run `pulumi up` without --replace, after " +
       "`pulumi state untaint` if a resource is tainted. To get a new server, add its member to `replace`. If the " +
@@ -44,7 +44,7 @@ export function countReplacement(state: Outputs): void {
  */
 function refuseIfProtected({ owner, deletionProtection }: Outputs): void {
   if (!deletionProtection) return;
-  refuse(
+  throwRefusal(
     `cannot delete or replace a targeted server, port or volume, because ${owner.cluster} is protected from deletion. ` +
       "To get a new server, add its member to `replace` and run `pulumi up` without targets. To delete the cluster, " +
       "set deletionProtection to false, run `pulumi up`, then destroy",

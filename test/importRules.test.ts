@@ -75,9 +75,9 @@ describe("import rules", function () {
       "../provider/datastores/galera",
       "../provider/datastores/galera/sql",
     ])
-      forbids("cli/status.ts", value(module), rule("reaches guests through provider/run/reach"));
+      forbids("cli/status.ts", value(module), rule("reaches guests through provider/run/connect"));
     for (const module of [
-      "../provider/run/reach",
+      "../provider/run/connect",
       "../provider/run/reconcile",
       "../provider/guest/lease",
       "../provider/datastores",
@@ -137,7 +137,7 @@ describe("import rules", function () {
         for (const other of [...layers.slice(0, index), "errors", "eventually"])
           if (other !== beside[layer]) allows(file, value(`${up}/${other}${layers.includes(other) ? "/any" : ""}`));
     });
-    allows("provider/preview/before.ts", 'import type { Before } from "../index"; export type { Before };');
+    allows("provider/preview/earlyChecks.ts", 'import type { Before } from "../index"; export type { Before };');
   });
 
   describe("guests are reached in one place", () => {
@@ -178,7 +178,7 @@ describe("import rules", function () {
     for (const module of [
       "../../errors",
       "../../planning/step",
-      "../../planning/stopping",
+      "../../planning/shutdown",
       "../../planning/spec",
       "../../security/authorities",
       "../../member/planContext",
@@ -195,7 +195,7 @@ describe("import rules", function () {
       "member/rules",
       "member/membership",
       "planning/step",
-      "planning/stopping",
+      "planning/shutdown",
       "security/authorities",
     ])
       forbids(`provider/${file}.ts`, value("node:fs"), message);

@@ -5,12 +5,12 @@ interface Version {
 }
 
 /** Keystone's version discovery response. */
-export interface Versions {
+export interface KeystoneVersions {
   versions?: { values?: Version[] };
 }
 
 /** The service catalogue that Keystone returns with a token. */
-export type Catalogue = {
+export type ServiceCatalogue = {
   type: string;
   endpoints: { interface: string; region?: string; region_id?: string; url: string }[];
 }[];
@@ -21,20 +21,20 @@ const withTrailingSlash = (url: string): string => (url.endsWith("/") ? url : `$
  * Returns `authUrl` with a trailing slash if it points to Keystone v3, or undefined if the version must be discovered.
  * Throws if it points to v2.0.
  */
-export function versioned(authUrl: string): string | undefined {
+export function explicitV3Url(authUrl: string): string | undefined {
   const url = withTrailingSlash(authUrl);
   if (url.endsWith("/v2.0/")) throw v3RequiredError(authUrl);
   return url.endsWith("/v3/") ? url : undefined;
 }
 
 /** Returns the URL at which Keystone lists its API versions. */
-export function unversioned(authUrl: string): string {
+export function versionDiscoveryUrl(authUrl: string): string {
   const url = new URL(authUrl);
   return withTrailingSlash(`${url.origin}${url.pathname.replace(/v[0-9.]+.*$/, "")}`);
 }
 
 /** Returns the URL of the v3 API from Keystone's version discovery response. */
-export function thirdOf({ versions }: Versions, authUrl: string): string {
+export function discoveredV3Url({ versions }: KeystoneVersions, authUrl: string): string {
   const usable = (versions?.values ?? []).flatMap(({ id, status, links }) => {
     const href = links.find(({ rel }) => rel === "self")?.href;
     return id.includes("v3") &&
@@ -51,8 +51,8 @@ const v3RequiredError = (authUrl: string): Error =>
   new Error(`cannot find the Keystone v3 API at ${authUrl}: set an auth_url that ends with /v3`);
 
 /** Returns a service's first endpoint with the given interface. If no region is given, any region matches. */
-export const endpointOf = (
-  catalogue: Catalogue,
+export const findEndpoint = (
+  catalogue: ServiceCatalogue,
   service: string,
   endpointInterface: string,
   region?: string,

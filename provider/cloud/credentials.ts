@@ -1,11 +1,11 @@
-import { entryOf, type Entry } from "./clouds";
-import { loginOf, type Auth, type Login } from "./identity";
-import { proxyOf } from "./proxy";
-import { flagOf, identitySettings, textOf, type Environment, type Settings } from "./settings";
-import { tlsOf, type Tls } from "./tls";
+import { loadCloudEntry, type CloudEntry } from "./cloudsYaml";
+import { buildTokenRequest, type AuthOptions, type TokenRequest } from "./identity";
+import { proxyForUrl } from "./proxy";
+import { booleanSetting, identitySettings, stringSetting, type Environment, type ProviderSettings } from "./settings";
+import { loadTlsOptions, type TlsOptions } from "./tls";
 
 /** The credentials and connection settings for an OpenStack cloud. */
-export interface Credentials extends Login {
+export interface Credentials extends TokenRequest {
   /** Keystone's URL, with or without an API version. */
   authUrl: string;
   /** An existing token, which is used without logging in again. */
@@ -15,7 +15,7 @@ export interface Credentials extends Login {
   interface: string;
   /** Endpoints that override the service catalogue, by service. */
   endpoints?: Record<string, string>;
-  tls?: Tls;
+  tls?: TlsOptions;
   /** Returns the proxy to use for a URL, if any. */
   proxy?: (address: string) => string | undefined;
   /** Strings that must be redacted from every message. */
@@ -27,17 +27,17 @@ export interface Credentials extends Login {
  * selected by the settings or OS_CLOUD, or else OS_AUTH_URL and the related variables. Returns undefined if none of
  * these is set, and throws if the credentials are incomplete.
  */
-export async function credentials(
+export async function resolveCredentials(
   name?: string,
-  settings: Settings = {},
+  settings: ProviderSettings = {},
   environment: Environment = process.env,
 ): Promise<Credentials | undefined> {
-  const cloud = name || textOf(settings.cloud, environment, "OS_CLOUD");
+  const cloud = name || stringSetting(settings.cloud, environment, "OS_CLOUD");
   checkWithheldSettings(settings, name, cloud, environment);
-  if (!cloud && !textOf(settings.authUrl, environment, "OS_AUTH_URL")) return undefined;
-  const region = textOf(settings.region, environment, "OS_REGION_NAME");
+  if (!cloud && !stringSetting(settings.authUrl, environment, "OS_AUTH_URL")) return undefined;
+  const region = stringSetting(settings.region, environment, "OS_REGION_NAME");
   // The YAML parser is imported lazily, so that a preview without changes does not pay for loading it.
-  const entry = cloud ? entryOf(cloud, region, environment, await import("yaml")) : {};
+  const entry = cloud ? loadCloudEntry(cloud, region, environment, await import("yaml")) : {};
   try {
     const auth = cloud ? authFromEntry(entry.auth ?? {}, environment) : authFromSettings(settings, environment);
     return {
@@ -56,28 +56,36 @@ const describeSource = (cloud: string | undefined): string =>
 /**
  * Builds the credentials from the authentication options. `entry` is the clouds.yaml entry, or empty if there is none.
  */
-function buildCredentials(auth: Auth, entry: Entry, settings: Settings, environment: Environment): Credentials {
+function buildCredentials(
+  auth: AuthOptions,
+  entry: CloudEntry,
+  settings: ProviderSettings,
+  environment: Environment,
+): Credentials {
   const authUrl = auth.auth_url ?? fail("auth_url is missing: set it in clouds.yaml or as OS_AUTH_URL");
   requireIdentityV3(entry.identity_api_version, environment);
-  const login = loginOf({ ...auth, system_scope: auth.system_scope ?? environment.OS_SYSTEM_SCOPE }, entry.auth_type);
-  if (!login.identity && flagOf(settings.allowReauth, environment, "OS_ALLOW_REAUTH") !== false)
+  const login = buildTokenRequest(
+    { ...auth, system_scope: auth.system_scope ?? environment.OS_SYSTEM_SCOPE },
+    entry.auth_type,
+  );
+  if (!login.identity && booleanSetting(settings.allowReauth, environment, "OS_ALLOW_REAUTH") !== false)
     fail("a token must have a scope: set project_name or project_id");
   return {
     authUrl,
     ...login,
     ...(!login.identity && { token: auth.token }),
-    interface: parseInterface(textOf(settings.endpointType, environment, "OS_ENDPOINT_TYPE")),
+    interface: parseInterface(stringSetting(settings.endpointType, environment, "OS_ENDPOINT_TYPE")),
     endpoints: parseEndpointOverrides(settings),
-    tls: tlsOf(
+    tls: loadTlsOptions(
       {
-        ca: textOf(settings.cacertFile, environment, "OS_CACERT") ?? entry.cacert,
-        cert: textOf(settings.cert, environment, "OS_CERT") ?? entry.cert,
-        key: textOf(settings.key, environment, "OS_KEY") ?? entry.key,
-        insecure: flagOf(settings.insecure, environment, "OS_INSECURE") ?? entry.verify === false,
+        ca: stringSetting(settings.cacertFile, environment, "OS_CACERT") ?? entry.cacert,
+        cert: stringSetting(settings.cert, environment, "OS_CERT") ?? entry.cert,
+        key: stringSetting(settings.key, environment, "OS_KEY") ?? entry.key,
+        insecure: booleanSetting(settings.insecure, environment, "OS_INSECURE") ?? entry.verify === false,
       },
       environment,
     ),
-    proxy: (address) => proxyOf(address, environment),
+    proxy: (address) => proxyForUrl(address, environment),
     secrets: [auth.password, auth.token, auth.application_credential_secret].filter((value) => value !== undefined),
   };
 }
@@ -86,7 +94,7 @@ function buildCredentials(auth: Auth, entry: Entry, settings: Settings, environm
  * Returns a clouds.yaml entry's authentication options, with missing ones taken from the environment. If two variables
  * set the same option, the last one wins here, whereas the first one wins without an entry.
  */
-const authFromEntry = (auth: Auth, environment: Environment): Auth =>
+const authFromEntry = (auth: AuthOptions, environment: Environment): AuthOptions =>
   Object.fromEntries(
     Object.entries(identitySettings)
       .map(([key, [, ...variables]]) => [
@@ -96,8 +104,8 @@ const authFromEntry = (auth: Auth, environment: Environment): Auth =>
       .concat([["system_scope", auth.system_scope]]),
   );
 
-function authFromSettings(settings: Settings, environment: Environment): Auth {
-  const auth: Auth = Object.fromEntries(
+function authFromSettings(settings: ProviderSettings, environment: Environment): AuthOptions {
+  const auth: AuthOptions = Object.fromEntries(
     Object.entries(identitySettings).map(([key, [setting, ...variables]]) => [
       key,
       (settings[setting] as string | undefined) ||
@@ -107,7 +115,7 @@ function authFromSettings(settings: Settings, environment: Environment): Auth {
   return {
     ...auth,
     default_domain: auth.default_domain ?? "default",
-    system_scope: flagOf(settings.systemScope, environment, "OS_SYSTEM_SCOPE") ? "true" : undefined,
+    system_scope: booleanSetting(settings.systemScope, environment, "OS_SYSTEM_SCOPE") ? "true" : undefined,
   };
 }
 
@@ -127,7 +135,7 @@ const secretVariables: Record<string, string> = {
  * clouds.yaml entry, the plugin ignores the identity settings, so those are not needed.
  */
 function checkWithheldSettings(
-  { withheld = [] }: Settings,
+  { withheld = [] }: ProviderSettings,
   name: string | undefined,
   cloud: string | undefined,
   environment: Environment,
@@ -172,7 +180,9 @@ function parseInterface(endpointType = "public"): string {
   );
 }
 
-function parseEndpointOverrides({ endpointOverrides: configured }: Settings): Record<string, string> | undefined {
+function parseEndpointOverrides({
+  endpointOverrides: configured,
+}: ProviderSettings): Record<string, string> | undefined {
   try {
     return typeof configured === "string" ? (JSON.parse(configured || "{}") as Record<string, string>) : configured;
   } catch {

@@ -1,14 +1,14 @@
 /** The identity and scope of a login, with the same keys as the `auth` section of clouds.yaml. */
-export type Auth = Record<string, string | undefined>;
+export type AuthOptions = Record<string, string | undefined>;
 
 /** The body of a Keystone token request. If it has no identity, the existing token is used directly. */
-export interface Login {
+export interface TokenRequest {
   identity?: object;
   scope?: object;
 }
 
 /** Builds the token request that the OpenStack plugin would send. Throws if the options are incomplete or conflict. */
-export function loginOf(options: Auth, type = ""): Login {
+export function buildTokenRequest(options: AuthOptions, type = ""): TokenRequest {
   const auth = withDefaultDomains(options);
   const scope = buildScope(auth);
   if (!auth.token && !type.includes("token")) return { identity: buildIdentity(auth), scope };
@@ -16,14 +16,14 @@ export function loginOf(options: Auth, type = ""): Login {
   return { identity: scope && { methods: ["token"], token: { id: auth.token } }, scope };
 }
 
-const usesApplicationCredential = (auth: Auth): boolean =>
+const usesApplicationCredential = (auth: AuthOptions): boolean =>
   Boolean(auth.application_credential_id || auth.application_credential_name || auth.application_credential_secret);
-const isProjectScoped = (auth: Auth): boolean => Boolean(auth.project_id || auth.project_name);
+const isProjectScoped = (auth: AuthOptions): boolean => Boolean(auth.project_id || auth.project_name);
 
 /**
  * Applies the generic domain as the default for the user's and the project's domain, unless the login is domain-scoped.
  */
-function withDefaultDomains(auth: Auth): Auth {
+function withDefaultDomains(auth: AuthOptions): AuthOptions {
   if (!usesApplicationCredential(auth) && !isProjectScoped(auth)) return auth;
   const resolved = { ...auth };
   for (const prefix of ["user", "project"]) {
@@ -35,7 +35,7 @@ function withDefaultDomains(auth: Auth): Auth {
   return resolved;
 }
 
-function buildScope(auth: Auth): object | undefined {
+function buildScope(auth: AuthOptions): object | undefined {
   // An application credential is already scoped to one project.
   if (usesApplicationCredential(auth)) return undefined;
   if (auth.project_id) return { project: { id: auth.project_id } };
@@ -59,7 +59,7 @@ function domainReference(id?: string, name?: string): object | undefined {
   return name ? { name } : undefined;
 }
 
-function buildIdentity(auth: Auth): object {
+function buildIdentity(auth: AuthOptions): object {
   if (auth.password) {
     if (auth.username && auth.user_id) throw new Error("cannot use both username and user_id: remove one of them");
     return { methods: ["password"], password: { user: { ...passwordUser(auth), password: auth.password } } };
@@ -75,7 +75,7 @@ function buildIdentity(auth: Auth): object {
   return { methods: ["application_credential"], application_credential: { ...credential, secret } };
 }
 
-function passwordUser(auth: Auth): object {
+function passwordUser(auth: AuthOptions): object {
   const [id, name] = [auth.user_domain_id, auth.user_domain_name];
   if (auth.user_id) {
     if (id || name)
@@ -90,7 +90,7 @@ function passwordUser(auth: Auth): object {
 }
 
 /** Returns the user who owns an application credential that is given by name. */
-function applicationCredentialOwner(auth: Auth): object {
+function applicationCredentialOwner(auth: AuthOptions): object {
   if (auth.user_id) return { id: auth.user_id };
   return {
     name: auth.username || throwMissing("the user", "username"),

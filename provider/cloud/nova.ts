@@ -1,11 +1,11 @@
-import { reason } from "../errors";
+import { errorMessage } from "../errors";
 import { eventually } from "../eventually";
-import { CloudFailed, isOutage, type OpenStack } from "./openstack";
-import { isSameKey } from "../security/keys";
-import type { Place } from "./placement";
+import { CloudFailed, isOutage, type OpenStackClient } from "./openstack";
+import { isSameKey } from "../security/sshKeys";
+import type { ServerPlacement } from "./placement";
 
 /** A server's details, as reported by Nova. */
-export interface Server extends Place {
+export interface Server extends ServerPlacement {
   /** Nova's status: ACTIVE, SHUTOFF, VERIFY_RESIZE, ERROR and so on. */
   status: string;
   /** Nova's task state, if an operation is in progress. */
@@ -21,7 +21,7 @@ export interface Server extends Place {
 }
 
 /** Checks whether a server is ACTIVE or SHUTOFF, with no operation in progress. */
-export const isSettled = ({ status, task }: Server): boolean =>
+export const isServerIdle = ({ status, task }: Server): boolean =>
   task === undefined && ["ACTIVE", "SHUTOFF"].includes(status);
 
 /**
@@ -33,7 +33,7 @@ export interface Cloud {
   /** Resizes a server to another flavor. Nova stops and restarts the server to do so. */
   resize(id: string, flavor: string, log: (line: string) => void): Promise<void>;
   /** Returns a flavor's disk size in GiB. */
-  diskOf(flavor: string): Promise<number>;
+  flavorDiskGiB(flavor: string): Promise<number>;
   /** Returns the ID of the image with this name. */
   imageId(name: string): Promise<string>;
   /**
@@ -42,7 +42,7 @@ export interface Cloud {
    */
   rebuild(id: string, image: string, log: (line: string) => void): Promise<void>;
   /** Sets a key pair's public key. This affects only servers that are created or rebuilt from now on. */
-  giveKey(keyPair: string, publicKey: string): Promise<void>;
+  setKeyPair(keyPair: string, publicKey: string): Promise<void>;
   /**
    * Returns the public host keys that cloud-init last printed on a server's console. The list is empty if it printed
    * none. Returns undefined if the cloud provides no console log.
@@ -90,13 +90,13 @@ interface ServerChange {
   gaveUp: string;
 }
 
-export const cloudOf = (openstack: OpenStack): Cloud => new Nova(openstack);
+export const createNovaClient = (openstack: OpenStackClient): Cloud => new Nova(openstack);
 
 class Nova implements Cloud {
-  constructor(private readonly openstack: OpenStack) {}
+  constructor(private readonly openstack: OpenStackClient) {}
 
   async server(id: string): Promise<Server> {
-    const { server } = (await this.openstack.ask("compute", `/servers/${id}`)) as ServerResponse;
+    const { server } = (await this.openstack.get("compute", `/servers/${id}`)) as ServerResponse;
     return {
       status: server.status,
       task: server["OS-EXT-STS:task_state"] ?? undefined,
@@ -134,13 +134,13 @@ class Nova implements Cloud {
     await this.change(id, change, log);
   }
 
-  async diskOf(flavor: string): Promise<number> {
+  async flavorDiskGiB(flavor: string): Promise<number> {
     return (await this.flavorNamed(flavor)).disk;
   }
 
   async imageId(name: string): Promise<string> {
     const path = `/images?name=${encodeURIComponent(name)}&status=active`;
-    const { images } = (await this.openstack.ask("image", path)) as { images: { id: string }[] };
+    const { images } = (await this.openstack.get("image", path)) as { images: { id: string }[] };
     if (images.length !== 1)
       throw new UnknownImage(
         `the cloud has ${images.length === 0 ? "no image" : "several images"} named ${JSON.stringify(name)}; list the available images with \`openstack image list\``,
@@ -148,21 +148,21 @@ class Nova implements Cloud {
     return images[0]!.id;
   }
 
-  async giveKey(keyPair: string, publicKey: string): Promise<void> {
+  async setKeyPair(keyPair: string, publicKey: string): Promise<void> {
     const path = `/os-keypairs/${encodeURIComponent(keyPair)}`;
-    const existing = (await this.openstack.ask("compute", path).catch((error) => {
+    const existing = (await this.openstack.get("compute", path).catch((error) => {
       if (error instanceof CloudFailed && error.code === 404) return undefined;
       throw error;
     })) as { keypair: { public_key: string } } | undefined;
     if (existing && isSameKey(existing.keypair.public_key, publicKey)) return;
     // Nova cannot update a key pair, so it is recreated. Existing servers keep the key that they already have.
-    if (existing) await this.openstack.drop("compute", path);
-    await this.openstack.tell("compute", "/os-keypairs", { keypair: { name: keyPair, public_key: publicKey } });
+    if (existing) await this.openstack.delete("compute", path);
+    await this.openstack.post("compute", "/os-keypairs", { keypair: { name: keyPair, public_key: publicKey } });
   }
 
   async hostKeys(id: string): Promise<string[] | undefined> {
     const response = (await this.openstack
-      .tell("compute", `/servers/${id}/action`, { "os-getConsoleOutput": {} })
+      .post("compute", `/servers/${id}/action`, { "os-getConsoleOutput": {} })
       .catch((error) => {
         if (error instanceof CloudFailed && noConsoleCodes.includes(error.code)) return undefined;
         throw error;
@@ -171,7 +171,7 @@ class Nova implements Cloud {
   }
 
   private async flavorNamed(name: string): Promise<{ id: string; disk: number }> {
-    const { flavors } = (await this.openstack.ask("compute", "/flavors/detail")) as {
+    const { flavors } = (await this.openstack.get("compute", "/flavors/detail")) as {
       flavors: { id: string; name: string; disk: number }[];
     };
     const found = flavors.find((flavor) => flavor.name === name);
@@ -190,7 +190,7 @@ class Nova implements Cloud {
   ): Promise<void> {
     let isRequested = false;
     let targetId: string | undefined;
-    const checkBusy = this.settler(id);
+    const checkBusy = this.createBusyCheck(id);
     await pollThroughOutages(waitsFor, log, async () => {
       targetId ??= await idOf();
       const server = await this.server(id);
@@ -198,7 +198,7 @@ class Nova implements Cloud {
       if (busy !== undefined) return busy;
       if (isDone(server, targetId)) return this.start(server, id);
       if (isRequested) throw new Error(gaveUp);
-      isRequested = await this.act(id, actionOf(server, targetId));
+      isRequested = await this.requestAction(id, actionOf(server, targetId));
       return "the change was requested";
     });
   }
@@ -208,7 +208,7 @@ class Nova implements Cloud {
    * confirms a resize that awaits confirmation. That is safe: the server was shut down cleanly, its data is on its
    * volume, and another resize can undo the change.
    */
-  private settler(id: string): (server: Server) => Promise<string | undefined> {
+  private createBusyCheck(id: string): (server: Server) => Promise<string | undefined> {
     let isConfirmed = false;
     return async (server) => {
       if (server.status === "ERROR")
@@ -218,11 +218,11 @@ class Nova implements Cloud {
       if (server.task !== undefined) return `the server is ${server.status}, ${server.task}`;
       if (server.status === "VERIFY_RESIZE") {
         // While a confirmation is in progress, Nova still reports VERIFY_RESIZE and rejects a second one with 400.
-        isConfirmed ||= await this.act(id, { confirmResize: null }, [400, 409]);
+        isConfirmed ||= await this.requestAction(id, { confirmResize: null }, [400, 409]);
         return "the resize is being confirmed";
       }
       isConfirmed = false;
-      return isSettled(server) ? undefined : `the server is ${server.status}`;
+      return isServerIdle(server) ? undefined : `the server is ${server.status}`;
     };
   }
 
@@ -230,9 +230,9 @@ class Nova implements Cloud {
    * Requests a server action. Returns false if Nova responds with one of `busyCodes`, which means that another
    * operation is in progress.
    */
-  private async act(id: string, action: object, busyCodes = [409]): Promise<boolean> {
+  private async requestAction(id: string, action: object, busyCodes = [409]): Promise<boolean> {
     try {
-      await this.openstack.tell("compute", `/servers/${id}/action`, action);
+      await this.openstack.post("compute", `/servers/${id}/action`, action);
       return true;
     } catch (error) {
       if (error instanceof CloudFailed && busyCodes.includes(error.code)) return false;
@@ -243,7 +243,9 @@ class Nova implements Cloud {
   /** Starts a server unless it is running. Returns true once it is running, or else a progress message. */
   private async start(server: Server, id: string): Promise<true | string> {
     if (server.status === "ACTIVE") return true;
-    return (await this.act(id, { "os-start": null })) ? "the server is starting" : "the server cannot be started yet";
+    return (await this.requestAction(id, { "os-start": null }))
+      ? "the server is starting"
+      : "the server cannot be started yet";
   }
 }
 
@@ -251,7 +253,7 @@ class Nova implements Cloud {
 const pollThroughOutages = (description: string, log: Log, check: () => Promise<true | string>): Promise<void> =>
   eventually(description, { seconds: operationTimeoutSeconds, every: 500, log }, () =>
     check().catch((error) => {
-      if (isOutage(error)) return reason(error);
+      if (isOutage(error)) return errorMessage(error);
       throw error;
     }),
   );

@@ -1,7 +1,14 @@
 import type { Dispatcher } from "undici";
-import { endpointOf, thirdOf, unversioned, versioned, type Catalogue, type Versions } from "./catalogue";
+import {
+  findEndpoint,
+  discoveredV3Url,
+  versionDiscoveryUrl,
+  explicitV3Url,
+  type ServiceCatalogue,
+  type KeystoneVersions,
+} from "./catalogue";
 import type { Credentials } from "./credentials";
-import { reason } from "../errors";
+import { errorMessage } from "../errors";
 
 /** Timeout of one request. */
 const requestTimeoutSeconds = 60;
@@ -24,22 +31,22 @@ export class CloudFailed extends Error {
 }
 
 /** Thrown when a request to OpenStack gets no response. */
-export class CloudSilent extends Error {
-  override name = "CloudSilent";
+export class CloudUnreachable extends Error {
+  override name = "CloudUnreachable";
 }
 
 /** Checks whether an error is probably temporary: no response, a server error, or rate limiting. */
 export const isOutage = (error: unknown): boolean =>
-  error instanceof CloudSilent || (error instanceof CloudFailed && (error.code >= 500 || error.code === 429));
+  error instanceof CloudUnreachable || (error instanceof CloudFailed && (error.code >= 500 || error.code === 429));
 
 interface Token {
   id: string;
-  ends: number;
+  expiresAt: number;
   endpoints: Record<string, string | undefined>;
 }
 
 /** A minimal client for OpenStack's REST API. GET requests are retried after temporary failures. */
-export class OpenStack {
+export class OpenStackClient {
   private token?: Promise<Token>;
   /** HTTP agents, by the proxy that they use. */
   private readonly agents = new Map<string | undefined, Promise<Dispatcher>>();
@@ -47,17 +54,17 @@ export class OpenStack {
   constructor(private readonly credentials: Credentials) {}
 
   /** Sends a GET request. Returns the parsed response, or undefined if its body is empty. */
-  async ask(service: Service, path: string): Promise<unknown> {
+  async get(service: Service, path: string): Promise<unknown> {
     return this.call(service, "GET", path);
   }
 
   /** Sends a POST request. Returns the parsed response, or undefined if its body is empty. */
-  async tell(service: Service, path: string, body: object): Promise<unknown> {
+  async post(service: Service, path: string, body: object): Promise<unknown> {
     return this.call(service, "POST", path, { body });
   }
 
   /** Sends a DELETE request. */
-  async drop(service: Service, path: string): Promise<void> {
+  async delete(service: Service, path: string): Promise<void> {
     await this.call(service, "DELETE", path);
   }
 
@@ -86,13 +93,13 @@ export class OpenStack {
       return this.call(service, method, path, { body, isSecond: true });
     }
     if (statusCode >= 400)
-      throw new CloudFailed(`${method} ${service} ${path}`, statusCode, this.why(responseBody, id));
+      throw new CloudFailed(`${method} ${service} ${path}`, statusCode, this.redactedErrorMessage(responseBody, id));
     return responseBody === "" ? undefined : JSON.parse(responseBody);
   }
 
   private authenticated(): Promise<Token> {
     const fresh =
-      this.token?.then((token) => (token.ends - Date.now() > renewMarginMs ? token : this.authenticate())) ??
+      this.token?.then((token) => (token.expiresAt - Date.now() > renewMarginMs ? token : this.authenticate())) ??
       this.authenticate();
     this.token = fresh;
     fresh.catch(() => {
@@ -110,7 +117,7 @@ export class OpenStack {
       interface: endpointInterface,
       endpoints: overrides = {},
     } = this.credentials;
-    const keystone = await this.keystone();
+    const keystone = await this.keystoneUrl();
     const {
       statusCode,
       headers,
@@ -121,33 +128,34 @@ export class OpenStack {
           "x-auth-token": existingToken,
           "x-subject-token": existingToken,
         });
-    if (statusCode >= 400) throw new CloudFailed(`a login at ${keystone}`, statusCode, this.why(responseBody));
-    const { token } = JSON.parse(responseBody) as { token: { expires_at: string; catalog: Catalogue } };
+    if (statusCode >= 400)
+      throw new CloudFailed(`a login at ${keystone}`, statusCode, this.redactedErrorMessage(responseBody));
+    const { token } = JSON.parse(responseBody) as { token: { expires_at: string; catalog: ServiceCatalogue } };
     const fromCatalogue = (service: Service) =>
-      endpointOf(token.catalog, service, endpointInterface, region)?.replace(/\/+$/, "");
+      findEndpoint(token.catalog, service, endpointInterface, region)?.replace(/\/+$/, "");
     const endpoints = { compute: fromCatalogue("compute"), image: fromCatalogue("image")?.replace(/(\/v2)?$/, "/v2") };
     for (const service of ["compute", "image"] as const)
       if (overrides[service]) endpoints[service] = overrides[service].replace(/\/+$/, "");
-    return { id: String(headers["x-subject-token"]), ends: Date.parse(token.expires_at), endpoints };
+    return { id: String(headers["x-subject-token"]), expiresAt: Date.parse(token.expires_at), endpoints };
   }
 
   /** Returns the URL of Keystone's v3 API. Uses version discovery if the configured URL has no version. */
-  private async keystone(): Promise<string> {
+  private async keystoneUrl(): Promise<string> {
     const { authUrl } = this.credentials;
-    const explicitUrl = versioned(authUrl);
+    const explicitUrl = explicitV3Url(authUrl);
     if (explicitUrl !== undefined) return explicitUrl;
-    const { statusCode, answer: responseBody } = await this.send(unversioned(authUrl), "GET", {});
+    const { statusCode, answer: responseBody } = await this.send(versionDiscoveryUrl(authUrl), "GET", {});
     if (statusCode >= 400)
       throw new CloudFailed(
-        `Keystone version discovery at ${unversioned(authUrl)}`,
+        `Keystone version discovery at ${versionDiscoveryUrl(authUrl)}`,
         statusCode,
-        this.why(responseBody),
+        this.redactedErrorMessage(responseBody),
       );
-    return thirdOf(JSON.parse(responseBody) as Versions, authUrl);
+    return discoveredV3Url(JSON.parse(responseBody) as KeystoneVersions, authUrl);
   }
 
   /** Returns the error message in a response, with secrets redacted: the cloud or a proxy may echo the request. */
-  private why(responseBody: string, ...tokens: string[]): string {
+  private redactedErrorMessage(responseBody: string, ...tokens: string[]): string {
     const withoutSecrets = (text: string) => [...this.credentials.secrets, ...tokens].reduce(redact, text);
     const message = parseErrorMessage(responseBody);
     return message === undefined
@@ -177,9 +185,12 @@ export class OpenStack {
     } catch (error) {
       // Name only the proxy's host, because its URL may contain a password.
       const viaProxy = proxy ? ` through the proxy ${new URL(proxy).host}` : "";
-      throw new CloudSilent(`cannot reach the cloud at ${new URL(url).origin}${viaProxy}: ${reason(error)}`, {
-        cause: error,
-      });
+      throw new CloudUnreachable(
+        `cannot reach the cloud at ${new URL(url).origin}${viaProxy}: ${errorMessage(error)}`,
+        {
+          cause: error,
+        },
+      );
     }
   }
 }

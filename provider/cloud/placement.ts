@@ -4,7 +4,7 @@ import type { Member } from "../planning/spec";
  * A server's hypervisor host and availability zone. `host` is Nova's opaque host ID, which is the same for all of a
  * project's servers on that host.
  */
-export interface Place {
+export interface ServerPlacement {
   host: string;
   zone?: string;
 }
@@ -16,9 +16,9 @@ const serverGroupOf = (member: string): string => member.replace(/-\d+$/, "");
  * Returns a warning for each server group whose placement violates the requested locality or zones. Nova itself may
  * violate a soft policy, and a manual migration may violate a hard one. Unknown hosts and zones are ignored.
  */
-export function broken(
+export function findPlacementViolations(
   members: string[],
-  placements: Record<string, Place | undefined>,
+  placements: Record<string, ServerPlacement | undefined>,
   requested: { locality?: unknown; availabilityZones?: unknown },
 ): string[] {
   const groups = groupBy(members, serverGroupOf);
@@ -61,10 +61,10 @@ function groupBy(members: string[], key: (member: string) => string | undefined)
 }
 
 /** Returns the placement of each member's server, or undefined for a server whose lookup fails. */
-export const placesOf = async (
+export const readPlacements = async (
   members: Member[],
-  readPlacement: (server: string) => Promise<Place | undefined>,
-): Promise<Record<string, Place | undefined>> =>
+  readPlacement: (server: string) => Promise<ServerPlacement | undefined>,
+): Promise<Record<string, ServerPlacement | undefined>> =>
   Object.fromEntries(
     await Promise.all(
       members.map(async ({ name, server }) => [name, await readPlacement(server).catch(() => undefined)] as const),

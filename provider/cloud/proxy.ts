@@ -5,7 +5,7 @@ import type { Environment } from "./settings";
  * Returns the proxy that the OpenStack plugin would use for a URL, according to HTTPS_PROXY, HTTP_PROXY and NO_PROXY in
  * upper or lower case. Loopback addresses are never proxied.
  */
-export function proxyOf(address: string, environment: Environment): string | undefined {
+export function proxyForUrl(address: string, environment: Environment): string | undefined {
   const { protocol, hostname, port } = new URL(address);
   const variable = protocol === "https:" ? "HTTPS_PROXY" : "HTTP_PROXY";
   const configured = readVariable(variable, environment);

@@ -1,16 +1,16 @@
 import type { Outputs } from "../document/inputs";
-import { imageOf, unsettled } from "../document/servers";
+import { imageOf, unknownFlavorOrImage } from "../document/servers";
 import type { Member } from "../planning/spec";
-import { givenBefore, noCloud } from "./machines";
+import { recordedServerSpecs, missingCredentialsRemedy } from "./serverUpdater";
 import { UnknownImage, type Cloud } from "./nova";
 
 /** The part of the stored state that records the images of a cluster's servers. */
-export type Recorded = Pick<Outputs, "known" | "servers" | "images">;
+export type RecordedImages = Pick<Outputs, "known" | "servers" | "images">;
 
 /** Information that is available only during `pulumi up`. */
-export interface Change {
+export interface UpdateContext {
   /** The state as Pulumi stored it, before the journal marked any image as unsettled. */
-  stored: Recorded;
+  stored: RecordedImages;
   /** The image that the program requests. */
   wanted?: string;
 }
@@ -23,20 +23,20 @@ export interface Change {
  * If `change` is given, the result can be empty. That means that the console shows no keys and the first key is to be
  * trusted, as after an uninterrupted rebuild.
  */
-export async function keysAfterRebuild(
+export async function hostKeysAfterRebuild(
   member: Member,
-  state: Recorded,
+  state: RecordedImages,
   nova: Cloud | undefined,
-  change?: Change,
+  change?: UpdateContext,
 ): Promise<string[] | undefined> {
-  const recorded = givenBefore([member], state).images[member.name];
+  const recorded = recordedServerSpecs([member], state).images[member.name];
   if (recorded === undefined) return undefined;
-  if (!nova) throw new Error(`To accept the key from the server's console, ${noCloud}`);
+  if (!nova) throw new Error(`To accept the key from the server's console, ${missingCredentialsRemedy}`);
   const { image } = await nova.server(member.server);
   // A server that boots from a volume is never rebuilt.
   if (image === undefined) return undefined;
   const hasImage = (name: string | undefined) => imageHasId(nova, image, name);
-  if (recorded !== unsettled && (await hasImage(recorded))) return undefined;
+  if (recorded !== unknownFlavorOrImage && (await hasImage(recorded))) return undefined;
   const keys = (await nova.hostKeys(member.server)) ?? [];
   if (keys.length > 0) return keys;
   if (!change) throw new Error("The server's console shows no host keys. Run `pulumi up`, which finishes the rebuild");
@@ -47,14 +47,14 @@ export async function keysAfterRebuild(
 async function imageProvesRebuild(
   member: Member,
   recorded: string,
-  { stored, wanted }: Change,
+  { stored, wanted }: UpdateContext,
   hasImage: (name: string | undefined) => Promise<boolean>,
 ): Promise<boolean> {
-  const storedImage = givenBefore([member], stored).images[member.name];
+  const storedImage = recordedServerSpecs([member], stored).images[member.name];
   // A run that failed during a rebuild has stored the image that it requested.
-  if (storedImage === unsettled) return (await hasImage(imageOf(stored.servers))) || hasImage(wanted);
+  if (storedImage === unknownFlavorOrImage) return (await hasImage(imageOf(stored.servers))) || hasImage(wanted);
   // A killed run has stored nothing, so any change of image is attributed to it.
-  return recorded === unsettled ? !(await hasImage(storedImage)) : hasImage(wanted);
+  return recorded === unknownFlavorOrImage ? !(await hasImage(storedImage)) : hasImage(wanted);
 }
 
 /** Checks whether the image with this name has this ID. A server's previous image may have been deleted since. */

@@ -1,5 +1,5 @@
 /** The OpenStack provider's login settings, with the names that they have in Pulumi's configuration. */
-export interface Settings {
+export interface ProviderSettings {
   cloud?: string;
   authUrl?: string;
   region?: string;
@@ -51,11 +51,14 @@ export const identitySettings: Record<string, [string, ...string[]]> = {
  * Returns a setting, or else its environment variable. An empty value gives undefined, but an empty setting still
  * overrides the variable.
  */
-export const textOf = (setting: string | undefined, environment: Environment, variable: string): string | undefined =>
-  (setting ?? environment[variable]) || undefined;
+export const stringSetting = (
+  setting: string | undefined,
+  environment: Environment,
+  variable: string,
+): string | undefined => (setting ?? environment[variable]) || undefined;
 
 /** Parses a boolean setting, or else its environment variable. Accepts the same spellings as the OpenStack plugin. */
-export function flagOf(
+export function booleanSetting(
   setting: boolean | string | undefined,
   environment: Environment,
   variable: string,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import type { Environment } from "./settings";
 
 /** TLS options for verifying the cloud and for client certificates. The names match Node's TLS options. */
-export interface Tls {
+export interface TlsOptions {
   /** The trusted CA certificates, in PEM. Defaults to Node's built-in list. */
   ca?: string;
   cert?: string;
@@ -18,10 +18,10 @@ export interface Tls {
  * Loads the TLS options of a login. Each value is either a file path or PEM content. A client certificate and its key
  * are ignored unless both are given.
  */
-export function tlsOf(
+export function loadTlsOptions(
   { ca, cert, key, insecure }: { ca?: string; cert?: string; key?: string; insecure: boolean },
   environment: Environment,
-): Tls {
+): TlsOptions {
   const pem = (pathOrPem: string, label: string, name: string) => readPem(pathOrPem, label, name, environment);
   return {
     ca: ca ? pem(ca, "CERTIFICATE", "cacert (OS_CACERT)") : readSystemCaBundle(environment),

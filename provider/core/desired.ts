@@ -1,4 +1,4 @@
-import { names, type ClusterSpec, type Desired } from "../planning/spec";
+import { memberNamesOf, type ClusterSpec, type Desired } from "../planning/spec";
 import { softwareOf } from "../planning/versions";
 
 /** The arguments of a cluster that planners depend on. In a preview, `options` may still be unknown. */
@@ -10,7 +10,7 @@ export function desiredState<Options>(
   servers: Pick<Desired, "pending" | "replace"> = {},
 ): Desired<Options> {
   return {
-    members: names({ members }),
+    members: memberNamesOf({ members }),
     options,
     ...softwareOf(options),
     forget,

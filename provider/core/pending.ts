@@ -1,11 +1,11 @@
-import type { Document } from "../document/changes";
-import { optionsOf, type Outputs } from "../document/inputs";
+import type { ClusterDocument } from "../document/changes";
+import { optionsWithDefaults, type Outputs } from "../document/inputs";
 import { hasUnknown } from "../document/unknowns";
-import { newSizeOf } from "../document/volumes";
+import { grownVolumeSize } from "../document/volumes";
 import type { MemberStatus } from "../member/status";
-import { names } from "../planning/spec";
-import { rotation, type Passwords } from "../security/passwords";
-import { byName } from "../datastores/index";
+import { memberNamesOf } from "../planning/spec";
+import { describePasswordChange, type Passwords } from "../security/passwords";
+import { datastoreByName } from "../datastores/index";
 
 /**
  * Marks a mounted volume as not yet grown to `size`. The status of a new or unreachable member is returned unchanged.
@@ -16,24 +16,27 @@ const withPendingGrowth = (status: MemberStatus, size: number | undefined): Memb
     : status;
 
 /** Returns a function that marks the changes from `olds` to `news` as still pending in a member's stored status. */
-export function outdatedBy(
+export function markPendingChanges(
   olds: Pick<Outputs, "datastore" | "members" | "options" | "servers"> & Passwords,
-  news: Document,
+  news: ClusterDocument,
 ): (name: string, status: MemberStatus) => MemberStatus {
-  const datastore = byName(news.datastore);
-  const [previous, desired] = [names(olds), names(news)];
+  const datastore = datastoreByName(news.datastore);
+  const [previous, desired] = [memberNamesOf(olds), memberNamesOf(news)];
   const change = {
     members: desired.length !== previous.length || previous.some((name) => !desired.includes(name)),
     ...(hasUnknown(news.options)
       ? {}
       : {
           options: {
-            was: optionsOf(datastore.options.schema, olds.options),
-            wanted: optionsOf(datastore.options.schema, news.options),
+            was: optionsWithDefaults(datastore.options.schema, olds.options),
+            wanted: optionsWithDefaults(datastore.options.schema, news.options),
           },
         }),
-    passwords: rotation(olds, news),
+    passwords: describePasswordChange(olds, news),
   };
   return (name, status) =>
-    withPendingGrowth(datastore.options.withPendingChange(status, change), newSizeOf(olds.servers, news.servers, name));
+    withPendingGrowth(
+      datastore.options.withPendingChange(status, change),
+      grownVolumeSize(olds.servers, news.servers, name),
+    );
 }

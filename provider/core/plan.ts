@@ -1,9 +1,14 @@
 import type { Datastore } from "../datastores/datastore";
 import type { MemberStatus } from "../member/status";
-import { dueWithout, deferredByCanary, stillKeptBack, without } from "../planning/rollout";
+import {
+  pendingChangesExcept,
+  deferredByCanary,
+  stillDeferredByCanary,
+  maskDeferredChanges,
+} from "../planning/rollout";
 import type { Step } from "../planning/step";
 import { noServerChanges, type Desired } from "../planning/spec";
-import { defaultAuthorities, rotates } from "../security/authorities";
+import { defaultAuthorities, isRotatingAuthorities } from "../security/authorities";
 
 /** The steps of one run. */
 export interface Plan<Action extends string = string> {
@@ -31,8 +36,8 @@ export function planCluster<Options, Status extends MemberStatus, Action extends
   rollout: RolloutState = {},
 ): Plan<Action> {
   const deferred = rollout.deferred ?? deferredMembers(desired, observed, rollout);
-  const pending = dueWithout(deferred, desired.pending ?? noServerChanges);
-  return { steps: datastore.plan({ ...desired, pending }, without(deferred, observed)), deferred };
+  const pending = pendingChangesExcept(deferred, desired.pending ?? noServerChanges);
+  return { steps: datastore.plan({ ...desired, pending }, maskDeferredChanges(deferred, observed)), deferred };
 }
 
 /**
@@ -44,6 +49,6 @@ function deferredMembers(
   observed: Record<string, MemberStatus>,
   { resuming }: RolloutState,
 ): string[] {
-  if (!canary || rotates(authorities, observed)) return [];
-  return (resuming ? stillKeptBack : deferredByCanary)(members, observed, pending);
+  if (!canary || isRotatingAuthorities(authorities, observed)) return [];
+  return (resuming ? stillDeferredByCanary : deferredByCanary)(members, observed, pending);
 }

@@ -1,7 +1,7 @@
 import type { Severity } from "../member/preflight";
-import type { Model } from "../member/model";
+import type { StatusModel } from "../member/model";
 import type { MemberStatus } from "../member/status";
-import { kept } from "../security/authorities";
+import { omitDefaultAuthorities } from "../security/authorities";
 
 /**
  * Returns the statuses that a preview assumes: the stored ones, and healthy where none is stored. In a running cluster,
@@ -9,7 +9,7 @@ import { kept } from "../security/authorities";
  * reached counts as a new server, unless it is leaving.
  */
 export function assumeStatuses<Status extends MemberStatus>(
-  model: Model<Status>,
+  model: StatusModel<Status>,
   members: string[],
   stored: Record<string, Status | undefined>,
   leaving: string[] = [],
@@ -28,12 +28,12 @@ export function assumeStatuses<Status extends MemberStatus>(
 }
 
 /** Returns the statuses of a cluster that was shut down cleanly. */
-export const stoppedStatuses = <Status>(model: Model<Status>, members: string[]): Record<string, Status> =>
+export const stoppedStatuses = <Status>(model: StatusModel<Status>, members: string[]): Record<string, Status> =>
   Object.fromEntries(members.map((name) => [name, model.stopped(name, members)]));
 
 /** Returns the observed statuses as they are stored in Pulumi's state, without their volatile fields. */
-export function toStored<Status extends MemberStatus>(
-  model: Model<Status>,
+export function toStoredStatuses<Status extends MemberStatus>(
+  model: StatusModel<Status>,
   observed: Record<string, Status>,
 ): Record<string, Status> {
   const all = Object.entries(observed);
@@ -41,7 +41,7 @@ export function toStored<Status extends MemberStatus>(
     const volatile = model.volatileFields(status, all);
     return Object.fromEntries(Object.entries(status).filter(([key]) => !volatile.includes(key))) as Status;
   };
-  return Object.fromEntries(all.map(([name, status]) => [name, kept(withoutVolatileFields(status))]));
+  return Object.fromEntries(all.map(([name, status]) => [name, omitDefaultAuthorities(withoutVolatileFields(status))]));
 }
 
 /**
@@ -50,7 +50,7 @@ export function toStored<Status extends MemberStatus>(
  * delays its recovery.
  */
 export function newHosts<Status extends MemberStatus>(
-  model: Model<Status>,
+  model: StatusModel<Status>,
   members: string[],
   observed: Record<string, Status>,
 ): Record<string, Severity> {

@@ -1,10 +1,10 @@
 import type { z } from "zod";
 import type { Refused } from "../errors";
 import type { Guest } from "../guest/guest";
-import type { Needs } from "../guest/machine";
+import type { MachineRequirements } from "../guest/machine";
 import type { RunContext } from "../member/runContext";
-import type { Doubt } from "../member/known";
-import type { Model } from "../member/model";
+import type { UnknownSetting } from "../member/knownSettings";
+import type { StatusModel } from "../member/model";
 import type { MemberStatus } from "../member/status";
 import type { ApprovalRules } from "../planning/approval";
 import type { Step } from "../planning/step";
@@ -15,11 +15,11 @@ import type { Software } from "../planning/versions";
 export interface Datastore<Options, Status extends MemberStatus, Action extends string> {
   options: OptionRules<Options, Status>;
   /** Returns a member's requirements for its host. Where members have roles, the name gives the role. */
-  requirements(options: Options, member: string): Needs;
+  requirements(options: Options, member: string): MachineRequirements;
   /** Returns a member's current status. Changes nothing. */
   observe(cluster: RunContext<Options>, member: Member): Promise<Status>;
   /** The facts from which the core predicts statuses for a preview, which has no SSH connection. */
-  model: Model<Status>;
+  model: StatusModel<Status>;
   /**
    * Returns the ordered steps from the observed state, which includes leaving members, to the desired state. It is
    * pure, and throws `Refused` if no safe plan exists. Only `planCluster` calls it.
@@ -41,9 +41,9 @@ interface OptionRules<Options, Status> {
   /** Returns the reason why the existing data forbid this change of options, if they do. */
   checkChange?(before: Options, after: Options): string | undefined;
   /** Returns the names in `configuration` that the desired server version may not know. It asks no server. */
-  unknownSettings?(names: string[], software: Software): Doubt[];
+  unknownSettings?(names: string[], software: Software): UnknownSetting[];
   /** Returns the status that a member would report while it has not yet received `change`. */
-  withPendingChange(status: Status, change: Change<Options>): Status;
+  withPendingChange(status: Status, change: ArgumentChange<Options>): Status;
 }
 
 /** The limits on taking members out of service. */
@@ -67,15 +67,15 @@ interface Actions<Options, Action extends string> {
 /** The datastore's part of the command line. */
 interface Commands<Options> {
   /** Returns a member's row for the `status` command. Changes nothing. */
-  report(cluster: RunContext<Options>, member: Member): Promise<Report>;
+  report(cluster: RunContext<Options>, member: Member): Promise<MemberReport>;
   /** Runs the user's database command as the administrator, and returns its output. */
   command(cluster: RunContext<Options>, guest: Guest, args: string[]): Promise<string>;
   /** Returns the client command that reads the user's standard input, such as a dump. Omit it if there is none. */
-  stdinCommand?(cluster: RunContext<Options>, guest: Guest): Promise<Reading>;
+  stdinCommand?(cluster: RunContext<Options>, guest: Guest): Promise<StdinCommand>;
 }
 
 /** One member's row in the output of the `status` command. */
-export interface Report {
+export interface MemberReport {
   /** The member's role in its cluster, in one word. */
   role: string;
   /** The member's state, in the database's own terms. */
@@ -89,7 +89,7 @@ export interface Report {
 }
 
 /** The differences between the last run's arguments and the current ones. */
-export interface Change<Options> {
+export interface ArgumentChange<Options> {
   /** Whether members are added or removed. */
   members: boolean;
   /** The previous and the desired options. Undefined while the desired ones are unknown in a preview. */
@@ -99,7 +99,7 @@ export interface Change<Options> {
 }
 
 /** A client command that reads from standard input. */
-export interface Reading {
+export interface StdinCommand {
   command: string;
   /** Text to send before the user's input, such as credentials. */
   before?: string;

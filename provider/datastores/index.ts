@@ -10,7 +10,7 @@ const loaders: Record<string, () => AnyDatastore> = {
 };
 
 /** Returns the datastore of this name. Its own types are erased, because a status only goes back to its datastore. */
-export function byName(name: string): AnyDatastore {
+export function datastoreByName(name: string): AnyDatastore {
   if (!Object.hasOwn(loaders, name))
     throw new Error(`unknown datastore ${JSON.stringify(name)}: must be one of ${Object.keys(loaders).join(", ")}`);
   return loaders[name]!();

@@ -17,7 +17,7 @@ const access = z.strictObject({
     .optional(),
   hostKeys: z.record(z.string(), hostKey).optional(),
 });
-export type Access = z.infer<typeof access>;
+export type SshAccess = z.infer<typeof access>;
 
 const certificateAndKey = z.strictObject({ certificate: z.string(), key: z.string() });
 /** The CA that signs the members' certificates, and the other trusted CAs in the order of `authorities`. */
@@ -64,7 +64,7 @@ export type JournalEntry = z.infer<typeof journalEntry>;
  * The inputs of a Cluster resource, built by a component and completed by `check`. Unknown top-level keys are allowed,
  * because the engine adds its own.
  */
-export const inputs = z.object({
+export const inputsSchema = z.object({
   datastore: z.string(),
   owner: z.strictObject({ project: z.string(), stack: z.string(), cluster: z.string() }),
   /** The name of the cluster's component resource, if that was renamed. */
@@ -108,10 +108,10 @@ export const inputs = z.object({
   unfinished: z.array(journalEntry).optional(),
   plan,
 });
-export type Inputs = z.infer<typeof inputs>;
+export type Inputs = z.infer<typeof inputsSchema>;
 
 /** The outputs of a Cluster resource, which Pulumi stores in its state. */
-export const outputs = inputs.extend({
+export const outputsSchema = inputsSchema.extend({
   stateVersion: z.literal(1),
   /** A run sets `ready` or `failed`. A refresh moves between `ready`, `degraded` and `unreachable`. */
   status: z.enum(["ready", "degraded", "unreachable", "failed"]),
@@ -134,10 +134,10 @@ export const outputs = inputs.extend({
   /** The pinned host keys: the first key that each server presented, by server ID, and the bastion's by `host:port`. */
   pins: z.record(z.string(), z.string()),
 });
-export type Outputs = z.infer<typeof outputs>;
+export type Outputs = z.infer<typeof outputsSchema>;
 
 /** Parses `value` with `schema`. Throws an error that names each invalid argument and the rule that it violates. */
-export function parse<T>(schema: z.ZodType<T>, value: unknown, label: string): T {
+export function parseOrThrow<T>(schema: z.ZodType<T>, value: unknown, label: string): T {
   const result = schema.safeParse(value);
   if (!result.success) throw new Error(`${label}: ${z.prettifyError(result.error)}`);
   return result.data;
@@ -147,7 +147,7 @@ export function parse<T>(schema: z.ZodType<T>, value: unknown, label: string): T
  * Returns a cluster's options with defaults filled in. An invalid value is kept as given: `check` refuses new invalid
  * values, so it can only be one that the cluster had before a release added the rule.
  */
-export function optionsOf<Options>(
+export function optionsWithDefaults<Options>(
   schema: z.ZodType<Options> & Pick<z.ZodObject, "shape">,
   given: Inputs["options"],
 ): Options {
@@ -162,7 +162,7 @@ export function optionsOf<Options>(
 }
 
 /** Validates `value` and returns the failures in the form that `check` reports. */
-export const failures = (schema: z.ZodType, value: unknown): { property: string; reason: string }[] =>
+export const validationFailuresOf = (schema: z.ZodType, value: unknown): { property: string; reason: string }[] =>
   schema.safeParse(value).error?.issues.map((issue) => ({
     property: issue.path.join("."),
     // For an invalid record key, zod nests the actual issues one level down.

@@ -1,8 +1,8 @@
-import type { Document, Raw } from "./changes";
+import type { ClusterDocument, RawProperties } from "./changes";
 import type { Authority, Inputs, JournalEntry, Outputs } from "./inputs";
-import { flavorOf, imageOf, unsettled } from "./servers";
-import { plain } from "./unknowns";
-import { withSwappedVolume } from "./volumes";
+import { flavorOf, imageOf, unknownFlavorOrImage } from "./servers";
+import { toPlainJson } from "./unknowns";
+import { membersWithSwappedVolume } from "./volumes";
 
 /** The arguments with which a run may have changed members. */
 export type RunArguments = JournalEntry["arguments"];
@@ -28,10 +28,10 @@ export const journalIdOf = ({ datastore, owner }: Pick<Inputs, "datastore" | "ow
   `${datastore}/${owner.cluster}`;
 
 /** Picks the arguments that the journal records from a cluster's document. */
-export function runArgumentsOf(document: Raw): RunArguments {
+export function runArgumentsOf(document: RawProperties): RunArguments {
   const { members, options, servers, access, rootPassword, formerPasswords, authorities } = document as Inputs;
   const { state, maintenance, forget, replace, recovery } = document as Inputs;
-  return plain({
+  return toPlainJson({
     ...{ members, options, servers, privateKey: access.privateKey, rootPassword, formerPasswords, authorities },
     ...{ state, maintenance, forget, replace, recovery },
   });
@@ -58,14 +58,14 @@ export function interruptedRuns(
   { unfinished = [] }: Pick<Inputs, "unfinished">,
 ): RunArguments[] {
   const runs = entriesAfter(stored?.revision, unfinished).map((entry) => entry.arguments);
-  const first = runs.findIndex(({ members }) => withSwappedVolume(stored?.known ?? [], members).length === 0);
+  const first = runs.findIndex(({ members }) => membersWithSwappedVolume(stored?.known ?? [], members).length === 0);
   return first === -1 ? [] : runs.slice(first);
 }
 
 /** Returns `document` with the arguments of a recorded run in place of its own. */
-export function withArguments<T extends Pick<Document, "rootPassword">>(document: T, run: RunArguments): T {
+export function withArguments<T extends Pick<ClusterDocument, "rootPassword">>(document: T, run: RunArguments): T {
   const { members, options, servers, formerPasswords, authorities, state, forget, replace, recovery } = run;
-  return plain({
+  return toPlainJson({
     ...document,
     ...{ members, options, servers, formerPasswords, authorities, state, forget, replace, recovery },
     rootPassword: run.rootPassword ?? document.rootPassword,
@@ -96,13 +96,13 @@ export function afterInterruption(stored: Outputs, runs: RunArguments[], desired
   const known = possibleMembers(stored.known, runs, desired);
   const markUncertain = (
     lastApplied: Record<string, string> = {},
-    valueOf: (servers: Raw, name: string) => string | undefined,
+    valueOf: (servers: RawProperties, name: string) => string | undefined,
   ) =>
     Object.fromEntries(
       known.flatMap(({ name }) => {
         const last = lastApplied[name] ?? valueOf(stored.servers, name);
         const isSettled = runs.every(({ servers }) => valueOf(servers, name) === last);
-        return last === undefined ? [] : [[name, isSettled ? last : unsettled]];
+        return last === undefined ? [] : [[name, isSettled ? last : unknownFlavorOrImage]];
       }),
     );
   const keys = runs.map(({ privateKey }) => privateKey).filter((key) => key !== stored.access.privateKey);

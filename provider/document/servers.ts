@@ -1,10 +1,10 @@
-import { differing, hasUnknown, isUnknown } from "./unknowns";
-import { growthOf, volumeOf } from "./volumes";
+import { differingKeys, hasUnknown, isUnknown } from "./unknowns";
+import { volumeGrowthOf, volumeOf } from "./volumes";
 
 type Raw = Record<string, unknown>;
 
 /** An unsupported change of a server or volume argument, with the argument's public name and its previous value. */
-export interface Changed {
+export interface UnsupportedChange {
   argument: string;
   was: unknown;
   /** The reason why the change is not supported. */
@@ -15,20 +15,20 @@ export interface Changed {
  * Returns the changes of server and volume arguments that cannot be applied. The existing resources would silently
  * ignore them, so they must be refused. A member's overrides may change only if it is not in `staying`.
  */
-export function changedServers(olds: Raw, news: Raw, staying: string[]): Changed[] {
+export function unsupportedServerChanges(olds: Raw, news: Raw, staying: string[]): UnsupportedChange[] {
   const [previous, desired] = [withoutChangeableArguments(olds), withoutChangeableArguments(news)];
   const before =
     isUnknown(desired) || hasUnknown(desired.memberOverrides)
       ? previous
       : { ...previous, memberOverrides: mergeOverrides(previous, desired, staying) };
-  const changed = differing(before, desired)
+  const changed = differingKeys(before, desired)
     .filter((key) => key !== "volumeSize" || !(Number(desired.volumeSize) > Number(previous.volumeSize)))
     .map((key) => ({
       argument: argumentName(key),
       was: before[key],
       why: key === "volumeSize" ? shrinkReason : "is not supported",
     }));
-  const shrunk = staying.find((name) => growthOf(olds, news, name) < 0);
+  const shrunk = staying.find((name) => volumeGrowthOf(olds, news, name) < 0);
   if (shrunk === undefined || changed.some(({ why }) => why === shrinkReason)) return changed;
   return [...changed, { argument: "volumes", was: volumeOf(olds, shrunk).size, why: shrinkReason }];
 }
@@ -57,20 +57,20 @@ function withoutChangeableArguments(servers: Raw): Raw {
 }
 
 /** Returns the members whose requested image has changed, which is either all of them or none. */
-export function rebuilt(previous: Raw, desired: Raw, members: string[]): string[] {
+export function membersToRebuild(previous: Raw, desired: Raw, members: string[]): string[] {
   const [before, after] = [imageOf(previous), imageOf(desired)];
   return before !== undefined && after !== undefined && before !== after ? members : [];
 }
 
 /** Returns the members whose requested flavor has changed. */
-export const resized = (previous: Raw, desired: Raw, members: string[]): string[] =>
+export const membersToResize = (previous: Raw, desired: Raw, members: string[]): string[] =>
   members.filter((name) => {
     const [before, after] = [flavorOf(previous, name), flavorOf(desired, name)];
     return before !== undefined && after !== undefined && before !== after;
   });
 
 /** Stored in `flavors` and `images` when only Nova can tell what a server has. It equals no flavor or image name. */
-export const unsettled = "";
+export const unknownFlavorOrImage = "";
 
 /** Returns the requested flavor of a member's server, or undefined while it is unknown. */
 export function flavorOf(servers: Raw, name: string): string | undefined {

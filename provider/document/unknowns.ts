@@ -9,7 +9,7 @@ export const hasUnknown = (value: unknown): boolean =>
   isUnknown(value) || (typeof value === "object" && value !== null && Object.values(value).some(hasUnknown));
 
 /** Returns the keys whose values are known and differ. */
-export function differing(previous: unknown, desired: unknown): string[] {
+export function differingKeys(previous: unknown, desired: unknown): string[] {
   if (isUnknown(desired)) return [];
   const [olds, news] = [previous ?? {}, desired ?? {}] as [Record<string, unknown>, Record<string, unknown>];
   return [...new Set([...Object.keys(olds), ...Object.keys(news)])].filter(
@@ -18,20 +18,20 @@ export function differing(previous: unknown, desired: unknown): string[] {
 }
 
 /** Marks a value that `check` generated as secret. The provider sees plain values, so the engine cannot infer this. */
-export const secret = <T>(value: T): T => ({ [runtime.specialSigKey]: runtime.specialSecretSig, value }) as T;
+export const markAsSecret = <T>(value: T): T => ({ [runtime.specialSigKey]: runtime.specialSecretSig, value }) as T;
 
 /** Marks each of the values as secret. */
-export const secretsOf = (values: Record<string, unknown>): Record<string, unknown> =>
-  Object.fromEntries(Object.entries(values).map(([key, value]) => [key, secret(value)]));
+export const markValuesAsSecret = (values: Record<string, unknown>): Record<string, unknown> =>
+  Object.fromEntries(Object.entries(values).map(([key, value]) => [key, markAsSecret(value)]));
 
 /**
  * Moves the property name of a `check` failure into its reason. The engine prints the value of any property that a
  * failure names, even if it is a password.
  */
-export const failure = ({ property, reason }: dynamic.CheckFailure): dynamic.CheckFailure => ({
+export const redactCheckFailure = ({ property, reason }: dynamic.CheckFailure): dynamic.CheckFailure => ({
   property: "",
   reason: `${property}: ${reason}`,
 });
 
 /** Converts a value to plain JSON. An `undefined` or a Date in a result would fail the call after its work is done. */
-export const plain = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;
+export const toPlainJson = <T>(value: T): T => JSON.parse(JSON.stringify(value)) as T;

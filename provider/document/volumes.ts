@@ -4,13 +4,13 @@ import { isUnknown } from "./unknowns";
 type Raw = Record<string, unknown>;
 
 /** The requested size and type of a member's volume. A size of 0 means no volume. Unknown values are omitted. */
-export interface Volume {
+export interface VolumeSpec {
   size?: number;
   type?: string;
 }
 
 /** Returns a member's requested volume: the one for its role in `volumes`, or else the cluster-wide one. */
-export function volumeOf(servers: Raw, name: string): Volume {
+export function volumeOf(servers: Raw, name: string): VolumeSpec {
   if (isUnknown(servers) || isUnknown(servers.volumes)) return {};
   const roleVolume = (servers.volumes as Record<string, Raw> | undefined)?.[name];
   const { size, type } = roleVolume ?? { size: servers.volumeSize, type: servers.volumeType };
@@ -18,23 +18,23 @@ export function volumeOf(servers: Raw, name: string): Volume {
 }
 
 /** Returns the requested growth of a member's volume in GiB: negative if it would shrink, and 0 while it is unknown. */
-export function growthOf(previous: Raw, desired: Raw, name: string): number {
+export function volumeGrowthOf(previous: Raw, desired: Raw, name: string): number {
   const [before, after] = [volumeOf(previous, name).size, volumeOf(desired, name).size];
   return before === undefined || after === undefined ? 0 : after - before;
 }
 
 /** Returns the new size of a member's volume in GiB, or undefined if it does not grow. */
-export const newSizeOf = (previous: Raw, desired: Raw, name: string): number | undefined =>
-  growthOf(previous, desired, name) > 0 ? volumeOf(desired, name).size : undefined;
+export const grownVolumeSize = (previous: Raw, desired: Raw, name: string): number | undefined =>
+  volumeGrowthOf(previous, desired, name) > 0 ? volumeOf(desired, name).size : undefined;
 
 /** Returns the name of the argument that sets the size or type of a member's volume. */
-export function volumeArgument(servers: Raw, name: string, key: keyof Volume): string {
+export function volumeArgument(servers: Raw, name: string, key: keyof VolumeSpec): string {
   const common = { size: servers.volumeSize, type: servers.volumeType }[key];
   return volumeOf(servers, name)[key] === common ? `volume.${key}` : "volumes";
 }
 
 /** Returns the names of the members that get another volume while they keep their server. */
-export const withSwappedVolume = (before: Inputs["members"], after: Inputs["members"]): string[] =>
+export const membersWithSwappedVolume = (before: Inputs["members"], after: Inputs["members"]): string[] =>
   after
     .filter(({ volume }) => !isUnknown(volume))
     .filter(({ name, server, volume }) =>

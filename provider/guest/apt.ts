@@ -1,4 +1,4 @@
-import { reason } from "../errors";
+import { errorMessage } from "../errors";
 import { eventually } from "../eventually";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
@@ -6,7 +6,7 @@ import { sh } from "./shell";
 const installUnit = "datastores-install";
 
 /** The apt-get command, with the options that every call uses. */
-export const apt = [
+export const aptGetCommand = [
   "apt-get",
   "-q",
   "-y",
@@ -35,28 +35,28 @@ fetch() { for try in 1 2 3; do timeout "$@"; ended=$?; [ $ended = 124 ] || retur
  * lost connection or a killed run does not interrupt dpkg; the next run finds the unit and waits for it. The script
  * must not write variables in braces, because systemd would expand them itself.
  */
-export async function runApt(guest: Guest, script: string, seconds: number): Promise<void> {
+export async function runAptScript(guest: Guest, script: string, seconds: number): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${installUnit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${installUnit} --description="Installation of packages" --service-type=oneshot --setenv=DEBIAN_FRONTEND=noninteractive /bin/bash -c ${scriptPreamble + script}`);
-  await ended(guest, seconds);
+  await waitForApt(guest, seconds);
 }
 
 /** Waits until no package installation script is running. */
-export const ended = (guest: Guest, seconds: number): Promise<void> =>
+export const waitForApt = (guest: Guest, seconds: number): Promise<void> =>
   eventually("packages to be installed", { seconds, log: guest.log }, async () => {
-    if (!(await isAtWork(guest))) return true;
+    if (!(await isAptRunning(guest))) return true;
     return (await guest.probe(sh`journalctl -q -o cat -n 1 -u ${installUnit}`)).trim() || "started";
   });
 
 /** Checks whether a package installation script is running. */
-export async function isAtWork(guest: Guest): Promise<boolean> {
+export async function isAptRunning(guest: Guest): Promise<boolean> {
   const state = await guest.probe(sh`systemctl show -P ActiveState ${installUnit}`);
   return ["active", "activating", "deactivating"].includes(state.trim());
 }
 
 /** Returns the error for a failed installation or upgrade. It quotes apt and dpkg, and suggests a remedy. */
-export async function failure(guest: Guest, operation: "install" | "upgrade", packages: string[]): Promise<Error> {
-  const log = (await guest.probe(sh`journalctl -q -o cat -n 15 -u ${installUnit}`).catch(reason)).trim();
+export async function aptError(guest: Guest, operation: "install" | "upgrade", packages: string[]): Promise<Error> {
+  const log = (await guest.probe(sh`journalctl -q -o cat -n 15 -u ${installUnit}`).catch(errorMessage)).trim();
   const errorLines = log.split("\n").filter((line) => /^(E:|W:|dpkg)/.test(line));
   const hasNoSource = /Unable to locate|Failed to fetch|no installation candidate|Could not resolve/.test(log);
   const wayForward = hasNoSource

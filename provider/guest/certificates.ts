@@ -1,5 +1,5 @@
-import { afterStep, bundle, each } from "../security/bundle";
-import { isLeaf, newLeaf } from "../security/certificates";
+import { authoritiesAfterStage, trustBundleOf, listAuthorities } from "../security/bundle";
+import { isValidLeafCertificate, newLeafCertificate } from "../security/certificates";
 import type { Authority } from "../document/inputs";
 import type { Member } from "../planning/spec";
 import { eventually } from "../eventually";
@@ -26,14 +26,14 @@ interface CertificateLocation {
 const reloadPendingFile = (folder: string): string => `${folder}/unread`;
 
 /** Returns a shell condition that is true if the server has loaded the certificates listed in the options file. */
-export const areRead = (folder: string): string => sh`[ ! -e ${reloadPendingFile(folder)} ]`;
+export const certificatesLoadedCondition = (folder: string): string => sh`[ ! -e ${reloadPendingFile(folder)} ]`;
 
 /** Records that the server has loaded its certificates. Call it only after the options file lists them. */
-export const noteRead = (guest: Guest, folder: string): Promise<string> =>
+export const markCertificatesLoaded = (guest: Guest, folder: string): Promise<string> =>
   guest.run(sh`rm -f ${reloadPendingFile(folder)}`);
 
 /** Returns the PEM bundle of the CAs that a member trusts, or an empty string if it has none yet. */
-export const presentBundle = (guest: Guest, { folder }: Pick<CertificateLocation, "folder">): Promise<string> =>
+export const readCaBundle = (guest: Guest, { folder }: Pick<CertificateLocation, "folder">): Promise<string> =>
   guest.probe(sh`cat ${folder}/ca.pem 2>/dev/null || true`);
 
 /**
@@ -49,16 +49,21 @@ export async function writeCertificates(
   { wanted, step }: { wanted: Authority; step: string | undefined },
   { folder, owner, shared }: CertificateLocation,
 ): Promise<{ authority: Authority; anew: boolean }> {
-  const currentBundle = await presentBundle(guest, { folder });
-  const authority = afterStep(step, wanted, currentBundle);
-  if (currentBundle !== bundle(authority)) await guest.write(reloadPendingFile(folder), "");
-  await guest.write(`${folder}/ca.pem`, bundle(authority), { owner: shared });
+  const currentBundle = await readCaBundle(guest, { folder });
+  const authority = authoritiesAfterStage(step, wanted, currentBundle);
+  if (currentBundle !== trustBundleOf(authority)) await guest.write(reloadPendingFile(folder), "");
+  await guest.write(`${folder}/ca.pem`, trustBundleOf(authority), { owner: shared });
   const currentCertificate = await guest.probe(
     sh`[ -s ${folder}/server.key ] && cat ${folder}/server.pem 2>/dev/null || true`,
   );
-  const needsNewCertificate = !(await isLeaf(currentCertificate, authority, member.name, member.address));
+  const needsNewCertificate = !(await isValidLeafCertificate(
+    currentCertificate,
+    authority,
+    member.name,
+    member.address,
+  ));
   if (needsNewCertificate) {
-    const leaf = await newLeaf(authority.key === "" ? wanted : authority, member.name, member.address);
+    const leaf = await newLeafCertificate(authority.key === "" ? wanted : authority, member.name, member.address);
     await guest.run(sh`rm -f ${folder}/server.pem`);
     await guest.write(`${folder}/server.key`, leaf.key, { mode: "600", owner });
     await guest.write(`${folder}/server.pem`, leaf.certificate, { owner: shared });
@@ -70,13 +75,13 @@ export async function writeCertificates(
  * Waits until the server presents a certificate signed by the first CA at each of the endpoints. `openssl` connects
  * with the member's own certificate, because the server may require a client certificate from the cluster's CA.
  */
-export async function showsCertificate(
+export async function waitUntilCertificateIsServed(
   guest: Guest,
   authority: Authority,
   endpoints: string[],
   { folder }: Pick<CertificateLocation, "folder">,
 ): Promise<void> {
-  const [signer] = each(authority);
+  const [signer] = listAuthorities(authority);
   for (const endpoint of endpoints) {
     const connectCommand = sh`timeout 10 openssl s_client ${endpoint.split(" ")} -cert ${folder}/server.pem -key ${folder}/server.key -verify_return_error -CAfile /dev/stdin 2>&1 || true`;
     await eventually(

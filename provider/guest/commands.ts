@@ -4,14 +4,14 @@ import { pipeline } from "node:stream/promises";
 import { Readable, type Writable } from "node:stream";
 import type { NodeSSH } from "node-ssh";
 import type { ClientChannel } from "ssh2";
-import { CommandFailed, reason } from "../errors";
+import { CommandFailed, errorMessage } from "../errors";
 import { failEnclosingWaits } from "../eventually";
-import { Dialogue, tooLate, type Outcome } from "./dialogue";
-import { abandon, hasDropped } from "./drops";
-import { pieces } from "./feed";
+import { PersistentCommand, timeoutExitCode, type CommandResult } from "./persistentCommand";
+import { destroyHungConnection, hasDropped } from "./disconnects";
+import { lengthPrefixedChunks } from "./feed";
 import type { Guest } from "./guest";
-import { onlyUnder } from "./lease";
-import { become, redacted, type Session } from "./session";
+import { requireLeaseScript } from "./lease";
+import { sudoPrefix, redactSecrets, type Session } from "./session";
 import { sh } from "./shell";
 
 /**
@@ -25,13 +25,13 @@ const persistentMaxAgeSeconds = 300;
 const graceSeconds = 30;
 
 /** Runs a read-only command as root, and streams its output line by line until it exits or `until` is aborted. */
-export type Follow = (command: string, to: Writable, until: AbortSignal) => Promise<void>;
+export type FollowCommand = (command: string, to: Writable, until: AbortSignal) => Promise<void>;
 
 /**
  * Runs a mutating command as root with input of any length, and streams its output line by line. The guest rejects the
  * command unless this run holds the lease.
  */
-export type Feed = (command: string, from: Readable, to: Writable) => Promise<void>;
+export type FeedCommand = (command: string, from: Readable, to: Writable) => Promise<void>;
 
 /**
  * Returns shell commands that buffer all of standard input and check its length before the real command runs. A dropped
@@ -50,7 +50,7 @@ exec < <(printf %s "\${input%.}"); unset input
  * Returns a function that runs a command and streams its output line by line. A command that prints forever exits on
  * the guest when the channel closes, because that closes its standard output.
  */
-export const printOver =
+export const createStreamingRunner =
   (ssh: NodeSSH, name: string, session: Session) =>
   async (
     command: string,
@@ -61,11 +61,11 @@ export const printOver =
     let code: number | null = null;
     let stderr = "";
     const commandError = (details: string) =>
-      new CommandFailed(name, redacted(session, displayCommand), code, redacted(session, details));
+      new CommandFailed(name, redactSecrets(session, displayCommand), code, redactSecrets(session, details));
     const channel = await new Promise<ClientChannel>((resolve, reject) => {
       if (!ssh.connection) throw new Error("not connected");
       ssh.connection.exec(
-        sh`${[...become(session), "/bin/bash", "--norc", "-euo", "pipefail", "-c", command]}`,
+        sh`${[...sudoPrefix(session), "/bin/bash", "--norc", "-euo", "pipefail", "-c", command]}`,
         (error, opened) => {
           if (error) return reject(error);
           // Attach the listeners at once: a short command may already have exited when the channel opens.
@@ -77,7 +77,7 @@ export const printOver =
           });
           // Ignore write errors: a command that stops reading its input exits and reports its own error.
           if (from)
-            void pipeline(Readable.from(pieces(from)), opened, { end: false }).then(
+            void pipeline(Readable.from(lengthPrefixedChunks(from)), opened, { end: false }).then(
               () => opened.end(),
               () => undefined,
             );
@@ -86,13 +86,13 @@ export const printOver =
         },
       );
     }).catch((error) => {
-      throw commandError(reason(error));
+      throw commandError(errorMessage(error));
     });
     const closed = once(channel, "close");
     closed.catch(() => undefined);
     try {
       for await (const line of createInterface({ input: channel, signal: until }))
-        if (!to.write(`${redacted(session, line)}\n`)) await once(to, "drain");
+        if (!to.write(`${redactSecrets(session, line)}\n`)) await once(to, "drain");
       if (until?.aborted) return;
       await closed;
     } finally {
@@ -105,22 +105,22 @@ export const printOver =
  * Returns the command line that runs a script as root with a timeout. `--norc` skips start-up files, which may print.
  */
 const rootCommandLine = (session: Session, seconds: number, script: string): string =>
-  sh`${[...become(session), "timeout", String(seconds), "/bin/bash", "--norc", "-euo", "pipefail", "-c", script]}`;
+  sh`${[...sudoPrefix(session), "timeout", String(seconds), "/bin/bash", "--norc", "-euo", "pipefail", "-c", script]}`;
 
 /** Runs a command line and waits for its result. */
-async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: number): Promise<Outcome> {
+async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: number): Promise<CommandResult> {
   // `timeout` on the guest cannot kill a process that is blocked on an unresponsive disk, so a local timer backs it up.
   let timedOut = false;
   const timer = setTimeout(
     () => {
       timedOut = true;
-      abandon(ssh);
+      destroyHungConnection(ssh);
     },
     (seconds + graceSeconds) * 1000,
   );
   const result = await ssh
     .execCommand(line, { stdin, noTrim: true })
-    .catch((error) => ({ code: null, stdout: "", stderr: reason(error) }))
+    .catch((error) => ({ code: null, stdout: "", stderr: errorMessage(error) }))
     .finally(() => clearTimeout(timer));
   return timedOut ? { ...result, stderr: `${result.stderr}\n${timeoutMessage(seconds)}` } : result;
 }
@@ -131,16 +131,19 @@ const timeoutMessage = (seconds: number): string => `the command did not finish 
  * Returns a function that sends requests to persistent commands, one at a time. A command that has exited or is too old
  * is restarted.
  */
-function createPersistentRunner(ssh: NodeSSH, session: Session): (command: string, line: string) => Promise<Outcome> {
-  const running = new Map<string, Dialogue>();
+function createPersistentRunner(
+  ssh: NodeSSH,
+  session: Session,
+): (command: string, line: string) => Promise<CommandResult> {
+  const running = new Map<string, PersistentCommand>();
   let queue: Promise<unknown> = Promise.resolve();
   const sendRequest = (command: string, line: string) => {
     let persistent = running.get(command);
-    if (persistent && Date.now() - persistent.began > persistentMaxAgeSeconds * 1000) persistent.end();
+    if (persistent && Date.now() - persistent.startedAt > persistentMaxAgeSeconds * 1000) persistent.end();
     if (!persistent || persistent.hasEnded)
-      persistent = new Dialogue(ssh, rootCommandLine(session, runTimeoutSeconds, command));
+      persistent = new PersistentCommand(ssh, rootCommandLine(session, runTimeoutSeconds, command));
     running.set(command, persistent);
-    return persistent.ask(line, probeTimeoutSeconds);
+    return persistent.request(line, probeTimeoutSeconds);
   };
   return (command, line) => {
     const result = queue.then(() => sendRequest(command, line));
@@ -150,10 +153,10 @@ function createPersistentRunner(ssh: NodeSSH, session: Session): (command: strin
 }
 
 /** Returns a `Guest` that runs its commands over an SSH connection. */
-export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
-  const redact = (text: string) => redacted(session, text);
-  const stdoutOrThrow = ({ code, stdout, stderr }: Outcome, displayCommand: string, seconds: number) => {
-    const details = code === tooLate ? `${stderr}\n${timeoutMessage(seconds)}` : stderr;
+export function createSshGuest(ssh: NodeSSH, name: string, session: Session): Guest {
+  const redact = (text: string) => redactSecrets(session, text);
+  const stdoutOrThrow = ({ code, stdout, stderr }: CommandResult, displayCommand: string, seconds: number) => {
+    const details = code === timeoutExitCode ? `${stderr}\n${timeoutMessage(seconds)}` : stderr;
     if (code === 0) return stdout;
     const error = new CommandFailed(name, redact(displayCommand), code, redact(details));
     if (hasDropped(ssh)) failEnclosingWaits(error);
@@ -172,7 +175,7 @@ export function guestOver(ssh: NodeSSH, name: string, session: Session): Guest {
     );
   const sendRequest = createPersistentRunner(ssh, session);
   const run = (command: string, stdin?: string) =>
-    execute(runTimeoutSeconds, `${onlyUnder(session.run)}\n${command}`, stdin, command);
+    execute(runTimeoutSeconds, `${requireLeaseScript(session.run)}\n${command}`, stdin, command);
   return {
     name,
     probe: async (command, stdin = "", { keep } = { keep: false }) =>

@@ -8,7 +8,7 @@ import { sh } from "./shell";
  * ID after a prefix that depends on the bus: virtio-…, scsi-0QEMU_QEMU_HARDDISK_…, wwn-0x…. Some omit the ID's dashes,
  * and some truncate it. If udev has no such name, the kernel may still report the ID as the disk's serial number.
  */
-export function findDevice(volume: string): string {
+export function findDeviceScript(volume: string): string {
   // An empty ID would match every device.
   if (volume === "") return "device=\n";
   const idPrefix = volume.slice(0, 20);

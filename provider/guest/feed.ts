@@ -26,10 +26,10 @@ except BrokenPipeError: pass
 sys.exit(command.wait())`;
 
 /** Wraps a command so that it reads length-prefixed input, and is killed if that input is truncated. */
-export const fed = (command: string): string => sh`exec python3 -c ${receiverProgram} ${command}`;
+export const withChunkedInput = (command: string): string => sh`exec python3 -c ${receiverProgram} ${command}`;
 
 /** Splits a stream into the length-prefixed chunks that the Python program reads. */
-export async function* pieces(from: Readable): AsyncGenerator<Buffer> {
+export async function* lengthPrefixedChunks(from: Readable): AsyncGenerator<Buffer> {
   for await (const data of from) {
     const chunk = Buffer.from(data as Buffer);
     if (chunk.length > 0) yield Buffer.concat([Buffer.from(`${chunk.length}\n`), chunk]);

@@ -1,5 +1,5 @@
-import { reason, WrongHostKey } from "../errors";
-import type { Feed, Follow } from "./commands";
+import { errorMessage, WrongHostKey } from "../errors";
+import type { FeedCommand, FollowCommand } from "./commands";
 import type { Guest } from "./guest";
 import type { Session } from "./session";
 import { connect, connectBastion, fingerprintsOf, type Bastion, type Connection } from "./ssh";
@@ -18,13 +18,13 @@ export type KeysAfterRebuild = (member: Member) => Promise<string[] | undefined>
  * The SSH connections of one run, and the host keys that they presented. There is one connection to each guest, opened
  * on first use, and one to the bastion.
  */
-export class Guests {
+export class GuestConnections {
   private readonly connections = new Map<string, Promise<Connection>>();
   /** The entries of `connections` that connected successfully. */
   private readonly established = new Map<string, Connection>();
   private readonly pins: Record<string, string>;
   /** Host keys of rebuilt guests, as read from their consoles, by member name. */
-  private readonly told = new Map<string, string>();
+  private readonly consoleHostKeys = new Map<string, string>();
   private bastion?: Promise<Bastion>;
   /** Called when a member presents an unexpected host key at first contact. After that, its key must not change. */
   keysAfterRebuild?: KeysAfterRebuild;
@@ -54,10 +54,10 @@ export class Guests {
    * Reconnects to a guest after a reboot. It must present its previous host key or, after a rebuild, one of `keys`. If
    * `keys` is empty, the first key that it presents is trusted.
    */
-  async again(name: string, keys?: string[] | void): Promise<Guest> {
+  async reconnectAfterBoot(name: string, keys?: string[] | void): Promise<Guest> {
     const previous = await this.connections.get(name);
     previous?.close();
-    if (keys) this.renew(name, keys);
+    if (keys) this.replaceHostKeys(name, keys);
     else if (previous) this.pins[this.serverOf(name)] = previous.fingerprint;
     this.established.delete(name);
     this.connections.set(name, this.connect(name));
@@ -92,10 +92,10 @@ export class Guests {
   }
 
   /** Discards a rebuilt member's pinned host key. If `keys` is not empty, the member must present one of them. */
-  private renew(name: string, keys: string[]): void {
+  private replaceHostKeys(name: string, keys: string[]): void {
     delete this.pins[this.serverOf(name)];
-    this.told.delete(name);
-    if (keys.length > 0) this.told.set(name, keys.join("\n"));
+    this.consoleHostKeys.delete(name);
+    if (keys.length > 0) this.consoleHostKeys.set(name, keys.join("\n"));
   }
 
   private memberNamed(name: string): Member {
@@ -110,7 +110,7 @@ export class Guests {
    * Reconnects to a guest using only the current private key, which proves that the guest accepts it. The new
    * connection replaces the old one.
    */
-  async byPresentKey(name: string): Promise<Guest> {
+  async reconnectWithCurrentKey(name: string): Promise<Guest> {
     const previous = await this.dial(name);
     this.pins[this.serverOf(name)] = previous.fingerprint;
     const connection = await this.connect(name, { former: [], seconds: newKeyTimeoutSeconds });
@@ -120,17 +120,17 @@ export class Guests {
   }
 
   /** Checks whether there is a bastion that accepted only a previous private key. */
-  async bastionByFormer(): Promise<boolean> {
+  async bastionUsedPreviousKey(): Promise<boolean> {
     return (await this.dialBastion())?.byFormer ?? false;
   }
 
   /** Runs a read-only command on a guest and streams its output. */
-  async follow(name: string, ...args: Parameters<Follow>): Promise<void> {
+  async follow(name: string, ...args: Parameters<FollowCommand>): Promise<void> {
     await (await this.dial(name)).follow(...args);
   }
 
   /** Runs a command on a guest and streams input of any length to it. */
-  async feed(name: string, ...args: Parameters<Feed>): Promise<void> {
+  async feed(name: string, ...args: Parameters<FeedCommand>): Promise<void> {
     await (await this.dial(name)).feed(...args);
   }
 
@@ -150,7 +150,7 @@ export class Guests {
     await this.dialBastion();
     const keys = await this.keysAfterRebuild(this.memberNamed(name)).catch((failure: unknown) => {
       throw new Error(
-        `${error.message}. An interrupted \`pulumi up\` may have rebuilt the server. ${reason(failure)}`,
+        `${error.message}. An interrupted \`pulumi up\` may have rebuilt the server. ${errorMessage(failure)}`,
         { cause: error },
       );
     });
@@ -158,20 +158,24 @@ export class Guests {
     // Replace the pin only after the member has presented one of these keys.
     const pins = keys.length > 0 ? fingerprintsOf(keys.join("\n"), "the server's console") : undefined;
     const connection = await this.open(name, pins);
-    this.renew(name, keys);
+    this.replaceHostKeys(name, keys);
     const source = pins ? "its console shows the new host key" : "its console shows no host keys";
     this.session.log(name, `the server was rebuilt, and ${source}; accepted ${connection.fingerprint}`);
     return connection;
   }
 
   private async connect(name: string, overrides: Partial<Session> = {}): Promise<Connection> {
-    const givenKeys = this.told.get(name) ?? this.session.access.hostKeys?.[name];
-    return this.open(name, this.accepted(givenKeys, `access.hostKeys.${name}`, this.serverOf(name)), overrides);
+    const givenKeys = this.consoleHostKeys.get(name) ?? this.session.access.hostKeys?.[name];
+    return this.open(
+      name,
+      this.acceptedFingerprints(givenKeys, `access.hostKeys.${name}`, this.serverOf(name)),
+      overrides,
+    );
   }
 
   private async open(name: string, pins: string[] | undefined, overrides: Partial<Session> = {}): Promise<Connection> {
     const { address } = this.memberNamed(name);
-    const session = { ...this.as(name), ...overrides };
+    const session = { ...this.sessionFor(name), ...overrides };
     // The bastion is looked up for each tunnel, because its connection can drop while a member boots.
     const tunnel = async (to: string) => (await this.dialBastion(overrides.seconds))!.tunnel(to);
     const bastion = await this.dialBastion(overrides.seconds);
@@ -190,9 +194,9 @@ export class Guests {
     if (!bastion) return Promise.resolve(undefined);
     const argument = "access.bastion.hostKey";
     const dial = (): Promise<Bastion> => {
-      const pins = this.accepted(bastion.hostKey, argument, bastionPinKey(bastion));
+      const pins = this.acceptedFingerprints(bastion.hostKey, argument, bastionPinKey(bastion));
       const target = { name: "bastion", address: bastion.host, argument, pins };
-      return connectBastion(target, { ...this.as("bastion"), seconds }, bastion);
+      return connectBastion(target, { ...this.sessionFor("bastion"), seconds }, bastion);
     };
     const replaceIfDropped = (connection: Bastion): Bastion | Promise<Bastion> => {
       if (!connection.dropped) return connection;
@@ -205,20 +209,20 @@ export class Guests {
   }
 
   /** Returns the fingerprints to accept from a host: those of the given keys, or else the pinned one. */
-  private accepted(givenKeys: string | undefined, argument: string, pinKey: string): string[] | undefined {
+  private acceptedFingerprints(givenKeys: string | undefined, argument: string, pinKey: string): string[] | undefined {
     if (givenKeys !== undefined) return fingerprintsOf(givenKeys, argument);
     const pinned = this.pins[pinKey];
     return pinned === undefined ? undefined : [pinned];
   }
 
-  private as(name: string): Session {
+  private sessionFor(name: string): Session {
     return { ...this.session, seconds: this.session.seconds(name), log: (line) => this.session.log(name, line) };
   }
 
   /**
    * Returns the pins to store for these members and the bastion: the fingerprint from this run, or else the old pin.
    */
-  async shown(members: Member[]): Promise<Record<string, string>> {
+  async pinsToStore(members: Member[]): Promise<Record<string, string>> {
     const { bastion } = this.session.access;
     const pins: Record<string, string> = {};
     const addPin = async (pinKey: string, connection?: Promise<{ fingerprint: string }>) => {

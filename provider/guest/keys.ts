@@ -1,4 +1,4 @@
-import { admitting, dismissing } from "../security/keys";
+import { withAuthorizedKey, withoutPreviousKeys } from "../security/sshKeys";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
@@ -13,9 +13,9 @@ home=$(getent passwd ${user} | cut -d : -f 6); echo "$home"; id -gn ${user}
 }
 
 /** Adds a public key to the login user's `authorized_keys`, and keeps the existing keys. */
-export async function admit(guest: Guest, user: string, key: string): Promise<void> {
+export async function authorizeKey(guest: Guest, user: string, key: string): Promise<void> {
   const { path, owner, text } = await readAuthorizedKeys(guest, user);
-  const updated = admitting(text, key);
+  const updated = withAuthorizedKey(text, key);
   if (updated === text) return;
   await guest.run(
     sh`home=$(getent passwd ${user} | cut -d : -f 6); [ -d "$home/.ssh" ] || install -d -m 700 -o ${user} -g ${owner.split(":")[1]!} "$home/.ssh"`,
@@ -24,8 +24,13 @@ export async function admit(guest: Guest, user: string, key: string): Promise<vo
 }
 
 /** Removes previous public keys from `authorized_keys`. The connection must already use the current key. */
-export async function dismiss(guest: Guest, user: string, previousKeys: string[], currentKey: string): Promise<void> {
+export async function revokeKeys(
+  guest: Guest,
+  user: string,
+  previousKeys: string[],
+  currentKey: string,
+): Promise<void> {
   const { path, owner, text } = await readAuthorizedKeys(guest, user);
-  const updated = dismissing(text, previousKeys, currentKey);
+  const updated = withoutPreviousKeys(text, previousKeys, currentKey);
   if (updated !== text) await guest.write(path, updated, { mode: "600", owner });
 }

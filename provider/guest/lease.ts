@@ -1,11 +1,11 @@
 import { hostname } from "node:os";
 import { setInterval, clearInterval } from "node:timers";
-import { reason, Refused } from "../errors";
+import { errorMessage, Refused } from "../errors";
 import { eventually } from "../eventually";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-export const folder = "/run/datastores";
+export const leaseDirectory = "/run/datastores";
 /** Time without renewal after which a lease expires. It is measured by the guest's uptime, because clocks can jump. */
 const leaseTtlSeconds = 30;
 const leaseLostExitCode = 75;
@@ -16,24 +16,24 @@ const commandWaitSeconds = 930;
  * Returns a shell preamble that aborts the command unless this run holds the guest's lease. A command can outlive its
  * run, so each one holds a shared lock on `busy`, and the lease passes to another run only when that lock is free.
  */
-export const onlyUnder = (run: string): string =>
-  sh`mkdir -p ${folder}; exec 8>${folder}/busy; flock -s 8
-[ "$(head -n 1 ${folder}/lease 2>/dev/null)" = ${run} ] || { echo "this run no longer holds the lease of this guest" >&2; exit ${leaseLostExitCode}; }`;
+export const requireLeaseScript = (run: string): string =>
+  sh`mkdir -p ${leaseDirectory}; exec 8>${leaseDirectory}/busy; flock -s 8
+[ "$(head -n 1 ${leaseDirectory}/lease 2>/dev/null)" = ${run} ] || { echo "this run no longer holds the lease of this guest" >&2; exit ${leaseLostExitCode}; }`;
 
 /** Returns a script without its lease check preamble. */
-export const commandOf = (script: string): string => script.split(`exit ${leaseLostExitCode}; }\n`).at(-1)!;
+export const stripLeaseCheck = (script: string): string => script.split(`exit ${leaseLostExitCode}; }\n`).at(-1)!;
 
 /**
  * Returns a script that acquires or renews the lease. If another run holds it, prints the seconds left and the holder.
  */
 const acquireLeaseScript = (run: string, title: string) =>
   sh`
-mkdir -p ${folder}; exec 9>${folder}/lock; flock 9
+mkdir -p ${leaseDirectory}; exec 9>${leaseDirectory}/lock; flock 9
 read -r uptime _ </proc/uptime; now=\${uptime%.*}
-if [ -s ${folder}/lease ]; then
-  { read -r owner; read -r until; read -r what; } <${folder}/lease
+if [ -s ${leaseDirectory}/lease ]; then
+  { read -r owner; read -r until; read -r what; } <${leaseDirectory}/lease
   if [ "$owner" != ${run} ] && [ "$now" -lt "$until" ]; then echo "$((until - now)) $what"; exit 0; fi
-  if [ "$owner" != ${run} ]; then exec 8>${folder}/busy; flock -x -n 8 || { echo "1 $what (a command of it still runs)"; exit 0; }; fi
+  if [ "$owner" != ${run} ]; then exec 8>${leaseDirectory}/busy; flock -x -n 8 || { echo "1 $what (a command of it still runs)"; exit 0; }; fi
 fi
 ` + writeLeaseScript(run, title);
 
@@ -41,11 +41,11 @@ fi
 const writeLeaseScript = (
   run: string,
   title: string,
-) => sh`printf '%s\\n' ${run} "$((now + ${leaseTtlSeconds}))" ${title} >${folder}/lease.new
-mv ${folder}/lease.new ${folder}/lease`;
+) => sh`printf '%s\\n' ${run} "$((now + ${leaseTtlSeconds}))" ${title} >${leaseDirectory}/lease.new
+mv ${leaseDirectory}/lease.new ${leaseDirectory}/lease`;
 
 /** Script that prints `busy` if a mutating command is running on the guest. */
-const printBusy = sh`exec 8>${folder}/busy; flock -x -n 8 || echo busy`;
+const printBusy = sh`exec 8>${leaseDirectory}/busy; flock -x -n 8 || echo busy`;
 
 /**
  * Returns a script that changes the lease's ID to `id` if the run still owns the lease, expired or not, and then runs
@@ -54,32 +54,32 @@ const printBusy = sh`exec 8>${folder}/busy; flock -x -n 8 || echo busy`;
  */
 const transferLeaseScript = (run: string, id: string, title: string) =>
   sh`
-[ -e ${folder}/lock ] || { echo rebooted; exit 0; }
-exec 9>${folder}/lock; flock 9
-[ -s ${folder}/lease ] || { echo removed; exit 0; }
-{ read -r owner; read -r _; read -r what; } <${folder}/lease
+[ -e ${leaseDirectory}/lock ] || { echo rebooted; exit 0; }
+exec 9>${leaseDirectory}/lock; flock 9
+[ -s ${leaseDirectory}/lease ] || { echo removed; exit 0; }
+{ read -r owner; read -r _; read -r what; } <${leaseDirectory}/lease
 [ "\${owner%%.*}" = ${run} ] || { echo "held $what"; exit 0; }
 read -r uptime _ </proc/uptime; now=\${uptime%.*}
 ` + `${writeLeaseScript(id, title)}\n${printBusy}`;
 
 /** Returns the description of the run that holds a guest's lease, or an empty string. Changes nothing. */
-export const holder = async (guest: Guest): Promise<string> =>
+export const readLeaseHolder = async (guest: Guest): Promise<string> =>
   (
     await guest.probe(sh`
-[ -s ${folder}/lease ] || exit 0
-{ read -r _; read -r until; read -r what; } <${folder}/lease
+[ -s ${leaseDirectory}/lease ] || exit 0
+{ read -r _; read -r until; read -r what; } <${leaseDirectory}/lease
 read -r uptime _ </proc/uptime
 [ "\${uptime%.*}" -ge "$until" ] || echo "$what"`)
   ).trim();
 
 /** The leases that a run holds on its guests. */
-export interface Held {
+export interface HeldLeases {
   release(): Promise<void>;
   /**
    * Runs an action that reboots a guest, which ends its lease. Then takes the lease on the guest that the action
    * returns.
    */
-  through(guest: Guest, reboot: () => Promise<Guest>): Promise<void>;
+  holdAcrossReboot(guest: Guest, reboot: () => Promise<Guest>): Promise<void>;
   /** Moves a guest's lease to the connection that `connect` returns, which replaces the current one. */
   switchConnection(guest: Guest, connect: () => Promise<Guest>): Promise<void>;
   /**
@@ -100,7 +100,7 @@ export interface Held {
  * are tried one at a time. Every run uses the same order, so two runs cannot deadlock with half of the leases each. If
  * the holder is dead, this waits for its lease to expire.
  */
-export async function lease(guests: Guest[], run: string, description: string): Promise<Held> {
+export async function acquireLeases(guests: Guest[], run: string, description: string): Promise<HeldLeases> {
   const leases = new Leases(run, `${description}, on ${hostname()}, since ${new Date().toISOString()}`);
   try {
     await leases.takeAll(guests);
@@ -111,7 +111,7 @@ export async function lease(guests: Guest[], run: string, description: string): 
   return leases;
 }
 
-class Leases implements Held {
+class Leases implements HeldLeases {
   /** The guests whose leases are being renewed, by name. */
   private readonly taken = new Map<string, Guest>();
   /** The members that this run has rebooted, and whose leases it has yet to take again. */
@@ -140,7 +140,7 @@ class Leases implements Held {
     const failed = results.find(({ status }) => status === "rejected") as PromiseRejectedResult | undefined;
     if (failed) throw failed.reason;
     if (this.taken.size === guests.length) return;
-    await this.giveBack();
+    await this.releaseIdleLeases();
     this.taken.clear();
     for (const guest of guests) await this.take(guest);
   }
@@ -148,10 +148,10 @@ class Leases implements Held {
   readonly release = async (): Promise<void> => {
     clearInterval(this.timer);
     await this.renewal;
-    await this.giveBack();
+    await this.releaseIdleLeases();
   };
 
-  async through(guest: Guest, reboot: () => Promise<Guest>): Promise<void> {
+  async holdAcrossReboot(guest: Guest, reboot: () => Promise<Guest>): Promise<void> {
     this.taken.delete(guest.name);
     await this.renewal;
     const rebootedGuest = await reboot();
@@ -214,13 +214,13 @@ class Leases implements Held {
   private async renewOn(guest: Guest): Promise<void> {
     await guest
       .run(acquireLeaseScript(this.id, this.title))
-      .catch((error) => guest.log(`lease not renewed: ${reason(error)}`));
+      .catch((error) => guest.log(`lease not renewed: ${errorMessage(error)}`));
   }
 
   /** Releases the leases. A busy member's lease is left to expire, which makes the next run wait for the command. */
-  private async giveBack(): Promise<void> {
+  private async releaseIdleLeases(): Promise<void> {
     const idle = [...this.taken.values()].filter(({ name }) => !this.busy.has(name));
-    await Promise.allSettled(idle.map((guest) => guest.run(sh`rm -f ${folder}/lease`)));
+    await Promise.allSettled(idle.map((guest) => guest.run(sh`rm -f ${leaseDirectory}/lease`)));
   }
 }
 
@@ -232,11 +232,11 @@ function leaseLostError(name: string, output: string): Refused {
       `${name} rebooted during the run, which ended its lease`,
       "run `pulumi up` again",
     );
-  const holder = /^held (.*)/.exec(output)?.[1];
+  const readLeaseHolder = /^held (.*)/.exec(output)?.[1];
   return new Refused(
     "cannot continue, because the run lost its lease while it was disconnected",
-    holder
-      ? `${name} is held by: ${holder}`
+    readLeaseHolder
+      ? `${name} is held by: ${readLeaseHolder}`
       : `the lease of ${name} was removed, probably by another run, \`unlock --force\` or a reboot`,
     "wait until any other run has ended, then run `pulumi up` again",
   );
@@ -251,9 +251,9 @@ async function acquireOrWait(guest: Guest, run: string, title: string) {
   const startedAt = Date.now();
   let hasLogged = false;
   for (;;) {
-    const holder = await tryAcquire(guest, run, title);
-    if (holder === "") return;
-    const [seconds, ...holderWords] = holder.split(" ");
+    const readLeaseHolder = await tryAcquire(guest, run, title);
+    if (readLeaseHolder === "") return;
+    const [seconds, ...holderWords] = readLeaseHolder.split(" ");
     if (Date.now() - startedAt > (leaseTtlSeconds + 10) * 1000)
       throw new Refused(
         "cannot change a cluster while another run holds its lease",

@@ -1,19 +1,19 @@
 import type { Guest } from "./guest";
-import { commandOf, folder } from "./lease";
+import { stripLeaseCheck, leaseDirectory } from "./lease";
 import { sh } from "./shell";
 
 /**
  * Everything that locks a guest for a run: the run's lease, and its commands that are still running. Another run must
  * wait for both before it can take the lease.
  */
-export interface Grip {
+export interface LockHolder {
   /** The lease, if any. `seconds` is the time until it expires, and is zero or negative if its run is dead. */
   lease?: { seconds: number; title: string };
-  commands: Command[];
+  commands: LockingCommand[];
 }
 
 /** A process on a guest that has the `busy` lock file open. */
-export interface Command {
+export interface LockingCommand {
   pid: number;
   /** The time since the command started, as printed by `ps`. */
   elapsed: string;
@@ -26,7 +26,7 @@ export interface Command {
 /** Time that a command has to exit after SIGTERM. */
 const graceSeconds = 10;
 
-const enterLeaseDirectoryScript = sh`cd ${folder} 2>/dev/null || exit 0`;
+const enterLeaseDirectoryScript = sh`cd ${leaseDirectory} 2>/dev/null || exit 0`;
 
 /**
  * Script that prints the lease and the commands that lock the guest. Any process with the lock file open either holds
@@ -45,7 +45,7 @@ for pid in $(holders); do
   echo "command $pid $elapsed $(base64 -w 0 "/proc/$pid/cmdline" 2>/dev/null || true)"
 done`;
 
-const lockLeaseScript = sh`mkdir -p ${folder}; exec 9>${folder}/lock; flock -w 10 9 || { echo "another run is acquiring the lease right now" >&2; exit 1; }`;
+const lockLeaseScript = sh`mkdir -p ${leaseDirectory}; exec 9>${leaseDirectory}/lock; flock -w 10 9 || { echo "another run is acquiring the lease right now" >&2; exit 1; }`;
 
 /**
  * Script that removes the lease and kills the commands. No run can take the lease meanwhile, so all of these commands
@@ -67,19 +67,20 @@ end KILL ${graceSeconds}
 holders | sed 's/^/outlived KILL /'`;
 
 /** Returns the lease and the commands that lock a guest, without changing anything. */
-export const gripOf = async (guest: Guest): Promise<Grip> =>
+export const readLockHolder = async (guest: Guest): Promise<LockHolder> =>
   parseLockHolder(await guest.probe(listHoldersScript), false);
 
 /** Removes a guest's lease and kills the commands that still lock it. Returns the lease and commands that it found. */
-export const letGo = async (guest: Guest): Promise<Grip> => parseLockHolder(await guest.probe(forceUnlockScript), true);
+export const forceUnlock = async (guest: Guest): Promise<LockHolder> =>
+  parseLockHolder(await guest.probe(forceUnlockScript), true);
 
 /** Parses the output of the listing script or, if `wasReleased` is set, of the force-unlock script. */
-function parseLockHolder(output: string, wasReleased: boolean): Grip {
+function parseLockHolder(output: string, wasReleased: boolean): LockHolder {
   const lines = output.split("\n").map((line) => line.split(" "));
   const lease = lines.find(([kind]) => kind === "lease");
   const survived = (signal: string, pid: string) =>
     lines.some(([kind, ...fields]) => kind === "outlived" && fields[0] === signal && fields[1] === pid);
-  const terminationOf = (pid: string): Pick<Command, "ended"> => {
+  const terminationOf = (pid: string): Pick<LockingCommand, "ended"> => {
     if (!wasReleased || survived("KILL", pid)) return {};
     return { ended: survived("TERM", pid) ? "KILL" : "TERM" };
   };
@@ -100,4 +101,4 @@ function parseLockHolder(output: string, wasReleased: boolean): Grip {
  * secrets, which are passed on standard input.
  */
 const summarizeCommand = (cmdline: string): string =>
-  commandOf(cmdline.replaceAll("\0", " ")).trim().split("\n")[0]!.slice(0, 120);
+  stripLeaseCheck(cmdline.replaceAll("\0", " ")).trim().split("\n")[0]!.slice(0, 120);

@@ -1,17 +1,17 @@
 import type { Member } from "../planning/spec";
-import { findDevice } from "./device";
-import { guard } from "./guard";
+import { findDeviceScript } from "./device";
+import { startGuardPath } from "./guard";
 import type { Guest } from "./guest";
-import { assignments, sh } from "./shell";
+import { parseKeyValues, sh } from "./shell";
 
 /** An amount of memory in MiB. `by` names the setting or component that requires it. */
-export interface Memory {
+export interface MemoryRequirement {
   mib: number;
   by: string;
 }
 
 /** A datastore's requirements for a member's machine. The strings also appear in messages to users. */
-export interface Needs {
+export interface MachineRequirements {
   /** The display name of the database server. */
   server: string;
   /** The Debian release on which the full tests ran this datastore. */
@@ -29,7 +29,7 @@ export interface Needs {
    * The memory that the server uses. `room` is its peak requirement: with less memory, a new cluster is refused and an
    * existing one gets a warning.
    */
-  memory: Memory & { room?: Memory };
+  memory: MemoryRequirement & { room?: MemoryRequirement };
   /** The open files limit that the server needs, the setting that requires it, and the limit in the packaged unit. */
   files: { wanted: number; by: string; packaged: number };
   /** MiB that the packages, their indexes and the files that they write need on the root file system. */
@@ -39,7 +39,7 @@ export interface Needs {
 /**
  * The facts about a machine that preflight checks use. A fact that could not be read is undefined, and is not checked.
  */
-export interface MachineSight {
+export interface MachineFacts {
   /** Whether an earlier run has started to set up the machine. */
   begun: boolean;
   /** Whether the machine is a container, which shares its host's clock, swap and kernel. */
@@ -99,9 +99,9 @@ export interface MachineSight {
   spared: string;
 }
 
-export interface Asked {
+export interface MachineProbeOptions {
   member: Member;
-  needs: Needs;
+  needs: MachineRequirements;
   /** The other members, and the ports to test on each. */
   others: { name: string; address: string; ports: number[] }[];
 }
@@ -113,9 +113,9 @@ const dnsTestName = "deb.debian.org";
  * Returns a script that prints the facts about a machine as `key=value` lines. Probes that may hang run in parallel in
  * the background, with timeouts of a few seconds.
  */
-function probeScript({ member, needs: requirements, others }: Asked): string {
+function probeScript({ member, needs: requirements, others }: MachineProbeOptions): string {
   const parts = [
-    findDevice(member.volume),
+    findDeviceScript(member.volume),
     shellFunctions,
     slowProbes(requirements),
     networkProbes(member),
@@ -138,7 +138,7 @@ within() { timeout -k 1 "$@" 2>/dev/null; }
 
 /** Returns the probes that may hang: DNS, systemd, packages and sockets. */
 const slowProbes = (
-  requirements: Needs,
+  requirements: MachineRequirements,
 ): string => sh`{ within 2 getent hosts ${dnsTestName} >/dev/null; case $? in 124|137) tell resolver hangs;; *) tell resolver answers;; esac; } &
 { tell state "$(within 3 systemctl is-system-running)"; } &
 { tell failed "$(within 3 systemctl list-units --failed --plain --no-legend | cut -d ' ' -f 1)"; } &
@@ -178,15 +178,15 @@ called() {
 `;
 
 /** Returns the probes of one other member: name resolution, full-size packets, and a connection to each port. */
-const peerProbes = ({ name, address, ports }: Asked["others"][number]): string =>
+const peerProbes = ({ name, address, ports }: MachineProbeOptions["others"][number]): string =>
   sh`named ${name} & measured ${name} ${address} &
 for port in ${ports.map(String)}; do called ${name} ${address} "$port" & done
 `;
 
 /** Returns the probes that finish immediately. The last lines wait for the background probes. */
-function quickProbes(requirements: Needs): string {
+function quickProbes(requirements: MachineRequirements): string {
   const enforcedProfilePattern = `(^|/)(${requirements.processes.join("|")}) \\(enforce\\)`;
-  return sh`tell begun "$(ls ${guard} 2>/dev/null)"
+  return sh`tell begun "$(ls ${startGuardPath} 2>/dev/null)"
 tell init "$(cat /proc/1/comm)"
 tell apt "$(command -v apt-get)"
 (. /etc/os-release; tell release "$ID \${VERSION_ID:-}"; tell title "$PRETTY_NAME")
@@ -214,9 +214,9 @@ echo "ended=$EPOCHREALTIME"`;
 }
 
 /** Collects the facts about a machine without changing anything. */
-export async function lookAtMachine(guest: Guest, options: Asked): Promise<MachineSight> {
+export async function observeMachine(guest: Guest, options: MachineProbeOptions): Promise<MachineFacts> {
   const sentAt = Date.now();
-  const output = assignments(await guest.probe(probeScript(options)));
+  const output = parseKeyValues(await guest.probe(probeScript(options)));
   return parseMachineFacts(output, sentAt, Date.now());
 }
 
@@ -236,7 +236,7 @@ const entriesWithPrefix = (output: ProbeOutput, prefix: string): [key: string, a
     .map(([key, value = ""]) => [key.slice(prefix.length), value]);
 
 /** Parses the probe output. `sentAt` and `receivedAt` are the local times at which the probe started and returned. */
-const parseMachineFacts = (output: ProbeOutput, sentAt: number, receivedAt: number): MachineSight => ({
+const parseMachineFacts = (output: ProbeOutput, sentAt: number, receivedAt: number): MachineFacts => ({
   begun: Boolean(output.begun),
   container: Boolean(output.container),
   ahead: clockOffsetBounds(output, sentAt, receivedAt),
@@ -251,7 +251,7 @@ const parseMachineFacts = (output: ProbeOutput, sentAt: number, receivedAt: numb
  * Returns the bounds of how far the machine's clock is ahead of the local clock. The script prints the machine's time
  * when it starts and when it ends, and both moments lie between `sentAt` and `receivedAt`.
  */
-function clockOffsetBounds({ began, ended }: ProbeOutput, sentAt: number, receivedAt: number): MachineSight["ahead"] {
+function clockOffsetBounds({ began, ended }: ProbeOutput, sentAt: number, receivedAt: number): MachineFacts["ahead"] {
   if (!began || !ended) return undefined;
   return [Number(ended) * 1000 - receivedAt, Number(began) * 1000 - sentAt];
 }
@@ -272,7 +272,7 @@ const parseSystem = (output: ProbeOutput) => ({
 });
 
 const parseNetwork = (output: ProbeOutput) => ({
-  resolver: output.resolver as MachineSight["resolver"],
+  resolver: output.resolver as MachineFacts["resolver"],
   names: Object.fromEntries(
     entriesWithPrefix(output, "name.").map(([name, addresses]) => [name, splitWords(addresses)]),
   ),
@@ -284,8 +284,8 @@ const parseNetwork = (output: ProbeOutput) => ({
   ),
 });
 
-function parsePortResults(output: ProbeOutput): MachineSight["calls"] {
-  const calls: MachineSight["calls"] = {};
+function parsePortResults(output: ProbeOutput): MachineFacts["calls"] {
+  const calls: MachineFacts["calls"] = {};
   for (const [key, outcome] of entriesWithPrefix(output, "call.")) {
     // Split at the last dot, because a member's name may contain dots too.
     const [name = "", port = ""] = key.split(/\.(?=\d+$)/);
@@ -317,7 +317,7 @@ function parseResources(output: ProbeOutput) {
   };
 }
 
-function parseFileLimits({ files, LoadState: unitState, LimitNOFILE: limit }: ProbeOutput): MachineSight["files"] {
+function parseFileLimits({ files, LoadState: unitState, LimitNOFILE: limit }: ProbeOutput): MachineFacts["files"] {
   if (!files) return undefined;
   return { most: Number(files), unit: unitState === "loaded" ? parseNumber(limit) : undefined };
 }

@@ -1,46 +1,47 @@
-import { apt, ended, failure, isAtWork, runApt } from "./apt";
+import { aptGetCommand, waitForApt, aptError, isAptRunning, runAptScript } from "./apt";
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
 /** Returns a shell command that prints the installed version of a Debian package, held or not, or else nothing. */
-export const installedVersion = (name: string): string =>
+export const printInstalledVersionScript = (name: string): string =>
   sh`dpkg-query -W -f '\${db:Status-Abbrev}\${Version}' ${name} 2>/dev/null | sed -n 's/^[hi]i *//p'`;
 
 /** Returns the version of a Debian package on a guest, or an empty string if it is not installed. */
-export const versionOn = (guest: Guest, name: string): Promise<string> =>
-  guest.probe(`${installedVersion(name)} || true`);
+export const readInstalledVersion = (guest: Guest, name: string): Promise<string> =>
+  guest.probe(`${printInstalledVersionScript(name)} || true`);
 
 /**
  * Returns a shell command that prints a package's installed major version, such as `10.11` for `1:10.11.6-0+deb12u1`.
  */
-export const installedMajor = (name: string): string =>
-  `${installedVersion(name)} | sed -En 's/^([0-9]+:)?([0-9]+[.][0-9]+).*/\\2/p'`;
+export const printMajorVersionScript = (name: string): string =>
+  `${printInstalledVersionScript(name)} | sed -En 's/^([0-9]+:)?([0-9]+[.][0-9]+).*/\\2/p'`;
 
 /** Returns a shell command that prints apt's candidate version of a package, or nothing if no source offers it. */
-export const offeredVersion = (name: string): string =>
+export const printCandidateVersionScript = (name: string): string =>
   sh`LC_ALL=C apt-cache policy ${name} | sed -n 's/^ *Candidate: *\\([^ (]\\)/\\1/p'`;
 
 /** Returns the major version in a Debian version, such as `10.11` for `1:10.11.6-0+deb12u1`, or undefined. */
-export const majorOf = (debianVersion: string): string | undefined =>
+export const parseMajorVersion = (debianVersion: string): string | undefined =>
   /^(?:\d+:)?(\d+\.\d+)/.exec(debianVersion.trim())?.[1];
 
 /**
  * Returns the upstream version, such as `10.11.19` for a server's `10.11.19-MariaDB-0+deb12u1` or a package's
  * `1:10.11.19-0+deb12u1`.
  */
-export const releaseOf = (version: string): string | undefined => /^(?:\d+:)?(\d+(?:\.\d+)+)/.exec(version.trim())?.[1];
+export const parseUpstreamVersion = (version: string): string | undefined =>
+  /^(?:\d+:)?(\d+(?:\.\d+)+)/.exec(version.trim())?.[1];
 
 /** Returns the major version of a package on the first guest that has it. Unreachable guests are skipped. */
-export async function majorAmong(guests: Promise<Guest>[], name: string): Promise<string | undefined> {
+export async function findInstalledMajorVersion(guests: Promise<Guest>[], name: string): Promise<string | undefined> {
   const versions = await Promise.all(
     guests.map((connecting) =>
       connecting.then(
-        (guest) => versionOn(guest, name),
+        (guest) => readInstalledVersion(guest, name),
         () => "",
       ),
     ),
   );
-  return versions.map(majorOf).find((major) => major !== undefined);
+  return versions.map(parseMajorVersion).find((major) => major !== undefined);
 }
 
 /** Returns the given packages that are not fully installed. */
@@ -61,27 +62,28 @@ function listPackagesScript(prefixes: string[]): string {
 }
 
 /** Returns a shell command that prints the installed packages with one of these name prefixes, held or not. */
-export const installedAmong = (prefixes: string[]): string =>
+export const listInstalledPackagesScript = (prefixes: string[]): string =>
   `${listPackagesScript(prefixes)} | sed -n 's/^[hi]i *//p'`;
 
 /**
  * Returns a shell command that prints the installed packages with one of these name prefixes that apt does not hold.
  */
-export const unheld = (prefixes: string[]): string => `${listPackagesScript(prefixes)} | sed -n 's/^ii *//p'`;
+export const listUnheldPackagesScript = (prefixes: string[]): string =>
+  `${listPackagesScript(prefixes)} | sed -n 's/^ii *//p'`;
 
 /**
  * Puts the packages with one of these name prefixes on hold, so that neither a timer nor a manual `apt upgrade`
  * upgrades them until the hold is removed. This does not restart the server.
  */
 export const holdPackages = (guest: Guest, prefixes: string[]): Promise<string> =>
-  guest.run(`names=$(${unheld(prefixes)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
+  guest.run(`names=$(${listUnheldPackagesScript(prefixes)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
 
 /**
  * Excludes the packages with one of these name prefixes from unattended-upgrades. Each machine has its own timer, so
  * several members could otherwise upgrade at once. unattended-upgrades treats each prefix as a Python regular
  * expression that is anchored at the start of the name.
  */
-export function sparePackages(guest: Guest, prefixes: string[]): Promise<boolean> {
+export function excludeFromUnattendedUpgrades(guest: Guest, prefixes: string[]): Promise<boolean> {
   const patterns = prefixes.map((prefix) => `"${prefix}"; `).join("");
   return guest.write(
     "/etc/apt/apt.conf.d/99-datastore",
@@ -94,7 +96,7 @@ export function sparePackages(guest: Guest, prefixes: string[]): Promise<boolean
  * upgraded library, on a timer that may fire on several members at once. It tries its patterns in no fixed order, so
  * this pattern matches the unit's full name.
  */
-export async function spareUnit(guest: Guest, unit: string): Promise<void> {
+export async function excludeFromNeedrestart(guest: Guest, unit: string): Promise<void> {
   const pattern = unit.replaceAll(".", "\\.");
   await guest.run("mkdir -p /etc/needrestart/conf.d");
   await guest.write(
@@ -107,7 +109,7 @@ export async function spareUnit(guest: Guest, unit: string): Promise<void> {
  * Pins packages to one version, for sources that offer several, as vendor repositories do. Without a pin, apt would
  * pick the newest version of each dependency, and the installation would fail. `names` may contain apt patterns.
  */
-export const preferVersion = (guest: Guest, names: string[], version: string): Promise<boolean> =>
+export const pinPackageVersion = (guest: Guest, names: string[], version: string): Promise<boolean> =>
   guest.write(
     "/etc/apt/preferences.d/99-datastore",
     `Package: ${names.join(" ")}\nPin: version ${version}\nPin-Priority: 990\n`,
@@ -120,14 +122,14 @@ const packageName = (packageSpec: string): string => packageSpec.split("=")[0]!;
 export async function installPackages(guest: Guest, packages: string[], seconds = 1800): Promise<void> {
   const names = packages.map(packageName);
   // An interrupted run may still be installing these same packages.
-  if (await isAtWork(guest)) await ended(guest, seconds);
+  if (await isAptRunning(guest)) await waitForApt(guest, seconds);
   if ((await missingPackages(guest, names)).length === 0) return;
-  await runApt(guest, installScript(packages), seconds);
+  await runAptScript(guest, installScript(packages), seconds);
   const missing = await missingPackages(guest, names);
-  if (missing.length > 0) throw await failure(guest, "install", missing);
+  if (missing.length > 0) throw await aptError(guest, "install", missing);
 }
 
 /** Returns the script that installs packages. It upgrades nothing, because an upgrade would restart the datastore. */
 const installScript = (packages: string[]): string => sh`
 apt-mark unhold ${packages.map(packageName)} >/dev/null 2>&1 || true
-dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --no-upgrade --download-only ${packages} && ${apt} install --no-upgrade ${packages}`;
+dpkg --configure -a && fetch 120 ${aptGetCommand} update && fetch 600 ${aptGetCommand} install --no-upgrade --download-only ${packages} && ${aptGetCommand} install --no-upgrade ${packages}`;

@@ -24,7 +24,7 @@ export function sh(text: TemplateStringsArray, ...values: (string | number | str
 }
 
 /** Parses the `key=value` lines of a command's output. */
-export const assignments = (output: string): Record<string, string | undefined> =>
+export const parseKeyValues = (output: string): Record<string, string | undefined> =>
   Object.fromEntries(
     output
       .split("\n")
@@ -36,5 +36,5 @@ export const assignments = (output: string): Record<string, string | undefined> 
  * Returns a shell command that enables a unit at boot. It skips a unit that is already enabled, because `systemctl
  * enable` reloads all units, which takes a second or more on a small server.
  */
-export const startedAtBoots = (unit: string): string =>
+export const enableUnitScript = (unit: string): string =>
   sh`systemctl is-enabled --quiet ${unit} || systemctl enable --quiet ${unit}`;

@@ -2,14 +2,14 @@ import { createHash } from "node:crypto";
 import type { Duplex } from "node:stream";
 import type { Config } from "node-ssh";
 import type { ServerHostKeyAlgorithm } from "ssh2";
-import type { Access } from "../document/inputs";
-import { reason, TimedOut, WrongHostKey } from "../errors";
+import type { SshAccess } from "../document/inputs";
+import { errorMessage, TimedOut, WrongHostKey } from "../errors";
 import { eventually } from "../eventually";
-import { guestOver, printOver, type Feed, type Follow } from "./commands";
-import { close, hasDropped, watchForDrop } from "./drops";
-import { fed } from "./feed";
+import { createSshGuest, createStreamingRunner, type FeedCommand, type FollowCommand } from "./commands";
+import { closeConnection, hasDropped, watchForDrop } from "./disconnects";
+import { withChunkedInput } from "./feed";
 import type { Guest } from "./guest";
-import { onlyUnder } from "./lease";
+import { requireLeaseScript } from "./lease";
 import type { Session } from "./session";
 
 /** Time that a server may take from becoming ACTIVE to accepting the first login. */
@@ -30,7 +30,7 @@ const algorithmsForOtherKeyTypes = (key: Buffer, algorithms: ServerHostKeyAlgori
   return algorithms.filter((algorithm) => algorithm.replace(/^rsa-sha2-.*/, "ssh-rsa") !== type);
 };
 
-export interface Target {
+export interface SshTarget {
   name: string;
   address: string;
   /** The accepted host key fingerprints (`SHA256:…`). Undefined on first contact. */
@@ -45,8 +45,8 @@ export interface Connection {
   fingerprint: string;
   /** Whether the guest accepted only a previous private key. */
   byFormer: boolean;
-  follow: Follow;
-  feed: Feed;
+  follow: FollowCommand;
+  feed: FeedCommand;
   /** Whether the network or the guest has ended the connection. */
   readonly dropped?: boolean;
   close(): void;
@@ -93,35 +93,36 @@ async function toOpenSshFormat(privateKey: string): Promise<string> {
 }
 
 /** Returns the public key of a private key, in OpenSSH format. */
-export async function publicHalf(privateKey: string): Promise<string> {
+export async function toPublicKey(privateKey: string): Promise<string> {
   const { parsePrivateKey } = await import("sshpk");
   return parsePrivateKey(privateKey).toPublic().toString("ssh");
 }
 
 /** Connects to a guest, and retries until the login succeeds, because an ACTIVE server may still be booting. */
-export async function connect(target: Target, session: Session, through?: Tunnels): Promise<Connection> {
+export async function connect(target: SshTarget, session: Session, through?: Tunnels): Promise<Connection> {
   const kind = through ? "guest behind a bastion" : "guest";
   const route = { kind, login: { username: session.access.user }, through } as const;
   const { ssh, shown: hostKey, byFormer } = await connectWithRetry(target, session, route);
-  const stream = printOver(ssh, target.name, session);
+  const stream = createStreamingRunner(ssh, target.name, session);
   return {
-    guest: guestOver(ssh, target.name, session),
+    guest: createSshGuest(ssh, target.name, session),
     fingerprint: hostKey,
     byFormer,
     get dropped() {
       return hasDropped(ssh);
     },
-    close: () => close(ssh),
+    close: () => closeConnection(ssh),
     follow: (command, to, until) => stream(command, command, to, { until }),
-    feed: (command, from, to) => stream(`${onlyUnder(session.run)}\n${fed(command)}`, command, to, { from }),
+    feed: (command, from, to) =>
+      stream(`${requireLeaseScript(session.run)}\n${withChunkedInput(command)}`, command, to, { from }),
   };
 }
 
 /** Connects to the bastion through which guests are reached. */
 export async function connectBastion(
-  target: Target,
+  target: SshTarget,
   session: Session,
-  { user, port }: NonNullable<Access["bastion"]>,
+  { user, port }: NonNullable<SshAccess["bastion"]>,
 ): Promise<Bastion> {
   const {
     ssh,
@@ -135,7 +136,7 @@ export async function connectBastion(
     get dropped() {
       return hasDropped(ssh);
     },
-    close: () => close(ssh),
+    close: () => closeConnection(ssh),
   };
 }
 
@@ -147,7 +148,7 @@ interface Route {
 }
 
 /** Connects to a host, and retries until the login succeeds. If host keys are pinned, it must present one of them. */
-async function connectWithRetry(target: Target, session: Session, { kind, login, through }: Route) {
+async function connectWithRetry(target: SshTarget, session: Session, { kind, login, through }: Route) {
   // Imported lazily, so that a preview without changes does not pay for loading it.
   const { NodeSSH } = await import("node-ssh");
   let hostKey = "";
@@ -186,12 +187,12 @@ async function connectWithRetry(target: Target, session: Session, { kind, login,
       return true;
     } catch (error) {
       ssh.dispose();
-      const hasNoOtherKey = algorithms.length === 0 || reason(error).includes("no matching host key format");
+      const hasNoOtherKey = algorithms.length === 0 || errorMessage(error).includes("no matching host key format");
       if (unknownKeys.length > 0 && hasNoOtherKey) throw wrongHostKeyError(target, unknownKeys[0]!, error);
       if (unknownKeys.length > unknownBefore) return attempt();
       // Each attempt uses one private key. Move on to the next if the host rejected this one.
-      if (reason(error).includes(authFailedMessage)) keyIndex = (keyIndex + 1) % privateKeys.length;
-      return reason(error);
+      if (errorMessage(error).includes(authFailedMessage)) keyIndex = (keyIndex + 1) % privateKeys.length;
+      return errorMessage(error);
     }
   };
   await eventually(
@@ -206,7 +207,7 @@ async function connectWithRetry(target: Target, session: Session, { kind, login,
   return { ssh, shown: hostKey, byFormer: keyIndex > 0 };
 }
 
-const wrongHostKeyError = ({ name, address, pins, argument }: Target, hostKey: string, cause: unknown): Error =>
+const wrongHostKeyError = ({ name, address, pins, argument }: SshTarget, hostKey: string, cause: unknown): Error =>
   new WrongHostKey(
     `${name} (${address}) shows the host key ${hostKey}, expected ${pins!.join(" or ")}: ` +
       `either another machine has this address, or the host keys were regenerated. If the change is expected, set the new key in ${argument ?? "access.hostKeys"}`,

@@ -12,7 +12,7 @@ const progressStepMib = 64;
  * Returns the MiB read from and written to the data volume since boot, or nothing if the kernel does not report it. The
  * number grows during a transfer, a load or a log replay, regardless of what the database reports.
  */
-export async function traffic(guest: Guest): Promise<Progress> {
+export async function measureVolumeIo(guest: Guest): Promise<Progress> {
   const stat = await guest.probe(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);
   const [, , read = NaN, , , , written = NaN] = stat.trim().split(/\s+/).map(Number);
   // The kernel counts 512-byte sectors, regardless of the disk's sector size.

@@ -1,25 +1,25 @@
 import { createHash } from "node:crypto";
-import { reason, Refused, TimedOut } from "../errors";
+import { errorMessage, Refused, TimedOut } from "../errors";
 import type { Member, Owner } from "../planning/spec";
-import { findDevice } from "./device";
+import { findDeviceScript } from "./device";
 import { eventually } from "../eventually";
 import type { Guest } from "./guest";
-import { assignments, sh } from "./shell";
+import { parseKeyValues, sh } from "./shell";
 
 /** The mount point of a member's data volume. It contains the marker and the datastore's own directory. */
 export const mountPoint = "/var/lib/datastore";
 /** The file at a volume's root that records which member owns the volume. */
-export const marker = ".datastore.json";
+export const markerFileName = ".datastore.json";
 /** The file next to the marker that records which major version last opened the data. */
-export const writtenBy = ".written-by";
+export const writtenByFileName = ".written-by";
 const mountUnit = "var-lib-datastore.mount";
 /**
  * Shell condition that is true if the marker says that the member has had data of a verified cluster. The start guard
  * uses it too.
  */
-export const hasMarkedData = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${marker}`;
+export const hasHadDataCondition = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${markerFileName}`;
 /** Shell condition that is true if the marker says that the cluster was stopped. The start guard uses it too. */
-export const isMarkedHeld = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${marker}`;
+export const markedStoppedCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${markerFileName}`;
 
 /**
  * Returns the UUID for a member's file system. It is derived from the owner, so that the file system is recognized even
@@ -33,7 +33,7 @@ function fileSystemUuid(owner: Owner, member: Member): string {
 }
 
 /** The member's state, as recorded in its volume's marker. */
-export interface Mark {
+export interface VolumeMarker {
   /**
    * Whether the volume has ever held the member's complete data. If so, the datastore does not start on an empty one.
    */
@@ -46,7 +46,7 @@ export interface Mark {
   held?: true;
 }
 
-export interface VolumeSight extends Mark {
+export interface VolumeStatus extends VolumeMarker {
   /** `new`: blank, or formatted by this package but not yet marked. `ours`: the marker names this member. */
   disk: "absent" | "new" | "ours" | "foreign";
   /** The reason why the disk is foreign. */
@@ -64,19 +64,19 @@ export interface VolumeSight extends Mark {
  * Inspects a member's volume, and runs an extra script in which `$root` is the volume's root. Returns the volume's
  * status and that script's output. An unmounted volume is temporarily mounted read-only, in a private mount namespace.
  */
-export async function lookAtVolume(
+export async function observeDataVolume(
   guest: Guest,
   owner: Owner,
   member: Member,
   extraScript: string,
-): Promise<[VolumeSight, string]> {
-  const variables = sh`root=${mountPoint}; marker=${marker}; ours=${fileSystemUuid(owner, member)}`;
-  const output = await guest.probe(`${findDevice(member.volume)}${variables}
+): Promise<[VolumeStatus, string]> {
+  const variables = sh`root=${mountPoint}; marker=${markerFileName}; ours=${fileSystemUuid(owner, member)}`;
+  const output = await guest.probe(`${findDeviceScript(member.volume)}${variables}
 look() {
   # A cut may leave a marker half written, under its other name.
   echo "files=$(ls -A "$root" | grep -cv "^$marker[.]" || true)"
   [ ! -s "$root/$marker" ] || echo "marker=$(tr -d '\\n' <"$root/$marker")"
-  [ ! -s "$root/${writtenBy}" ] || echo "writtenBy=$(cat "$root/${writtenBy}")"
+  [ ! -s "$root/${writtenByFileName}" ] || echo "writtenBy=$(cat "$root/${writtenByFileName}")"
   echo ---
   ${extraScript}
 }
@@ -107,14 +107,14 @@ options=ro,norecovery; ! grep -qx "UUID=$ours" <<<"$signature" || options=ro
 export -f look peek; export device marker options
 case "$signature" in *TYPE=xfs*) unshare --mount --propagation private /bin/bash -euc peek;; esac`);
   const [head = "", ...rest] = output.split("---\n");
-  return [parseVolumeStatus(assignments(head), owner, member), rest.join("---\n")];
+  return [parseVolumeStatus(parseKeyValues(head), owner, member), rest.join("---\n")];
 }
 
 /** The `key=value` output of the script that inspects the device. */
 type DeviceFacts = Record<string, string | undefined>;
 
 /** Determines a volume's ownership and marker from the output of the inspection script. */
-function parseVolumeStatus(facts: DeviceFacts, owner: Owner, member: Member): VolumeSight {
+function parseVolumeStatus(facts: DeviceFacts, owner: Owner, member: Member): VolumeStatus {
   const status = { mounted: facts.mounted === "yes", hasHadData: false, left: false, ...parseSizes(facts) };
   if (facts.disk === "absent") return { ...status, disk: "absent" };
   if (facts.disk === "blank") return { ...status, disk: "new" };
@@ -131,7 +131,7 @@ function parseVolumeStatus(facts: DeviceFacts, owner: Owner, member: Member): Vo
 }
 
 /** Returns the sizes of a mounted volume. The script prints no sizes for an unmounted one. */
-function parseSizes({ device, blocks: product = "" }: DeviceFacts): Pick<VolumeSight, "bytes"> {
+function parseSizes({ device, blocks: product = "" }: DeviceFacts): Pick<VolumeStatus, "bytes"> {
   const [blockSize = 0, blocks = 0] = product.split("*").map(Number);
   return blocks > 0 ? { bytes: { device: Number(device), fileSystem: blockSize * blocks } } : {};
 }
@@ -152,17 +152,17 @@ function checkUnmarkedFileSystem({ UUID: uuid, files }: DeviceFacts, owner: Owne
   if (uuid !== fileSystemUuid(owner, member)) return "it holds a file system without our marker";
   if (files === "0") return undefined;
   const content = JSON.stringify({ ...owner, member: member.name, hasHadData: true, left: false });
-  return `we formatted it, but its marker is gone: with ${content} in ${marker} at its root it is taken as it is`;
+  return `we formatted it, but its marker is gone: with ${content} in ${markerFileName} at its root it is taken as it is`;
 }
 
 /** Parses a marker. Returns the reason as a string if the marker is invalid or belongs to another member. */
-function parseMarker(text: string, owner: Owner, member: Member): Mark | string {
-  const invalid = (why: string) => `its marker, ${marker} at its root, ${why}`;
+function parseMarker(text: string, owner: Owner, member: Member): VolumeMarker | string {
+  const invalid = (why: string) => `its marker, ${markerFileName} at its root, ${why}`;
   let parsed: Record<string, unknown>;
   try {
     parsed = Object(JSON.parse(text)) as Record<string, unknown>;
   } catch (error) {
-    return invalid(`is not JSON: ${reason(error)}`);
+    return invalid(`is not JSON: ${errorMessage(error)}`);
   }
   const expected: Record<string, unknown> = { ...owner, member: member.name };
   const missingKeys = Object.keys(expected).filter((key) => typeof parsed[key] !== "string");
@@ -180,33 +180,35 @@ const isRecord = (value: unknown): value is Record<string, string> => typeof val
 /**
  * The minimum fraction of a volume that its file system must fill. An encrypted volume loses some MiB to its header.
  */
-export const usable = 0.95;
+export const minFileSystemFraction = 0.95;
 /** Bytes that XFS may leave unused at the end of a device, because they are too few for another allocation group. */
 const maxUnusedBytes = 2 ** 20;
 
 /** Checks whether a volume is mounted, and its file system fills it and has the requested size. */
-export function isReady({ disk, mounted, bytes }: VolumeSight, desiredGiB = 0): boolean {
+export function isVolumeReady({ disk, mounted, bytes }: VolumeStatus, desiredGiB = 0): boolean {
   if (!mounted || disk !== "ours") return false;
   if (bytes === undefined) return true;
-  return bytes.device - bytes.fileSystem < maxUnusedBytes && bytes.fileSystem >= desiredGiB * 2 ** 30 * usable;
+  return (
+    bytes.device - bytes.fileSystem < maxUnusedBytes && bytes.fileSystem >= desiredGiB * 2 ** 30 * minFileSystemFraction
+  );
 }
 
 /**
  * Waits for the volume's device to appear, then inspects it like `observeDataVolume`. The guest sees an attachment
  * shortly after the cloud reports it as complete.
  */
-export async function lookOnceAttached(
+export async function observeDataVolumeOnceAttached(
   guest: Guest,
   owner: Owner,
   member: Member,
   extraScript: string,
-): Promise<[VolumeSight, string]> {
-  let observation!: [VolumeSight, string];
+): Promise<[VolumeStatus, string]> {
+  let observation!: [VolumeStatus, string];
   await eventually(
     `the volume ${member.volume} to appear on ${member.name}`,
     { seconds: 30, log: guest.log },
     async () => {
-      observation = await lookAtVolume(guest, owner, member, extraScript);
+      observation = await observeDataVolume(guest, owner, member, extraScript);
       return observation[0].disk === "absent" ? "no such device" : true;
     },
   ).catch((error) => {
@@ -220,7 +222,7 @@ export async function lookOnceAttached(
  * the volume's size, which is safe while the database is running.
  */
 export async function mountVolume(guest: Guest, owner: Owner, member: Member, desiredGiB?: number): Promise<void> {
-  const [status] = await lookAtVolume(guest, owner, member, ":");
+  const [status] = await observeDataVolume(guest, owner, member, ":");
   if (status.disk === "foreign")
     throw new Refused(
       "cannot use a volume that this package did not format for this member",
@@ -235,7 +237,7 @@ code=0; blkid -p "$device" >/dev/null || code=$?
 if [ $code = 2 ]; then mkfs.xfs -q -m uuid=${uuid} "$device"; fi
 mkdir -p ${mountPoint}
 [ "$(stat -c %a ${mountPoint})" = 700 ] || mountpoint -q ${mountPoint} || chmod 700 ${mountPoint}`;
-  await guest.run(`${findDevice(member.volume)}${formatScript}`);
+  await guest.run(`${findDeviceScript(member.volume)}${formatScript}`);
   const device = `/dev/disk/by-uuid/${uuid}`;
   await guest.write(
     `/etc/systemd/system/${mountUnit}`,
@@ -247,7 +249,7 @@ for i in $(seq 50); do [ -e ${device} ] && break; sleep 0.2; done
 systemctl enable --now ${mountUnit}
 chmod 755 ${mountPoint}`);
   // Inspect the volume again: the first inspection may not have replayed the file system's log.
-  const [mounted] = await lookAtVolume(guest, owner, member, ":");
+  const [mounted] = await observeDataVolume(guest, owner, member, ":");
   const wasOnlyMarked = status.disk === "new" && mounted.disk === "ours" && !mounted.hasHadData;
   if (mounted.disk !== status.disk && !wasOnlyMarked)
     throw new Refused(
@@ -255,8 +257,8 @@ chmod 755 ${mountPoint}`);
       `the volume ${member.volume} of ${member.name} changed from "${status.disk}" to "${mounted.disk}"`,
       "run `pulumi up` again to plan from the current state",
     );
-  if (mounted.disk === "new") await mark(guest, owner, member, { hasHadData: false, left: false });
-  if (!isReady({ ...mounted, disk: "ours" }, desiredGiB)) await growFileSystem(guest, member, desiredGiB ?? 0);
+  if (mounted.disk === "new") await writeMarker(guest, owner, member, { hasHadData: false, left: false });
+  if (!isVolumeReady({ ...mounted, disk: "ours" }, desiredGiB)) await growFileSystem(guest, member, desiredGiB ?? 0);
 }
 
 /** Waits until the guest sees the volume's new size, which lags behind the cloud, and then grows the file system. */
@@ -265,8 +267,8 @@ async function growFileSystem(guest: Guest, member: Member, desiredGiB: number):
     `the volume of ${member.name} to have ${desiredGiB} GiB`,
     { seconds: 60, log: guest.log },
     async () => {
-      const bytes = Number(await guest.probe(`${findDevice(member.volume)}blockdev --getsize64 "$device"`));
-      if (bytes >= desiredGiB * 2 ** 30 * usable) return true;
+      const bytes = Number(await guest.probe(`${findDeviceScript(member.volume)}blockdev --getsize64 "$device"`));
+      if (bytes >= desiredGiB * 2 ** 30 * minFileSystemFraction) return true;
       return `${member.name} sees ${(bytes / 2 ** 30).toFixed(1)} GiB; check the actual size with \`openstack volume show ${member.volume}\``;
     },
   );
@@ -274,39 +276,39 @@ async function growFileSystem(guest: Guest, member: Member, desiredGiB: number):
 }
 
 /** Writes the volume's marker. Returns false if it was already up to date. */
-export function mark(guest: Guest, owner: Owner, member: Member, facts: Mark): Promise<boolean> {
+export function writeMarker(guest: Guest, owner: Owner, member: Member, facts: VolumeMarker): Promise<boolean> {
   const { hasHadData, left, chosenOver, held } = facts;
   const content = JSON.stringify({ ...owner, member: member.name, hasHadData, left, chosenOver, held });
-  return guest.write(`${mountPoint}/${marker}`, `${content}\n`);
+  return guest.write(`${mountPoint}/${markerFileName}`, `${content}\n`);
 }
 
 /**
  * Marks a member as stopped, so that its unit starts neither at boot nor by hand. Throws unless the member's own volume
  * is mounted.
  */
-export async function hold(guest: Guest, owner: Owner, member: Member): Promise<void> {
-  const [status] = await lookAtVolume(guest, owner, member, ":");
+export async function markStopped(guest: Guest, owner: Owner, member: Member): Promise<void> {
+  const [status] = await observeDataVolume(guest, owner, member, ":");
   if (status.disk !== "ours" || !status.mounted)
     throw new Refused(
       "cannot mark a member as stopped unless its own volume is mounted",
       `the volume ${member.volume} of ${member.name} has the status "${status.disk}"${status.mounted ? "" : " and is not mounted"}`,
       "run `pulumi up` again to plan from the current state",
     );
-  await mark(guest, owner, member, { ...status, held: true });
+  await writeMarker(guest, owner, member, { ...status, held: true });
 }
 
 /** Checks whether a member is marked as stopped. Its volume must be mounted. */
-export const isHeld = async (guest: Guest): Promise<boolean> =>
-  (await guest.probe(`! ${isMarkedHeld} 2>/dev/null || echo held`)) !== "";
+export const isMarkedStopped = async (guest: Guest): Promise<boolean> =>
+  (await guest.probe(`! ${markedStoppedCondition} 2>/dev/null || echo held`)) !== "";
 
 /** Clears a member's stopped mark, if any, so that it can start again. */
-export async function release(guest: Guest, owner: Owner, member: Member): Promise<void> {
-  const [{ held, ...status }] = await lookAtVolume(guest, owner, member, ":");
-  if (held) await mark(guest, owner, member, status);
+export async function clearStoppedMark(guest: Guest, owner: Owner, member: Member): Promise<void> {
+  const [{ held, ...status }] = await observeDataVolume(guest, owner, member, ":");
+  if (held) await writeMarker(guest, owner, member, status);
 }
 
 /** Returns the used and total bytes of the data volume, or undefined if it is not mounted. */
-export async function usage(guest: Guest): Promise<{ used: number; size: number } | undefined> {
+export async function readVolumeUsage(guest: Guest): Promise<{ used: number; size: number } | undefined> {
   const output = await guest.probe(
     sh`! mountpoint -q ${mountPoint} || df --block-size=1 --output=used,size ${mountPoint} | tail -n 1`,
   );

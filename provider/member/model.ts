@@ -1,7 +1,7 @@
-import type { UnknownStatus, MemberStatus, Prepared, Statuses } from "./status";
+import type { UnknownStatus, MemberStatus, CommonHostStatus, Statuses } from "./status";
 
 /** Pure facts about a datastore's members, from which the core predicts their statuses without SSH. */
-export interface Model<Status> {
+export interface StatusModel<Status> {
   /** The status of a new server with an empty volume. */
   newServer: Status;
   /** Returns the status of a healthy member. It keeps the fields of `last` that a restart would not change. */
@@ -27,35 +27,35 @@ export interface Model<Status> {
 }
 
 /** Returns the status of a member that could not be reached. */
-export const unreachable = (why: string): UnknownStatus => ({ is: "unreachable", why });
+export const unreachableStatus = (why: string): UnknownStatus => ({ is: "unreachable", why });
 
 /** Returns the reason why a member was unreachable, or undefined if it was reached. */
-export const unseen = (status: MemberStatus): string | undefined =>
+export const unreachableReason = (status: MemberStatus): string | undefined =>
   status.is === "unreachable" ? status.why : undefined;
 
 /** Returns the members' statuses that are stored in a cluster's outputs. */
-export const sightsIn = ({ seen: observed }: { seen: Record<string, unknown> }): Record<string, MemberStatus> =>
+export const storedStatusesOf = ({ seen: observed }: { seen: Record<string, unknown> }): Record<string, MemberStatus> =>
   observed as Record<string, MemberStatus>;
 
 /** The host status of a new server with an empty volume. */
-export const unprepared = { installed: false, mounted: false, configured: false, hasHadData: false, left: false };
+export const newHostStatus = { installed: false, mounted: false, configured: false, hasHadData: false, left: false };
 
 /** The host status of a member that is fully set up. */
-export const prepared = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
+export const readyHostStatus = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
 
 /**
  * Returns the host status after a server is replaced. Only the volume's markers and the version that last opened the
  * data survive, because everything else was on the root disk.
  */
-export function marksOnVolume<Held>({
+export function hostStatusAfterReplacement<Held>({
   hasHadData,
   left,
   held,
   version,
   writtenBy = version,
-}: Prepared & { held?: Held }) {
+}: CommonHostStatus & { held?: Held }) {
   return {
-    ...unprepared,
+    ...newHostStatus,
     hasHadData,
     left,
     ...(held && { held }),
@@ -64,7 +64,7 @@ export function marksOnVolume<Held>({
 }
 
 /** Picks the given fields from a status, in this order, and skips those that are undefined. */
-export const fieldsOf = <Status extends object, Key extends keyof Status>(
+export const pickFields = <Status extends object, Key extends keyof Status>(
   status: Status,
   keys: readonly Key[],
 ): Pick<Status, Key> =>
@@ -87,24 +87,29 @@ const persistentFields = [
 ] as const;
 
 /** Picks the fields of a status that survive a restart: the common ones, and the datastore's `extra` ones. */
-export const lastingOf = <Status extends Prepared, Key extends keyof Status>(
+export const pickPersistentFields = <Status extends CommonHostStatus, Key extends keyof Status>(
   status: Status,
   extra: readonly Key[],
-): Pick<Status, Key | (typeof persistentFields)[number]> => fieldsOf(status, [...persistentFields, ...extra]);
+): Pick<Status, Key | (typeof persistentFields)[number]> => pickFields(status, [...persistentFields, ...extra]);
 
 /** A status in which `data` is a boolean, as it is in every datastore but Galera. */
 type SimpleStatus<Held> =
-  UnknownStatus | (Prepared & { held?: Held } & ({ is: "down"; data: boolean } | { is: "starting" | "silent" | "up" }));
+  | UnknownStatus
+  | (CommonHostStatus & { held?: Held } & ({ is: "down"; data: boolean } | { is: "starting" | "silent" | "up" }));
 
-const newServer = { is: "down" as const, data: false, ...unprepared };
+const newServer = { is: "down" as const, data: false, ...newHostStatus };
 
 /** The parts of a model that most datastores share. */
 export const defaultModel = {
   newServer,
-  stopped: () => ({ is: "down" as const, data: true, ...prepared, held: true as const }),
+  stopped: () => ({ is: "down" as const, data: true, ...readyHostStatus, held: true as const }),
   afterServerReplaced<Held>(status: SimpleStatus<Held>) {
     if (!("installed" in status)) return status.is === "foreign" ? status : newServer;
-    return { is: "down" as const, data: status.is === "down" ? status.data : true, ...marksOnVolume(status) };
+    return {
+      is: "down" as const,
+      data: status.is === "down" ? status.data : true,
+      ...hostStatusAfterReplacement(status),
+    };
   },
   isServing: ({ is }: MemberStatus): boolean => is === "up",
   recoversByItself: ({ is }: MemberStatus): boolean => is === "starting",

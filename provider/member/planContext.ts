@@ -1,8 +1,14 @@
-import { offlineServerSteps, together, noteFor, type Step } from "../planning/step";
+import { offlineServerSteps, parallelSteps, pendingChangeNote, type Step } from "../planning/step";
 import { noServerChanges, type PendingServerChanges, type Desired } from "../planning/spec";
-import { hopsOf, installs, withHops, type MajorUpgrade, type UpgradePaths } from "../planning/versions";
-import { configures, defaultAuthorities } from "../security/authorities";
-import { namesWhere, type MemberStatus, type Prepared, type Statuses } from "./status";
+import {
+  planMajorUpgrades,
+  installSteps,
+  withUpgradeNotes,
+  type MajorUpgrade,
+  type UpgradePaths,
+} from "../planning/versions";
+import { planConfigureSteps, defaultAuthorities } from "../security/authorities";
+import { namesWhere, type MemberStatus, type CommonHostStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
 /** The input that all phases of a plan share, in every datastore. It is built after the safety rules have passed. */
@@ -23,13 +29,13 @@ export function planContextOf<Status extends MemberStatus>(
   upgradePaths: UpgradePaths,
 ): PlanContext<Status> {
   const { members, version, pending = noServerChanges } = desired;
-  const upgrades = hopsOf(version, reachableMembers(members, observed), pending, upgradePaths);
-  return { ...membership, desired, observed, upgrades, pending: withHops(pending, upgrades) };
+  const upgrades = planMajorUpgrades(version, reachableMembers(members, observed), pending, upgradePaths);
+  return { ...membership, desired, observed, upgrades, pending: withUpgradeNotes(pending, upgrades) };
 }
 
 /** Returns the members whose host status is known. */
-const reachableMembers = (members: string[], observed: Record<string, MemberStatus>): Statuses<Prepared> =>
-  members.flatMap((name): Statuses<Prepared> => {
+const reachableMembers = (members: string[], observed: Record<string, MemberStatus>): Statuses<CommonHostStatus> =>
+  members.flatMap((name): Statuses<CommonHostStatus> => {
     const status = observed[name];
     return status && "installed" in status ? [[name, status]] : [];
   });
@@ -38,7 +44,7 @@ const reachableMembers = (members: string[], observed: Record<string, MemberStat
  * Checks whether a member's server is rebuilt later in the plan. Package installation, and everything that depends on
  * it, must wait for that rebuild.
  */
-export const waitsForImage = (
+export const isAwaitingRebuild = (
   { pending, idle: down }: Pick<PlanContext<unknown>, "pending" | "idle">,
   name: string,
 ): boolean => name in pending.rebuild && !down.toRebuild.includes(name);
@@ -46,7 +52,7 @@ export const waitsForImage = (
 /** The datastore-specific input of `planHostPreparation`. */
 interface HostPreparation<Status> {
   /** The members whose hosts must be prepared. */
-  guests: Statuses<Prepared>;
+  guests: Statuses<CommonHostStatus>;
   /** Members whose packages are installed one member at a time, because the installation may restart the database. */
   inTurn?: string[];
   /** Checks whether a member is running, or would start after a reboot. */
@@ -59,30 +65,30 @@ interface HostPreparation<Status> {
  * Returns the steps that rebuild or resize the servers of members that are down, and then install packages, mount
  * volumes and write configuration files wherever that is needed.
  */
-export function prepareMembers<Status extends MemberStatus>(
+export function planHostPreparation<Status extends MemberStatus>(
   context: PlanContext<Status>,
   { guests, inTurn = [], mayRun, evidence }: HostPreparation<Status>,
 ): Step<"rebuild" | "resize" | "install" | "mount" | "configure">[] {
   const { desired, counted, upgrades, pending, idle: down } = context;
   const toInstall = namesWhere(
     guests,
-    ({ installed, unheld }, name) => (!installed || unheld === true) && !waitsForImage(context, name),
+    ({ installed, unheld }, name) => (!installed || unheld === true) && !isAwaitingRebuild(context, name),
   );
   const unmounted = namesWhere(guests, ({ mounted }) => !mounted);
   return [
     ...offlineServerSteps("rebuild", down.toRebuild, pending.rebuild),
     ...offlineServerSteps("resize", down.toResize, pending.resize),
-    ...installs(
+    ...installSteps(
       toInstall.filter((name) => !inTurn.includes(name)),
       upgrades,
     ),
-    ...toInstall.filter((name) => inTurn.includes(name)).flatMap((name) => installs([name], upgrades)),
-    ...together("mount", unmounted).map((step) => ({ ...step, ...noteFor("volume", counted) })),
-    ...configures(
+    ...toInstall.filter((name) => inTurn.includes(name)).flatMap((name) => installSteps([name], upgrades)),
+    ...parallelSteps("mount", unmounted).map((step) => ({ ...step, ...pendingChangeNote("volume", counted) })),
+    ...planConfigureSteps(
       desired.authorities ?? defaultAuthorities,
       counted.filter(([name, status]) => desired.members.includes(name) || mayRun(status)),
       (predicate) => namesWhere(guests, predicate),
-      { settings: noteFor("settings", counted).note, evidence: evidence(counted) },
+      { settings: pendingChangeNote("settings", counted).note, evidence: evidence(counted) },
     ),
   ];
 }
@@ -92,7 +98,7 @@ export function prepareMembers<Status extends MemberStatus>(
  * server. A pending rebuild keeps only the volume, so the host is prepared again and the member returns through the
  * steps from `rejoinSteps`.
  */
-export const restartsOf = <Action extends string>(
+export const planRestartRounds = <Action extends string>(
   on: string[],
   { upgrades, pending: { resize, rebuild } }: Pick<PlanContext<unknown>, "upgrades" | "pending">,
   rejoinSteps: (name: string) => Step<Action>[],
@@ -102,7 +108,7 @@ export const restartsOf = <Action extends string>(
       return [
         { do: "rebuild", on: [name], note: rebuild[name] },
         ...offlineServerSteps("resize", name in resize ? [name] : [], resize),
-        ...installs([name], upgrades),
+        ...installSteps([name], upgrades),
         { do: "mount", on: [name] },
         { do: "configure", on: [name] },
         ...rejoinSteps(name),

@@ -1,14 +1,14 @@
 import type { Guest } from "../guest/guest";
-import { holdPackages, installedVersion, installPackages } from "../guest/packages";
-import { hasEnded, stateOf } from "../guest/unit";
+import { holdPackages, printInstalledVersionScript, installPackages } from "../guest/packages";
+import { isUnitConfirmedStopped, readUnitState } from "../guest/unit";
 import { mountVolume } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
-import { fetchUpgrade, takeSource, type ServerPackages } from "./upgrade";
-import { isVersion, refuseOther, versionToInstall } from "./versions";
+import { fetchUpgrade, addConfiguredAptSource, type ServerPackages } from "./upgrade";
+import { matchesMajorVersion, refuseIfWrongMajorVersion, versionToInstall } from "./versions";
 
 /** The datastore-specific part of installing a database's packages. */
-export interface Installation extends ServerPackages {
+export interface PackageInstallation extends ServerPackages {
   /** Returns the package arguments for `apt-get install`. */
   packages(version: string | undefined): string[];
   /** Pins apt to one major version of the packages. */
@@ -24,30 +24,35 @@ export interface Installation extends ServerPackages {
  * Packages that came with the image may be old, so a pending `upgradeTrigger` upgrade is applied too, unless the server
  * is running.
  */
-export async function installVersion(
+export async function installDatabasePackages(
   cluster: RunContext,
   member: Member,
-  { packages, prefer, offers, ...serverPackages }: Installation,
+  { packages, prefer, offers, ...serverPackages }: PackageInstallation,
 ): Promise<void> {
   const { name } = member;
   const { server, families, unit } = serverPackages;
   const guest = await cluster.guest(name);
-  await takeSource(guest, cluster);
+  await addConfiguredAptSource(guest, cluster);
   const version = await versionToInstall(cluster, member, server);
   if (version !== undefined) await prefer(guest, version);
   await installPackages(guest, packages(version)).catch(async (error) => {
     const offered = await offers(guest);
-    if (!offered.some((packageVersion) => isVersion({ version }, packageVersion)))
-      refuseOther(server, version, `${name} is offered`, offered.join(", "));
+    if (!offered.some((packageVersion) => matchesMajorVersion({ version }, packageVersion)))
+      refuseIfWrongMajorVersion(server, version, `${name} is offered`, offered.join(", "));
     throw error;
   });
-  refuseOther(server, version, `${name} has`, await guest.probe(installedVersion(server.name)));
+  refuseIfWrongMajorVersion(
+    server,
+    version,
+    `${name} has`,
+    await guest.probe(printInstalledVersionScript(server.name)),
+  );
   await holdPackages(guest, families);
-  if (!hasEnded(await stateOf(guest, unit))) return;
+  if (!isUnitConfirmedStopped(await readUnitState(guest, unit))) return;
   const failure = await (await fetchUpgrade(cluster, member, serverPackages))();
   if (failure) throw failure;
 }
 
 /** Mounts a member's volume, and grows its file system to the requested size. */
-export const mount = async ({ guest, spec }: RunContext, member: Member): Promise<void> =>
+export const mountDataVolume = async ({ guest, spec }: RunContext, member: Member): Promise<void> =>
   mountVolume(await guest(member.name), spec.owner, member, spec.volumeSizes?.[member.name]);

@@ -1,7 +1,7 @@
 import type { Guest } from "../guest/guest";
-import { isDown } from "../guest/unit";
-import { isHeld } from "../guest/volume";
-import type { State } from "../planning/spec";
+import { isUnitDown } from "../guest/unit";
+import { isMarkedStopped } from "../guest/volume";
+import type { RunState } from "../planning/spec";
 
 /** The `status` row of a member that is held stopped. */
 interface HeldMemberReport {
@@ -15,11 +15,11 @@ interface HeldMemberReport {
  * `unit` is the state of its systemd unit, `server` the database's display name, and `wanted` the cluster's desired
  * state.
  */
-export async function reportIfHeld(
+export async function reportIfHeldStopped(
   guest: Guest,
-  { unit, server, wanted: desired }: { unit: string; server: string; wanted: State | undefined },
+  { unit, server, wanted: desired }: { unit: string; server: string; wanted: RunState | undefined },
 ): Promise<HeldMemberReport | undefined> {
-  if (!isDown(unit) || !(await isHeld(guest))) return undefined;
+  if (!isUnitDown(unit) || !(await isMarkedStopped(guest))) return undefined;
   const wrong = { what: `${server} on ${guest.name} is held stopped, but should be running` };
   return { role: "stopped", state: "held", ...(desired !== "stopped" && { wrong }) };
 }

@@ -1,13 +1,13 @@
 import { Refused } from "../errors";
-import { madeAnew } from "../planning/versions";
-import { namesOf, namesWhere, sightsWhere, type MemberStatus, type Statuses } from "./status";
+import { recreateMemberAdvice } from "../planning/versions";
+import { namesOf, namesWhere, statusesWhere, type MemberStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
 /** A safety rule for plans. Returns a refusal if the members' state violates it. */
-export type Rule<Input> = (input: Input) => Refused | undefined | false;
+export type SafetyRule<Input> = (input: Input) => Refused | undefined | false;
 
 /** Checks the rules in order and returns the first refusal, if any. */
-export function firstRefusal<Input>(rules: Rule<Input>[], input: Input): Refused | undefined {
+export function firstRefusal<Input>(rules: SafetyRule<Input>[], input: Input): Refused | undefined {
   for (const rule of rules) {
     const refusal = rule(input);
     if (refusal) return refusal;
@@ -28,7 +28,7 @@ const hasPendingFix = (status: MemberStatus): boolean =>
  *
  * `planRestoresAccess` exempts an unresponsive member that the plan itself will make respond again.
  */
-export function allAreSeen<Status extends MemberStatus>(
+export function checkAllMembersObserved<Status extends MemberStatus>(
   { staying, counted }: Pick<Membership<Status>, "staying" | "counted">,
   describeMembers: (statuses: Statuses<Status>) => string,
   planRestoresAccess: (status: Status) => boolean = () => false,
@@ -36,7 +36,7 @@ export function allAreSeen<Status extends MemberStatus>(
   const desired = namesOf(staying);
   const mayRecover = (status: Status, name: string) =>
     planRestoresAccess(status) || (hasPendingFix(status) && desired.includes(name));
-  const unobserved = sightsWhere(
+  const unobserved = statusesWhere(
     counted,
     (status, name) => status.is === "unreachable" || (status.is === "silent" && !mayRecover(status, name)),
   );
@@ -65,11 +65,11 @@ export function allAreSeen<Status extends MemberStatus>(
  * Refuses while a volume lacks this member's marker. There is no override, because the owner of the data is unknown and
  * only the owner may discard them.
  */
-export function noVolumeIsForeign<Status extends MemberStatus>(
+export function checkNoForeignVolume<Status extends MemberStatus>(
   statuses: Statuses<Status>,
   describeMembers: (statuses: Statuses<Status>) => string,
 ): Refused | undefined {
-  const foreign = sightsWhere(statuses, ({ is }) => is === "foreign");
+  const foreign = statusesWhere(statuses, ({ is }) => is === "foreign");
   if (foreign.length === 0) return undefined;
   return new Refused(
     "cannot use a volume that this package did not format for this member",
@@ -82,12 +82,12 @@ export function noVolumeIsForeign<Status extends MemberStatus>(
  * Refuses while a member that once had data has none. If it were started, it would serve an empty database. `holders`
  * are the members that have a full copy of the data.
  */
-export function noDataVanished<Status extends MemberStatus & { data?: boolean }>(
+export function checkNoDataMissing<Status extends MemberStatus & { data?: boolean }>(
   { counted, leaving }: Pick<Membership<Status>, "counted" | "leaving">,
   describeMembers: (statuses: Statuses<Status>) => string,
   holders: string[],
 ): Refused | undefined {
-  const missingData = sightsWhere(
+  const missingData = statusesWhere(
     counted,
     (status) => status.is === "down" && status.hasHadData && status.data === false && !status.left,
   );
@@ -97,7 +97,7 @@ export function noDataVanished<Status extends MemberStatus & { data?: boolean }>
   const remedies = [
     "attach the volume that holds its data",
     otherHolders.length > 0
-      ? `If that volume is lost, ${madeAnew}`
+      ? `If that volume is lost, ${recreateMemberAdvice}`
       : "If that volume is lost, restore a backup into a new cluster",
     leavingNames.length > 0 &&
       `For a leaving member, delete only the server and list the member in forget: ${JSON.stringify(leavingNames)}`,
@@ -110,7 +110,7 @@ export function noDataVanished<Status extends MemberStatus & { data?: boolean }>
 }
 
 /** Refuses to replace a server while other members are not serving, because that would take one more out of service. */
-export function othersServe(notServing: string[], evidence: string): Refused | undefined {
+export function checkOthersAreServing(notServing: string[], evidence: string): Refused | undefined {
   if (notServing.length === 0) return undefined;
   return new Refused(
     "cannot replace a member's server unless all other members are running",

@@ -1,6 +1,6 @@
 import type { Authority } from "../document/inputs";
 import type { Guest } from "../guest/guest";
-import { names, type PendingServerChanges, type Member, type ClusterSpec } from "../planning/spec";
+import { memberNamesOf, type PendingServerChanges, type Member, type ClusterSpec } from "../planning/spec";
 
 /** The progress of a run's rollout. It outlives a call of `reconcile`, which is repeated after a dropped connection. */
 export interface RolloutProgress {
@@ -32,7 +32,7 @@ export interface RunContext<Options = unknown> {
 
 /** Returns the names of all members, including the leaving ones. */
 export const allMemberNames = ({ spec, leaving }: Pick<RunContext, "spec" | "leaving">): string[] =>
-  names({ members: [...spec.members, ...leaving] });
+  memberNamesOf({ members: [...spec.members, ...leaving] });
 
 /** Returns the guests of all members except the named one. */
 export const otherGuests = (cluster: RunContext, name: string): Promise<Guest>[] =>
@@ -41,7 +41,7 @@ export const otherGuests = (cluster: RunContext, name: string): Promise<Guest>[]
     .map(cluster.guest);
 
 /** Wraps an operation on several members as an action handler that runs it once per step, not once per member. */
-export const once =
+export const oncePerStep =
   <Options, PlannedStep extends { on: string[] }>(
     operation: (cluster: RunContext<Options>, members: Member[], step: PlannedStep) => Promise<void>,
   ) =>

@@ -1,8 +1,8 @@
-import type { Versioned } from "../planning/versions";
-import type { Certified } from "../security/authorities";
+import type { MemberVersions } from "../planning/versions";
+import type { CertificateStatus } from "../security/authorities";
 
 /** The status fields that every reachable member has, whichever database it runs. */
-export interface Prepared extends Certified, Versioned {
+export interface CommonHostStatus extends CertificateStatus, MemberVersions {
   installed: boolean;
   /** Set if apt does not hold the server's packages, so an automatic or manual system upgrade would upgrade them. */
   unheld?: true;
@@ -32,16 +32,16 @@ export type UnknownStatus = { is: "unreachable"; why: string } | { is: "foreign"
  */
 export type MemberStatus =
   | UnknownStatus
-  | ({ is: "down" } & Prepared)
-  | ({ is: "starting" } & Prepared)
-  | ({ is: "silent"; why: string } & Prepared)
-  | ({ is: "up"; current: boolean } & Prepared);
+  | ({ is: "down" } & CommonHostStatus)
+  | ({ is: "starting" } & CommonHostStatus)
+  | ({ is: "silent"; why: string } & CommonHostStatus)
+  | ({ is: "up"; current: boolean } & CommonHostStatus);
 
 /**
  * A member status in which a member that is down either has data or has none. `Host` holds the datastore's fields for
  * any reachable member, and `View` the fields that a running database reports about itself.
  */
-export type StatusOf<Host extends Prepared, View> =
+export type DatastoreStatus<Host extends CommonHostStatus, View> =
   | UnknownStatus
   | ({ is: "down"; data: boolean } & Host)
   | ({ is: "starting" } & Host)
@@ -53,7 +53,7 @@ export type Statuses<Status> = [name: string, status: Status][];
 export const namesOf = (statuses: Statuses<unknown>): string[] => statuses.map(([name]) => name);
 
 /** Returns the members, with their statuses, that satisfy a predicate. */
-export const sightsWhere = <Status>(
+export const statusesWhere = <Status>(
   statuses: Statuses<Status>,
   predicate: (status: Status, name: string) => boolean,
 ): Statuses<Status> => statuses.filter(([name, status]) => predicate(status, name));
@@ -62,7 +62,7 @@ export const sightsWhere = <Status>(
 export const namesWhere = <Status>(
   statuses: Statuses<Status>,
   predicate: (status: Status, name: string) => boolean,
-): string[] => namesOf(sightsWhere(statuses, predicate));
+): string[] => namesOf(statusesWhere(statuses, predicate));
 
 /**
  * Summarises members for a message. Members with the same description are listed together: "db-1, db-2 are down; db-3
@@ -96,6 +96,6 @@ export function describeUncertainState(
 }
 
 /** Describes the marker of a member that is down. Returns a suffix for its description, which may be empty. */
-export function describeMarker({ left, held }: Pick<Prepared, "left" | "held">): string {
+export function describeMarker({ left, held }: Pick<CommonHostStatus, "left" | "held">): string {
   return `${left ? ", removed from the cluster" : ""}${held ? ", held stopped" : ""}`;
 }

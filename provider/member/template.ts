@@ -3,13 +3,14 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 /** A function that escapes a value for one file format. */
-export type Escape = (value: unknown) => string;
+export type ValueEscaper = (value: unknown) => string;
 
 /** Quotes a value for a MariaDB option file, so that `#`, `;` and spaces stay part of the value. */
-export const cnf: Escape = (value) => `"${String(value).replace(/[\\"]/g, "\\$&").replace(/\n/g, "\\n")}"`;
+export const escapeMariadbValue: ValueEscaper = (value) =>
+  `"${String(value).replace(/[\\"]/g, "\\$&").replace(/\n/g, "\\n")}"`;
 
 /** Quotes a value for a Redis configuration file, in the same way as `CONFIG REWRITE`. */
-export function conf(value: unknown): string {
+export function escapeRedisValue(value: unknown): string {
   const escaped = String(value).replace(/[^ !#-[\]-\uffff]/g, (character) => {
     if (character === "\\" || character === '"') return `\\${character}`;
     const code = character.charCodeAt(0).toString(16).padStart(2, "0");
@@ -21,7 +22,7 @@ export function conf(value: unknown): string {
 /**
  * Returns a value unchanged for a unit file or hosts file. Throws if it has a character that could be read as syntax.
  */
-export const word: Escape = (value) => {
+export const requirePlainWord: ValueEscaper = (value) => {
   const text = String(value);
   if (!/^[\w./:@%=,+-]+$/.test(text))
     throw new Error(
@@ -37,7 +38,7 @@ const compiledTemplates = new Map<string, ejs.TemplateFunction>();
  * Renders a template from the `templates` subdirectory of `folder`. Every value goes through `escape`, in place of the
  * HTML escaping that EJS applies by default.
  */
-export function render(folder: string, file: string, escape: Escape, data: object): string {
+export function renderTemplate(folder: string, file: string, escape: ValueEscaper, data: object): string {
   const path = join(folder, "templates", `${file}.ejs`);
   const template = compiledTemplates.get(path) ?? ejs.compile(readFileSync(path, "utf8"), { escape });
   compiledTemplates.set(path, template);

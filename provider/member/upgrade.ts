@@ -1,13 +1,18 @@
 import { createHash } from "node:crypto";
 import { dirname } from "node:path/posix";
-import { apt, failure, runApt } from "../guest/apt";
+import { aptGetCommand, aptError, runAptScript } from "../guest/apt";
 import type { Guest } from "../guest/guest";
-import { installedAmong, majorOf, offeredVersion, versionOn } from "../guest/packages";
+import {
+  listInstalledPackagesScript,
+  parseMajorVersion,
+  printCandidateVersionScript,
+  readInstalledVersion,
+} from "../guest/packages";
 import { sh } from "../guest/shell";
-import { addSource, type Source } from "../guest/sources";
+import { addAptSource, type AptSource } from "../guest/aptSources";
 import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
-import { refuseOther, type ServerPackage } from "./versions";
+import { refuseIfWrongMajorVersion, type ServerPackage } from "./versions";
 
 /** The file that records the last `upgradeTrigger` upgrade of a member. Like the packages, it is on the root disk. */
 const upgradeMarkerFile = "/usr/local/lib/datastores/upgraded";
@@ -31,7 +36,7 @@ const readUpgradeMarker = async (guest: Guest): Promise<string> =>
   (await guest.probe(sh`cat ${upgradeMarkerFile} 2>/dev/null || true`)).trim();
 
 /** A shell command that prints the hash of the last upgrade that was applied on a member. */
-export const tellUpgraded = `echo "upgraded=$(cat ${upgradeMarkerFile} 2>/dev/null)"`;
+export const printUpgradeMarkerScript = `echo "upgraded=$(cat ${upgradeMarkerFile} 2>/dev/null)"`;
 
 /** Checks whether a member has had the requested upgrade, given the output of `printUpgradeMarkerScript`. */
 export function isUpgraded({ upgraded }: Record<string, string | undefined>, { spec }: RunContext): boolean {
@@ -40,9 +45,9 @@ export function isUpgraded({ upgraded }: Record<string, string | undefined>, { s
 }
 
 /** Adds the apt source from the `packages` option, if it is set. */
-export async function takeSource(guest: Guest, { spec }: RunContext): Promise<void> {
-  const { packages } = (spec.options ?? {}) as { packages?: Source };
-  if (packages) await addSource(guest, packages);
+export async function addConfiguredAptSource(guest: Guest, { spec }: RunContext): Promise<void> {
+  const { packages } = (spec.options ?? {}) as { packages?: AptSource };
+  if (packages) await addAptSource(guest, packages);
 }
 
 /**
@@ -64,8 +69,8 @@ export async function fetchUpgrade(
   const desired = desiredUpgradeHash(cluster.spec.options);
   const guest = await cluster.guest(member.name);
   if (desired === undefined || (await readUpgradeMarker(guest)) === desired) return async () => undefined;
-  await takeSource(guest, cluster);
-  const names = (await guest.probe(installedAmong(packages.families))).split("\n").filter(Boolean);
+  await addConfiguredAptSource(guest, cluster);
+  const names = (await guest.probe(listInstalledPackagesScript(packages.families))).split("\n").filter(Boolean);
   guest.log(`downloading the latest release of ${packages.server.title ?? packages.server.name}`);
   await downloadLatest(guest, names, packages.server);
   return () => installLatest(guest, names, packages.unit, desired);
@@ -74,17 +79,22 @@ export async function fetchUpgrade(
 /** Downloads the latest release of the packages. Refuses a different major version, which only `version` may select. */
 async function downloadLatest(guest: Guest, names: string[], server: ServerPackage): Promise<void> {
   const downloadMarker = `/run/datastores/fetched`;
-  await runApt(
+  await runAptScript(
     guest,
     sh`
 rm -f ${downloadMarker}; mkdir -p ${dirname(downloadMarker)}
-dpkg --configure -a && fetch 120 ${apt} update && fetch 600 ${apt} install --only-upgrade --allow-change-held-packages --download-only ${names} && touch ${downloadMarker}`,
+dpkg --configure -a && fetch 120 ${aptGetCommand} update && fetch 600 ${aptGetCommand} install --only-upgrade --allow-change-held-packages --download-only ${names} && touch ${downloadMarker}`,
     900,
   );
   if ((await guest.probe(sh`[ ! -e ${downloadMarker} ] || echo yes`)) === "")
-    throw await failure(guest, "upgrade", names);
-  const installed = majorOf(await versionOn(guest, server.name));
-  refuseOther(server, installed, `${guest.name} is offered`, await guest.probe(offeredVersion(server.name)));
+    throw await aptError(guest, "upgrade", names);
+  const installed = parseMajorVersion(await readInstalledVersion(guest, server.name));
+  refuseIfWrongMajorVersion(
+    server,
+    installed,
+    `${guest.name} is offered`,
+    await guest.probe(printCandidateVersionScript(server.name)),
+  );
 }
 
 /** Installs the downloaded packages while the server is down, and keeps it down. */
@@ -95,16 +105,16 @@ async function installLatest(
   upgradeHash: string,
 ): Promise<Error | undefined> {
   const blockStartDropIn = `/run/systemd/system/${unit}.d/upgrade.conf`;
-  await runApt(
+  await runAptScript(
     guest,
     // Packages start their servers when installed. Prevent that, because the restart step must control the start.
     sh`
 mkdir -p ${dirname(blockStartDropIn)}; printf '[Service]\\nExecCondition=/bin/false\\n' >${blockStartDropIn}; systemctl daemon-reload
 apt-mark unhold ${names} >/dev/null
-${apt} -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install --only-upgrade ${names} && echo ${upgradeHash} >${upgradeMarkerFile}
+${aptGetCommand} -o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold install --only-upgrade ${names} && echo ${upgradeHash} >${upgradeMarkerFile}
 apt-mark hold ${names} >/dev/null
 rm -f ${blockStartDropIn}; systemctl daemon-reload`,
     1800,
   );
-  return (await readUpgradeMarker(guest)) === upgradeHash ? undefined : failure(guest, "upgrade", names);
+  return (await readUpgradeMarker(guest)) === upgradeHash ? undefined : aptError(guest, "upgrade", names);
 }

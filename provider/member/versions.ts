@@ -1,6 +1,6 @@
 import { Refused } from "../errors";
-import { majorAmong, versionOn } from "../guest/packages";
-import { lookAtVolume } from "../guest/volume";
+import { findInstalledMajorVersion, readInstalledVersion } from "../guest/packages";
+import { observeDataVolume } from "../guest/volume";
 import type { Member } from "../planning/spec";
 import { softwareOf } from "../planning/versions";
 import { otherGuests, type RunContext } from "./runContext";
@@ -13,12 +13,13 @@ export interface ServerPackage {
 }
 
 /** Checks whether a Debian package version, such as `1:10.11.6-0+deb12u1`, belongs to the desired major version. */
-export const isVersion = ({ version }: { version?: string }, packageVersion: string): boolean =>
+export const matchesMajorVersion = ({ version }: { version?: string }, packageVersion: string): boolean =>
   version === undefined || packageVersion.replace(/^\d+:/, "").startsWith(`${version}.`);
 
 /** Returns the `version` option or, if it is not set, the major version that the other members have. */
 const clusterVersion = async (cluster: RunContext, name: string, server: ServerPackage): Promise<string | undefined> =>
-  softwareOf(cluster.spec.options).version ?? (await majorAmong(otherGuests(cluster, name), server.name));
+  softwareOf(cluster.spec.options).version ??
+  (await findInstalledMajorVersion(otherGuests(cluster, name), server.name));
 
 /**
  * Returns the major version to install on a member. If neither `version` nor another member determines it, this is the
@@ -30,31 +31,31 @@ export const versionToInstall = async (
   server: ServerPackage,
 ): Promise<string | undefined> =>
   (await clusterVersion(cluster, member.name, server)) ??
-  (await lookAtVolume(await cluster.guest(member.name), cluster.spec.owner, member, ":"))[0].writtenBy;
+  (await observeDataVolume(await cluster.guest(member.name), cluster.spec.owner, member, ":"))[0].writtenBy;
 
 /**
  * Refuses to start a member whose major version differs from `version` or, if that is not set, from the other members'.
  * This is checked at every start, because its packages may have been installed before the other members had any.
  */
-export async function refuseOtherThanOthers(
+export async function refuseIfVersionDiffersFromCluster(
   cluster: RunContext,
   { name }: Member,
   server: ServerPackage,
 ): Promise<void> {
   const version = await clusterVersion(cluster, name, server);
   const guest = await cluster.guest(name);
-  refuseOther(server, version, `${name} has`, await versionOn(guest, server.name));
+  refuseIfWrongMajorVersion(server, version, `${name} has`, await readInstalledVersion(guest, server.name));
 }
 
 /** Refuses a package version that does not belong to the desired major version. */
-export function refuseOther(
+export function refuseIfWrongMajorVersion(
   server: ServerPackage,
   desired: string | undefined,
   messagePrefix: string,
   packageVersion: string,
 ): void {
   const version = packageVersion.trim();
-  if (version === "" || isVersion({ version: desired }, version)) return;
+  if (version === "" || matchesMajorVersion({ version: desired }, version)) return;
   const observed = [messagePrefix, server.title, version].filter(Boolean).join(" ");
   throw new Refused(
     "must run the same major version of the database on all members, as set by `version`",

@@ -18,7 +18,7 @@ export interface ApprovalRule<Action extends string = string> {
 export type ApprovalRules<Action extends string = string> = Record<Action, ApprovalRule<Action>>;
 
 /** The steps that the preview listed for a run. */
-export interface Approved {
+export interface ApprovedPlan {
   steps: Step[];
   /** Further steps that count as listed. */
   implied?: Step[];
@@ -31,7 +31,7 @@ export const disruptive = { required: "unlessResuming" } as const;
 export const irreversible = { required: "always" } as const;
 
 /** The approval rules for the steps that all datastores have. */
-export const commonRules = {
+export const commonApprovalRules = {
   install: unrestricted,
   mount: unrestricted,
   configure: unrestricted,
@@ -51,7 +51,7 @@ export const commonRules = {
  * Returns the steps of `plan` that need approval and do not have it, each reduced to its unapproved members. A step
  * without members stands for the same step on any member, in the plan as well as in the preview.
  */
-export function unapprovedSteps(plan: Step[], approved: Approved, rules: ApprovalRules): Step[] {
+export function unapprovedSteps(plan: Step[], approved: ApprovedPlan, rules: ApprovalRules): Step[] {
   const affectedMembers = ({ do: action, on, argument }: Step): string[] =>
     rules[action]?.affects === "argument" && argument !== undefined ? [argument] : on;
   const approvedSteps = [...approved.steps, ...(approved.implied ?? [])];

@@ -1,4 +1,4 @@
-import type { Versioned } from "./versions";
+import type { MemberVersions } from "./versions";
 import type { Step } from "./step";
 import { noServerChanges, type PendingServerChanges } from "./spec";
 
@@ -6,7 +6,7 @@ import { noServerChanges, type PendingServerChanges } from "./spec";
  * Checks whether a step briefly takes a serving member out of service. Steps on members that are down or unresponsive
  * do not count, because those are already out of service and the rest of the cluster is waiting for them.
  */
-export const takesAway = ({ do: action, argument }: Pick<Step, "do" | "argument">): boolean =>
+export const takesMemberOutOfService = ({ do: action, argument }: Pick<Step, "do" | "argument">): boolean =>
   ["restart", "resize", "rebuild"].includes(action) && argument !== "idle" && argument !== "silent";
 
 /** The status fields that a rollout reads. All datastores have them. */
@@ -21,7 +21,7 @@ interface RolloutStatus {
  * Checks whether all desired members are up and none is leaving. A canary is meaningful only then. Otherwise the change
  * is applied to all members, and stops at the first one that fails.
  */
-export const isWell = (members: string[], observed: Record<string, unknown>): boolean =>
+export const areAllMembersUp = (members: string[], observed: Record<string, unknown>): boolean =>
   members.every((name) => (observed[name] as RolloutStatus | undefined)?.is === "up") &&
   Object.keys(observed).every((name) => members.includes(name));
 
@@ -38,7 +38,7 @@ export function deferredByCanary(
   pending: PendingServerChanges = noServerChanges,
 ): string[] {
   if (
-    !isWell(members, observed) ||
+    !areAllMembersUp(members, observed) ||
     !members.every((name) => hasPendingChange(name, observed[name] as RolloutStatus, pending))
   )
     return [];
@@ -49,14 +49,15 @@ export function deferredByCanary(
  * Returns the deferred members for a run that resumes an interrupted one. The canary may be down or already changed,
  * and the other members stay deferred if none of them has received the change.
  */
-export function stillKeptBack(
+export function stillDeferredByCanary(
   members: string[],
   observed: Record<string, unknown>,
   pending: PendingServerChanges,
 ): string[] {
   const others = members.slice(0, -1);
   const { [members.at(-1)!]: canary, ...rest } = observed as Record<string, RolloutStatus>;
-  const isUntouched = isWell(others, rest) && others.every((name) => hasPendingChange(name, rest[name]!, pending));
+  const isUntouched =
+    areAllMembersUp(others, rest) && others.every((name) => hasPendingChange(name, rest[name]!, pending));
   return isUntouched && canary?.hasHadData === true ? others : [];
 }
 
@@ -70,11 +71,14 @@ const hasPendingChange = (
  * Returns the statuses with the deferred members shown as up to date, so that the planner leaves them alone. Their
  * versions are dropped, and their packages count as installed even if they are not of the desired version.
  */
-export const without = <Status>(deferred: string[], observed: Record<string, Status>): Record<string, Status> =>
+export const maskDeferredChanges = <Status>(
+  deferred: string[],
+  observed: Record<string, Status>,
+): Record<string, Status> =>
   Object.fromEntries(
     Object.entries(observed).map(([name, status]) => {
       if (!deferred.includes(name)) return [name, status];
-      const { version, writtenBy: _, ...rest } = status as Status & RolloutStatus & Versioned;
+      const { version, writtenBy: _, ...rest } = status as Status & RolloutStatus & MemberVersions;
       return [
         name,
         {
@@ -88,7 +92,10 @@ export const without = <Status>(deferred: string[], observed: Record<string, Sta
   );
 
 /** Returns the pending server changes of the members that are not deferred. */
-export function dueWithout(deferred: string[], { resize, rebuild }: PendingServerChanges): PendingServerChanges {
+export function pendingChangesExcept(
+  deferred: string[],
+  { resize, rebuild }: PendingServerChanges,
+): PendingServerChanges {
   const others = (pending: Record<string, string>) =>
     Object.fromEntries(Object.entries(pending).filter(([name]) => !deferred.includes(name)));
   return { resize: others(resize), rebuild: others(rebuild) };

@@ -27,7 +27,7 @@ export interface Recovery {
 }
 
 /** The desired run state of a cluster's databases. */
-export type State = "running" | "stopped";
+export type RunState = "running" | "stopped";
 
 /** The options for rolling a change out to the members. */
 export interface Rollout {
@@ -49,7 +49,7 @@ export interface ClusterSpec<Options> {
   authorities?: string[];
   recovery?: Recovery;
   rollout?: Rollout;
-  state?: State;
+  state?: RunState;
   /** The requested size of each member's data volume, in GiB. */
   volumeSizes?: Record<string, number | undefined>;
 }
@@ -77,7 +77,7 @@ export interface Desired<Options = unknown> {
   /** Whether one member gets a change first, and the others only in the next run. */
   canary?: boolean;
   /** The desired run state. Default: running. */
-  state?: State;
+  state?: RunState;
 }
 
 /** The members whose servers need a different flavor (`resize`) or image (`rebuild`), each with the desired name. */
@@ -88,8 +88,9 @@ export interface PendingServerChanges {
 
 export const noServerChanges: PendingServerChanges = { resize: {}, rebuild: {} };
 
-export const names = ({ members }: Pick<ClusterSpec<unknown>, "members">): string[] => members.map(({ name }) => name);
+export const memberNamesOf = ({ members }: Pick<ClusterSpec<unknown>, "members">): string[] =>
+  members.map(({ name }) => name);
 
 /** Returns the known members that are no longer desired. */
-export const leavers = (desired: Pick<ClusterSpec<unknown>, "members">, known: Member[]): Member[] =>
-  known.filter(({ name }) => !names(desired).includes(name));
+export const leavingMembersOf = (desired: Pick<ClusterSpec<unknown>, "members">, known: Member[]): Member[] =>
+  known.filter(({ name }) => !memberNamesOf(desired).includes(name));

@@ -14,23 +14,23 @@ export interface Step<Action extends string = string> {
 }
 
 /** Returns one step that runs on all of these members in parallel, or no step if the list is empty. */
-export const together = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
+export const parallelSteps = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
   on.length === 0 ? [] : [{ do: action, on }];
 
 /** Returns one step per member, for actions that must not overlap, such as joins and leaves. */
-export const oneByOne = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
-  on.flatMap((name) => together(action, [name]));
+export const sequentialSteps = <Action extends string>(action: Action, on: string[]): Step<Action>[] =>
+  on.flatMap((name) => parallelSteps(action, [name]));
 
 /** Returns a step without members for each action that is set to true. A later plan determines the members. */
-export const announced = <Action extends string>(actions: Record<Action, boolean>): Step<Action>[] =>
+export const stepsWithoutMembers = <Action extends string>(actions: Record<Action, boolean>): Step<Action>[] =>
   (Object.keys(actions) as Action[]).filter((action) => actions[action]).map((action) => ({ do: action, on: [] }));
 
 /**
  * Returns steps that restart unresponsive members one at a time. A member may recover by itself once another has been
  * restarted. It then only receives its settings, and is not restarted.
  */
-export const restartsOfSilent = (on: string[]): Step<"restart">[] =>
-  oneByOne("restart", on).map((step) => ({ ...step, argument: "silent", note: "if still unresponsive" }));
+export const restartUnresponsiveSteps = (on: string[]): Step<"restart">[] =>
+  sequentialSteps("restart", on).map((step) => ({ ...step, argument: "silent", note: "if still unresponsive" }));
 
 /**
  * Returns the steps that resize or rebuild servers whose databases are down. These serve no clients, so all servers
@@ -53,7 +53,7 @@ export const offlineServerSteps = <Action extends "resize" | "rebuild">(
  * must remain even if one more member fails. The limit is at least one, because every restart takes a member out.
  * `noun` is the term for these members in the reason.
  */
-export function mostAway(count: number, noun = "members"): { most: number; because: string } {
+export function maxUnavailableForQuorum(count: number, noun = "members"): { most: number; because: string } {
   const most = Math.max(1, Math.ceil(count / 2) - 2);
   const next = most + 1;
   return {
@@ -97,7 +97,7 @@ export function inBatches<Action extends string>(
 }
 
 /** Returns a step's note for a preview: the first description of this pending change in the members' statuses. */
-export const noteFor = (
+export const pendingChangeNote = (
   field: "settings" | "volume" | "passwords",
   statuses: [name: string, status: object][],
 ): Pick<Step, "note"> => {
@@ -106,7 +106,7 @@ export const noteFor = (
 };
 
 /** Formats steps as the lines shown in previews, logs and golden files. */
-export const describe = (plan: Step[]): string[] =>
+export const describeSteps = (plan: Step[]): string[] =>
   plan.map(({ do: action, on, to, note }) => {
     const target = to === undefined ? undefined : `to ${to}`;
     const remark = note === undefined ? undefined : `(${note})`;

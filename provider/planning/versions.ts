@@ -12,7 +12,7 @@ export interface UpgradePaths {
 }
 
 /** A member's installed major version, and the major version that last opened its data. */
-export interface Versioned {
+export interface MemberVersions {
   version?: string;
   writtenBy?: string;
 }
@@ -29,7 +29,7 @@ export function softwareOf(options: unknown): Software {
 }
 
 /** Fills in the previously requested version for an installed member whose version has not been observed yet. */
-export const withVersion = <Status extends Versioned & { installed: boolean }>(
+export const withAssumedVersion = <Status extends MemberVersions & { installed: boolean }>(
   status: Status,
   previousOptions: { version?: string } | undefined,
 ): Status =>
@@ -47,7 +47,7 @@ const describeUpgrade = (upgrade: MajorUpgrade | undefined): string | undefined 
   upgrade && `${upgrade.from} to ${upgrade.to}`;
 
 /** Compares major versions numerically, so that 9.1 is older than 10.11. */
-export function isOlder(version: string, than: string): boolean {
+export function isOlderVersion(version: string, than: string): boolean {
   const [[a = 0, b = 0], [c = 0, d = 0]] = [version, than].map((each) => each.split(".").map(Number)) as [
     number[],
     number[],
@@ -56,9 +56,9 @@ export function isOlder(version: string, than: string): boolean {
 }
 
 /** Returns the version that a member upgrades from: the one that last opened its data, or else the installed one. */
-const sourceVersion = ({ version, writtenBy }: Versioned): string | undefined => writtenBy ?? version;
+const sourceVersion = ({ version, writtenBy }: MemberVersions): string | undefined => writtenBy ?? version;
 
-type VersionsByMember = [name: string, status: Versioned][];
+type VersionsByMember = [name: string, status: MemberVersions][];
 
 /** Describes the members' versions and the desired version for a refusal. Members that match are listed together. */
 function describeVersions(members: VersionsByMember, desired: string | undefined): string {
@@ -79,7 +79,7 @@ function describeVersions(members: VersionsByMember, desired: string | undefined
  * opened the data, never on earlier arguments. Throws `Refused` for a downgrade, for an upgrade path that the vendor
  * does not support, and for a version change without a new image.
  */
-export function hopsOf(
+export function planMajorUpgrades(
   desired: string | undefined,
   members: VersionsByMember,
   { rebuild }: PendingServerChanges,
@@ -123,14 +123,16 @@ function refuseDowngrade(
   const downgraded = withVersions.filter(([name, status]) => {
     const { version } = status;
     const source = sourceVersion(status)!;
-    return isOlder(to, source) || (version !== undefined && isOlder(version, source) && !(name in rebuild));
+    return (
+      isOlderVersion(to, source) || (version !== undefined && isOlderVersion(version, source) && !(name in rebuild))
+    );
   });
   if (downgraded.length === 0) return;
   const newest = newestOf(downgraded.map(([, status]) => sourceVersion(status)!));
   const names = downgraded.map(([name]) => name).join(", ");
   const alternative =
     downgraded.length < members.length
-      ? `. If other running members have all the data of ${names}, you can instead recreate each affected member: ${madeAnew}`
+      ? `. If other running members have all the data of ${names}, you can instead recreate each affected member: ${recreateMemberAdvice}`
       : "";
   throw new Refused(
     "cannot downgrade a member whose data were opened by a newer version",
@@ -157,13 +159,14 @@ function refuseUnsupportedUpgrade(to: string, withVersions: VersionsByMember, up
 }
 
 /** The instructions for recreating a member, so that it copies all data from the other members. */
-export const madeAnew =
+export const recreateMemberAdvice =
   "delete the member's server and volume (`openstack server delete`, `openstack volume delete`), then run `pulumi refresh` and `pulumi up` to copy all data from the other members";
 
-const newestOf = (versions: string[]): string => versions.reduce((best, each) => (isOlder(best, each) ? each : best));
+const newestOf = (versions: string[]): string =>
+  versions.reduce((best, each) => (isOlderVersion(best, each) ? each : best));
 
 /** Appends each member's major upgrade, if it has one, to the note of its rebuild. */
-export const withHops = (
+export const withUpgradeNotes = (
   pending: PendingServerChanges,
   upgrades: Record<string, MajorUpgrade>,
 ): PendingServerChanges => ({
@@ -177,7 +180,7 @@ export const withHops = (
 });
 
 /** Returns the steps that install packages in parallel, one step per distinct major upgrade, which its note names. */
-export const installs = (on: string[], upgrades: Record<string, MajorUpgrade>): Step<"install">[] =>
+export const installSteps = (on: string[], upgrades: Record<string, MajorUpgrade>): Step<"install">[] =>
   [...new Set(on.map((name) => describeUpgrade(upgrades[name])))].map((note) => ({
     do: "install",
     on: on.filter((name) => describeUpgrade(upgrades[name]) === note),

@@ -1,9 +1,9 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { Volume } from "../document/volumes";
+import type { VolumeSpec } from "../document/volumes";
 import type { Named } from "../index";
 
 /** The cloud resources that a cluster requests. */
-export interface Asked {
+export interface ClusterRequest {
   cluster: string;
   members: string[];
   /** The members whose servers are replaced. Their image is checked in advance, before the old server is deleted. */
@@ -19,13 +19,13 @@ export interface Asked {
     availabilityZones?: string[];
     volumeSize: number;
     /** The volume settings of members whose role has its own, by member name. */
-    volumes?: Record<string, Volume>;
+    volumes?: Record<string, VolumeSpec>;
     memberOverrides?: Record<string, { zone?: string; networks?: string[]; flavor?: string }>;
   };
 }
 
-export type Wrong = dynamic.CheckFailure[];
+export type CheckFailures = dynamic.CheckFailure[];
 
 /** Returns the cloud resource that a name lookup found, or undefined unless it found exactly one. */
-export const thing = <T extends object>(found: Named<T> | undefined): T | undefined =>
+export const uniqueMatch = <T extends object>(found: Named<T> | undefined): T | undefined =>
   typeof found === "object" && !("unasked" in found) ? (found as T) : undefined;

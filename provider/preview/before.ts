@@ -1,12 +1,12 @@
 import { runtime } from "@pulumi/pulumi";
-import { changed, type Document, type Raw } from "../document/changes";
-import { wrongChange } from "./refusals";
-import { forbiddenChange, needsNoGuest, refusedByPlan, wasRefreshed } from "./diff";
-import { forecast } from "./forecast";
+import { changedProperties, type ClusterDocument, type RawProperties } from "../document/changes";
+import { validateChange } from "./refusals";
+import { checkForbiddenChange, needsNoMemberAccess, formatPlanRefusal, wasRefreshed } from "./diff";
+import { previewPlan } from "./previewPlan";
 import type { Before } from "../index";
 import type { Outputs } from "../document/inputs";
 import { entriesAfter, entriesOf, interruptedRuns, type Journal } from "../document/journal";
-import { plain } from "../document/unknowns";
+import { toPlainJson } from "../document/unknowns";
 import { volumeOf } from "../document/volumes";
 
 /** The part of the request that is known before the cluster's first resource is registered. */
@@ -15,7 +15,7 @@ interface EarlyRequest {
   members: string[];
   /** The members whose servers are to be replaced. */
   replace?: string[];
-  servers: Raw;
+  servers: RawProperties;
 }
 
 /**
@@ -23,22 +23,30 @@ interface EarlyRequest {
  * resource would refuse the change too, but it is updated last: without a preview, its servers would already have
  * changed by then.
  */
-export async function refusedChange(before: Before, request: EarlyRequest, document: Raw): Promise<string | undefined> {
+export async function checkChangeEarly(
+  before: Before,
+  request: EarlyRequest,
+  document: RawProperties,
+): Promise<string | undefined> {
   const olds = before.cluster as Outputs | undefined;
   if (olds?.status === undefined) return undefined;
   const renameRefusal = checkClusterName(before.resource, olds, request) ?? checkServerResourceNames(before, olds);
   if (renameRefusal !== undefined) return renameRefusal;
   const news = predictInputs(before, olds, request, document);
   // After a failed run, the engine compares against the inputs of the last successful run, which are unknown here.
-  const [firstFailure] = olds.status !== "failed" ? await wrongChange(olds, news) : [];
+  const [firstFailure] = olds.status !== "failed" ? await validateChange(olds, news) : [];
   if (firstFailure) return `${firstFailure.property}: ${firstFailure.reason}`;
-  const keys = changed(olds, news);
-  const forbidden = forbiddenChange(olds, news, keys) ?? checkReplaceAfterInterruption(olds, news, request);
+  const keys = changedProperties(olds, news);
+  const forbidden = checkForbiddenChange(olds, news, keys) ?? checkReplaceAfterInterruption(olds, news, request);
   return forbidden ?? (wasRefreshed(olds.owner.cluster) ? undefined : checkAgainstStoredState(olds, news, keys));
 }
 
 /** Refuses a new name in `replace` after an interrupted run. Pulumi deletes that server before any member is observed. */
-function checkReplaceAfterInterruption(olds: Outputs, news: Raw, { replace = [] }: EarlyRequest): string | undefined {
+function checkReplaceAfterInterruption(
+  olds: Outputs,
+  news: RawProperties,
+  { replace = [] }: EarlyRequest,
+): string | undefined {
   const runs = interruptedRuns(olds, news);
   const added = replace.filter((name) => !runs.at(-1)?.replace?.includes(name));
   if (runs.length === 0 || added.length === 0) return undefined;
@@ -52,7 +60,7 @@ function checkReplaceAfterInterruption(olds: Outputs, news: Raw, { replace = [] 
  * Refuses to drop members that a release without a journal may have added in a killed run. They have no guards, and
  * the cluster does not know them. `registered` are the members of the last run that began.
  */
-export function unguardedMembers(
+export function checkRemovalOfUnguardedMembers(
   before: Before,
   registered: Partial<EarlyRequest>,
   request: EarlyRequest,
@@ -71,11 +79,11 @@ export function unguardedMembers(
 }
 
 /** Returns the reason why the members' last observed state does not allow a change of arguments. */
-function checkAgainstStoredState(olds: Outputs, news: Raw, keys: string[]): string | undefined {
+function checkAgainstStoredState(olds: Outputs, news: RawProperties, keys: string[]): string | undefined {
   // A member may have recovered since the state was stored, so never block a run that only resumes or repairs.
-  if (keys.length === 0 || needsNoGuest(olds, news, keys)) return undefined;
-  const { refused } = forecast(olds, news as unknown as Document);
-  return refused && refusedByPlan(olds.owner.cluster, refused);
+  if (keys.length === 0 || needsNoMemberAccess(olds, news, keys)) return undefined;
+  const { refused } = previewPlan(olds, news as unknown as ClusterDocument);
+  return refused && formatPlanRefusal(olds.owner.cluster, refused);
 }
 
 /** Refuses to rename a cluster, because Pulumi would create new servers and delete the existing ones. */
@@ -85,11 +93,11 @@ function checkClusterName(
   { cluster }: EarlyRequest,
 ): string | undefined {
   if (owner.cluster === cluster) return undefined;
-  return `${keepsItsName(resource, owner.cluster, cluster)}. The existing servers are ${members.map(({ name }) => name).join(", ")}`;
+  return `${cannotRenameMessage(resource, owner.cluster, cluster)}. The existing servers are ${members.map(({ name }) => name).join(", ")}`;
 }
 
 /** Returns the error message for a resource that would rename an existing cluster. */
-export function keepsItsName(resource: string, previousName: string, cluster: string): string {
+export function cannotRenameMessage(resource: string, previousName: string, cluster: string): string {
   const remedy = previousName === resource ? "Remove `aliases`" : `Set \`aliases: [{ name: "${previousName}" }]\``;
   return `name: cannot rename the cluster of ${resource} from ${previousName} to ${cluster}, because it would get new, empty servers. ${remedy}`;
 }
@@ -98,7 +106,7 @@ export function keepsItsName(resource: string, previousName: string, cluster: st
  * Refuses to create a new cluster that is probably an existing one, renamed or moved without an alias. The engine
  * identifies a resource by its name and by the types of its parents.
  */
-export function madeAnew({ resource, cluster, elsewhere, dropped }: Before): string | undefined {
+export function checkAccidentalRecreation({ resource, cluster, elsewhere, dropped }: Before): string | undefined {
   if (dropped !== undefined)
     return (
       `name: cannot create ${resource}, because the protected cluster ${dropped} is missing from the program or is declared much later. ` +
@@ -138,8 +146,8 @@ function predictInputs(
   { servers, volumes, journal }: Before,
   olds: Outputs,
   request: EarlyRequest,
-  document: Raw,
-): Raw {
+  document: RawProperties,
+): RawProperties {
   const { unknownValue: unknown } = runtime;
   const newlyReplaced = (request.replace ?? []).filter((name) => !olds.replace?.includes(name));
   const members = request.members.map((name) => {
@@ -151,7 +159,7 @@ function predictInputs(
     const isLost = old.volume !== "" && !volumes.includes(old.volume);
     return { ...old, server: unknown, ...(isLost && { volume: unknown }) };
   });
-  return plain({
+  return toPlainJson({
     ...document,
     owner: olds.owner,
     rootPassword: document.rootPassword ?? olds.rootPassword,

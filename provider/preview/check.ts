@@ -1,28 +1,33 @@
 import { randomBytes } from "node:crypto";
 import type { dynamic } from "@pulumi/pulumi";
-import { changed, unknownMembers, type Document, type Raw } from "../document/changes";
+import { changedProperties, hasUnknownMembers, type ClusterDocument, type RawProperties } from "../document/changes";
 import type { Authority, Inputs } from "../document/inputs";
 import { interruptedRuns, withArguments } from "../document/journal";
-import { moves, oneByOne, type Placed } from "../document/moves";
-import { failure, isUnknown, plain, secretsOf } from "../document/unknowns";
-import { describe } from "../planning/step";
+import { describePendingMoves, moveOneAtATimeAdvice, type ObservedPlacement } from "../document/placement";
+import { redactCheckFailure, isUnknown, toPlainJson, markValuesAsSecret } from "../document/unknowns";
+import { describeSteps } from "../planning/step";
 import { defaultAuthorities } from "../security/authorities";
-import { each, ofThese } from "../security/bundle";
+import { listAuthorities, combineAuthorities } from "../security/bundle";
 import { newAuthority } from "../security/certificates";
-import { doubtful } from "./unknownSettings";
-import { inputsFromJournal, unrecordedChange, type JournalView } from "./journal";
-import { tooEarly, unmoved, wrongBefore, wrongChange } from "./refusals";
-import { planFromState, stepsOfCreation } from "./storedPlan";
-import { titleOf } from "./title";
-import { argument, print } from "./words";
+import { unknownSettingWarnings } from "./unknownSettings";
+import { inputsFromJournal, checkChangeIsJournaled, type JournalView } from "./journal";
+import {
+  checkUpdateOnlyArguments,
+  checkPlacementChange,
+  preexistingValidationFailures,
+  validateChange,
+} from "./refusals";
+import { planFromState, creationSteps } from "./storedPlan";
+import { changeTitle } from "./title";
+import { argumentName, printPreviewLines } from "./messages";
 
 /** Serves Pulumi's check of a cluster's inputs. */
 export async function check(
-  olds: Raw | undefined,
-  news: Raw & { journal?: JournalView },
+  olds: RawProperties | undefined,
+  news: RawProperties & { journal?: JournalView },
 ): Promise<dynamic.CheckResult> {
   const isReplacement = previousInputs(olds) === undefined && news.journal?.clusterExists;
-  return isReplacement ? refuseReplacement(news as Document) : completeDocument(olds, news);
+  return isReplacement ? refuseReplacement(news as ClusterDocument) : completeDocument(olds, news);
 }
 
 /**
@@ -30,33 +35,42 @@ export async function check(
  * failures that can be detected without observing the cluster.
  */
 async function completeDocument(
-  olds: Raw | undefined,
-  { places, journal = {}, ...requested }: Raw & { places?: Record<string, Placed>; journal?: JournalView },
+  olds: RawProperties | undefined,
+  {
+    places,
+    journal = {},
+    ...requested
+  }: RawProperties & { places?: Record<string, ObservedPlacement>; journal?: JournalView },
 ): Promise<dynamic.CheckResult> {
   const before = previousInputs(olds);
-  const news = before ? { ...requested, owner: originalOwner(before as Document, requested as Document) } : requested;
-  const log = (lines: string[]) => print(news as Document, lines);
-  for (const { property, reason } of wrongBefore(before, news))
-    log([`${argument(news, property)} ${reason} (accepted, because this cluster already uses the value)`]);
+  const news = before
+    ? { ...requested, owner: originalOwner(before as ClusterDocument, requested as ClusterDocument) }
+    : requested;
+  const log = (lines: string[]) => printPreviewLines(news as ClusterDocument, lines);
+  for (const { property, reason } of preexistingValidationFailures(before, news))
+    log([`${argumentName(news, property)} ${reason} (accepted, because this cluster already uses the value)`]);
 
   const rootPassword = news.rootPassword ?? before?.rootPassword ?? randomBytes(18).toString("base64url");
   const { revision, unfinished } = inputsFromJournal(before, journal);
-  const desired = { ...news, rootPassword, ...plain({ revision, unfinished }) };
+  const desired = { ...news, rootPassword, ...toPlainJson({ revision, unfinished }) };
   const pending = pendingMoves(places);
-  const problems = await wrongChange(before, desired);
-  problems.push(...(before ? unmoved(before, news, pending) : tooEarly(news)), ...unrecordedChange(journal, news));
+  const problems = await validateChange(before, desired);
+  problems.push(
+    ...(before ? checkPlacementChange(before, news, pending) : checkUpdateOnlyArguments(news)),
+    ...checkChangeIsJournaled(journal, news),
+  );
   const complete = (authority: unknown, plan: Inputs["plan"]) => ({
-    inputs: { ...desired, ...secretsOf({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
-    failures: problems.map(failure),
+    inputs: { ...desired, ...markValuesAsSecret({ rootPassword, authority, ...(unfinished && { unfinished }) }), plan },
+    failures: problems.map(redactCheckFailure),
   });
   // Do not create a CA for a change that is refused.
   if (before && problems.length > 0) return complete(before.authority, {});
-  const authority = await resolveAuthorities(before, news as Document, journal);
+  const authority = await resolveAuthorities(before, news as ClusterDocument, journal);
   if (problems.length > 0) return complete(authority, {});
 
   const plan = titledPlan(before, desired);
-  log(Object.entries(pending).map(([name, move]) => `${name} still has to move (${move}): ${oneByOne}`));
-  if (!before) log([...doubtful(news), ...Object.values(plan).flat()]);
+  log(Object.entries(pending).map(([name, move]) => `${name} still has to move (${move}): ${moveOneAtATimeAdvice}`));
+  if (!before) log([...unknownSettingWarnings(news), ...Object.values(plan).flat()]);
   return complete(authority, plan);
 }
 
@@ -64,7 +78,7 @@ async function completeDocument(
  * Pulumi passes no previous state to a replacement. It would generate a new CA and password for the running members,
  * and it would not know which members have to leave before their servers are deleted.
  */
-function refuseReplacement({ owner }: Document): dynamic.CheckResult {
+function refuseReplacement({ owner }: ClusterDocument): dynamic.CheckResult {
   const reason =
     `cannot replace the Cluster resource ${owner.cluster}, because it holds the credentials of the running database. ` +
     "Run `pulumi up` without --replace, after `pulumi state untaint` if the resource is tainted. " +
@@ -73,18 +87,18 @@ function refuseReplacement({ owner }: Document): dynamic.CheckResult {
 }
 
 /** Returns the previous inputs, or undefined for a new cluster, for which Pulumi may pass an empty object. */
-const previousInputs = (olds: Raw | undefined): Raw | undefined =>
+const previousInputs = (olds: RawProperties | undefined): RawProperties | undefined =>
   olds !== undefined && Object.keys(olds).length > 0 ? olds : undefined;
 
 /** Returns each member's pending change of zone or volume type, as far as it is known. */
-const pendingMoves = (places: Record<string, Placed> | undefined): Record<string, string> =>
-  places === undefined || isUnknown(places) ? {} : moves(places);
+const pendingMoves = (places: Record<string, ObservedPlacement> | undefined): Record<string, string> =>
+  places === undefined || isUnknown(places) ? {} : describePendingMoves(places);
 
 /**
  * Returns the owner that the cluster was created with, even if its project or stack has since been renamed. The
  * members' volumes are marked with that owner.
  */
-const originalOwner = ({ owner: before }: Document, { owner }: Document): Document["owner"] =>
+const originalOwner = ({ owner: before }: ClusterDocument, { owner }: ClusterDocument): ClusterDocument["owner"] =>
   before.cluster === owner.cluster ? before : owner;
 
 /**
@@ -92,35 +106,37 @@ const originalOwner = ({ owner: before }: Document, { owner }: Document): Docume
  * dropped.
  */
 async function resolveAuthorities(
-  before: Raw | undefined,
-  { owner, authorities = defaultAuthorities }: Document,
+  before: RawProperties | undefined,
+  { owner, authorities = defaultAuthorities }: ClusterDocument,
   journal: JournalView,
 ): Promise<Authority> {
   const { authorities: previousNames = defaultAuthorities, authority } = (before ?? {}) as Partial<Inputs>;
   const known = new Map(Object.entries(journal.authorities ?? {}));
-  if (authority) each(authority).forEach((ca, index) => known.set(previousNames[index]!, ca));
-  return ofThese(await Promise.all(authorities.map((name) => known.get(name) ?? newAuthority(owner.cluster, name))));
+  if (authority) listAuthorities(authority).forEach((ca, index) => known.set(previousNames[index]!, ca));
+  return combineAuthorities(
+    await Promise.all(authorities.map((name) => known.get(name) ?? newAuthority(owner.cluster, name))),
+  );
 }
 
 /**
  * Returns the plan lines, keyed by the title of the change. If no argument changed, returns the stored plan as it is,
  * so that a second `pulumi up` shows no diff.
  */
-function titledPlan(olds: Raw | undefined, news: Raw): Inputs["plan"] {
-  if (unknownMembers(news)) return {};
-  const desired = news as Document;
-  if (!olds) return { [`create ${desired.members.length} members`]: describe(stepsOfCreation(desired)) };
+function titledPlan(olds: RawProperties | undefined, news: RawProperties): Inputs["plan"] {
+  if (hasUnknownMembers(news)) return {};
+  const desired = news as ClusterDocument;
+  if (!olds) return { [`create ${desired.members.length} members`]: describeSteps(creationSteps(desired)) };
   const baseline = startingPoint(olds as Inputs, news);
-  const keys = changed(baseline, news);
+  const keys = changedProperties(baseline, news);
   if (keys.length === 0) return olds.plan as Inputs["plan"];
   const { lines } = planFromState({ ...baseline, known: baseline.members, seen: {}, unreached: [] }, desired);
-  return { [titleOf(baseline, desired, keys)]: lines };
+  return { [changeTitle(baseline, desired, keys)]: lines };
 }
 
 /**
  * Returns the arguments that a change starts from: the previous ones, or those of an interrupted run that it reverts.
  */
-function startingPoint(olds: Inputs, news: Raw): Inputs {
+function startingPoint(olds: Inputs, news: RawProperties): Inputs {
   const interrupted = interruptedRuns(olds, news).at(-1);
-  return interrupted && changed(olds, news).length === 0 ? withArguments(olds, interrupted) : olds;
+  return interrupted && changedProperties(olds, news).length === 0 ? withArguments(olds, interrupted) : olds;
 }

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
 import type { dynamic } from "@pulumi/pulumi";
-import { changed, unknownMembers, type Document, type Raw } from "../document/changes";
-import { argument, argumentsOf, print } from "./words";
-import { byName } from "../datastores";
-import { doubtful } from "./unknownSettings";
+import { changedProperties, hasUnknownMembers, type ClusterDocument, type RawProperties } from "../document/changes";
+import { argumentName, changedArgumentNames, printPreviewLines } from "./messages";
+import { datastoreByName } from "../datastores";
+import { unknownSettingWarnings } from "./unknownSettings";
 import type { Refused } from "../errors";
-import { forecast } from "./forecast";
-import { optionsOf, type Outputs } from "../document/inputs";
+import { previewPlan } from "./previewPlan";
+import { optionsWithDefaults, type Outputs } from "../document/inputs";
 import { interruptedRuns } from "../document/journal";
-import { differing, hasUnknown, isUnknown } from "../document/unknowns";
+import { differingKeys, hasUnknown, isUnknown } from "../document/unknowns";
 
 /** The inputs that may change while a cluster is in maintenance. */
 const mutableInMaintenance = ["maintenance", "deletionProtection", "access", "rollout", "cloud", "resource"];
@@ -26,7 +26,7 @@ const irrelevantToMembers = ["deletionProtection", "rollout", "resource"];
  * Returns whether an update can be applied without connecting to any member. This is always true in maintenance. After
  * a failed run, a change of `access` or `cloud` does need a run, because it may fix the cause of the failure.
  */
-export function needsNoGuest(olds: Outputs, news: Raw, keys: string[]): boolean {
+export function needsNoMemberAccess(olds: Outputs, news: RawProperties, keys: string[]): boolean {
   if (news.maintenance === true) return true;
   if (interruptedRuns(olds, news).length > 0) return false;
   const allowed = olds.status === "failed" ? irrelevantToMembers : [...irrelevantToMembers, "access", "cloud"];
@@ -38,7 +38,7 @@ export function needsNoGuest(olds: Outputs, news: Raw, keys: string[]): boolean 
  * refresh.
  */
 const refreshed = new Map<string, boolean>();
-export const noteRefresh = (cluster: string): void => void refreshed.set(cluster, true);
+export const recordRefresh = (cluster: string): void => void refreshed.set(cluster, true);
 export const wasRefreshed = (cluster: string): boolean => refreshed.has(cluster);
 
 /**
@@ -47,21 +47,21 @@ export const wasRefreshed = (cluster: string): boolean => refreshed.has(cluster)
  * A refusal fails a preview, but during a refresh it is only printed as a finding. Immutable options are enforced here
  * because `check` does not know the status: users must be able to correct an option that made the creation fail.
  */
-export async function diff(id: string, olds: Outputs, news: Raw): Promise<dynamic.DiffResult> {
+export async function diff(id: string, olds: Outputs, news: RawProperties): Promise<dynamic.DiffResult> {
   const isAfterRefresh = refreshed.get(id) === true;
   if (isAfterRefresh) refreshed.set(id, false);
-  if (unknownMembers(news)) return {};
+  if (hasUnknownMembers(news)) return {};
   const cluster = olds.owner.cluster;
-  const keys = changed(olds, news);
-  const forbidden = forbiddenChange(olds, news, keys);
-  if (forbidden) refuse(forbidden);
-  const { lines, refused } = forecast(olds, news as Document);
-  const skipsMembers = needsNoGuest(olds, news, keys);
-  if (refused && !isAfterRefresh && !skipsMembers) refuse(refusedByPlan(cluster, refused));
+  const keys = changedProperties(olds, news);
+  const forbidden = checkForbiddenChange(olds, news, keys);
+  if (forbidden) throwRefusal(forbidden);
+  const { lines, refused } = previewPlan(olds, news as ClusterDocument);
+  const skipsMembers = needsNoMemberAccess(olds, news, keys);
+  if (refused && !isAfterRefresh && !skipsMembers) throwRefusal(formatPlanRefusal(cluster, refused));
   const steps = skipsMembers && !refused ? lines.map((line) => `deferred to the next run: ${line}`) : lines;
-  print(olds, [
+  printPreviewLines(olds, [
     ...lastRunNotices(olds, news),
-    ...doubtful(news, olds),
+    ...unknownSettingWarnings(news, olds),
     ...steps,
     ...unknownArgumentNotices(olds, news),
   ]);
@@ -77,7 +77,7 @@ export const needsRun = ({ status, state }: Outputs): boolean =>
 /** Returns the diff result for the cases in which the engine's own comparison of the inputs is not enough. */
 function diffOverride(
   olds: Outputs,
-  news: Raw,
+  news: RawProperties,
   { keys, lines }: { keys: string[]; lines: string[] },
 ): dynamic.DiffResult {
   // A refresh clears the engine's record of a failed run, and the engine does not know that a member was found down.
@@ -91,7 +91,7 @@ function diffOverride(
  * Returns a notice if the last run was interrupted or failed, or if the last refresh reached no member. It includes the
  * cause of a failure, which may fail the next run too.
  */
-function lastRunNotices(olds: Outputs, news: Raw): string[] {
+function lastRunNotices(olds: Outputs, news: RawProperties): string[] {
   if (interruptedRuns(olds, news).length > 0)
     return ["the last run was interrupted; this one observes the members first, so its steps may differ from these"];
   const { status, failure = [] } = olds;
@@ -102,7 +102,7 @@ function lastRunNotices(olds: Outputs, news: Raw): string[] {
 }
 
 /** Returns a notice that lists the arguments whose values are still unknown, so that the preview omits their steps. */
-function unknownArgumentNotices(olds: Outputs, news: Raw): string[] {
+function unknownArgumentNotices(olds: Outputs, news: RawProperties): string[] {
   const unknownNames = unknownArguments(olds, news);
   return unknownNames.length === 0
     ? []
@@ -113,36 +113,39 @@ function unknownArgumentNotices(olds: Outputs, news: Raw): string[] {
 }
 
 /** Returns the reason for refusing a change that is forbidden regardless of the members' state. */
-export const forbiddenChange = (olds: Outputs, news: Raw, keys: string[]): string | undefined =>
+export const checkForbiddenChange = (olds: Outputs, news: RawProperties, keys: string[]): string | undefined =>
   checkImmutableOptions(olds, news) ??
   checkChangeInMaintenance(olds, news, keys) ??
   checkChangeWhileStopped(olds, news, keys);
 
 /** Returns the reason for refusing a change to options that are immutable once the cluster has been created. */
-function checkImmutableOptions(olds: Outputs, news: Raw): string | undefined {
+function checkImmutableOptions(olds: Outputs, news: RawProperties): string | undefined {
   if (olds.status === "failed") return undefined;
   const { cluster } = olds.owner;
-  const { immutable, checkChange, schema } = byName(olds.datastore).options;
+  const { immutable, checkChange, schema } = datastoreByName(olds.datastore).options;
   const cause = hasUnknown(news.options)
     ? undefined
-    : checkChange?.(optionsOf(schema, olds.options), optionsOf(schema, (news as Document).options));
+    : checkChange?.(
+        optionsWithDefaults(schema, olds.options),
+        optionsWithDefaults(schema, (news as ClusterDocument).options),
+      );
   if (cause !== undefined) return `${cluster}: ${cause}`;
-  const changed = differing(olds.options, news.options).filter((key) => immutable.includes(key));
+  const changed = differingKeys(olds.options, news.options).filter((key) => immutable.includes(key));
   if (changed.length === 0) return undefined;
-  const argumentList = changed.map((key) => argument(olds, `options.${key}`)).join(", ");
+  const argumentList = changed.map((key) => argumentName(olds, `options.${key}`)).join(", ");
   return `${cluster}: cannot change ${argumentList} on an existing cluster. Revert the change`;
 }
 
-function checkChangeInMaintenance(olds: Outputs, news: Raw, keys: string[]): string | undefined {
+function checkChangeInMaintenance(olds: Outputs, news: RawProperties, keys: string[]): string | undefined {
   const forbiddenKeys = keys.filter((key) => !mutableInMaintenance.includes(key));
   if (news.maintenance !== true || forbiddenKeys.length === 0) return undefined;
   return (
-    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, forbiddenKeys).join(", ")} while the cluster is in maintenance. ` +
+    `${olds.owner.cluster}: cannot change ${changedArgumentNames(olds, news, forbiddenKeys).join(", ")} while the cluster is in maintenance. ` +
     "Set maintenance to false together with this change, or revert the change"
   );
 }
 
-function checkChangeWhileStopped(olds: Outputs, news: Raw, keys: string[]): string | undefined {
+function checkChangeWhileStopped(olds: Outputs, news: RawProperties, keys: string[]): string | undefined {
   const forbiddenKeys = keys.filter((key) => !mutableWhileStopped.includes(key));
   if (news.state !== "stopped" || forbiddenKeys.length === 0) return undefined;
   const [condition, remedy] =
@@ -150,20 +153,20 @@ function checkChangeWhileStopped(olds: Outputs, news: Raw, keys: string[]): stri
       ? ["stopped", "Set state to running together with this change"]
       : ["being stopped", "Apply this change first in a separate run"];
   return (
-    `${olds.owner.cluster}: cannot change ${argumentsOf(olds, news, forbiddenKeys).join(", ")} while the cluster is ${condition}. ` +
+    `${olds.owner.cluster}: cannot change ${changedArgumentNames(olds, news, forbiddenKeys).join(", ")} while the cluster is ${condition}. ` +
     `${remedy}, or revert the change`
   );
 }
 
-export const refusedByPlan = (cluster: string, { message }: Refused): string =>
+export const formatPlanRefusal = (cluster: string, { message }: Refused): string =>
   `${cluster}: ${message} This is based on the last observed state. After you fix the problem, run \`pulumi refresh\`.`;
 
 /** Returns the names of the arguments that affect the plan and whose values are still unknown. */
-function unknownArguments(olds: Outputs, news: Raw): string[] {
+function unknownArguments(olds: Outputs, news: RawProperties): string[] {
   const parts = (key: "options" | "servers") =>
     isUnknown(news[key])
       ? [key]
-      : Object.entries(news[key] as Raw)
+      : Object.entries(news[key] as RawProperties)
           .filter(([, value]) => hasUnknown(value))
           .map(([part]) => part);
   const names: Record<string, string> = {
@@ -172,11 +175,11 @@ function unknownArguments(olds: Outputs, news: Raw): string[] {
     publicKey: "access.privateKey",
   };
   return [...parts("options"), ...parts("servers").map((part) => names[part] ?? part)].map((part) =>
-    argument(olds, part),
+    argumentName(olds, part),
   );
 }
 
 /** Throws an error without a stack trace, because Pulumi would print the trace next to the user's message. */
-export function refuse(message: string): never {
+export function throwRefusal(message: string): never {
   throw Object.assign(new Error(message), { stack: "" });
 }

@@ -1,6 +1,6 @@
 import type { Outputs } from "../document/inputs";
-import { sightsIn } from "../member/model";
-import { takesAway } from "../planning/rollout";
+import { storedStatusesOf } from "../member/model";
+import { takesMemberOutOfService } from "../planning/rollout";
 import { planFromState } from "./storedPlan";
 
 /** Returns the `status` of a cluster whose members a refresh has just observed. Only a run can clear `failed`. */
@@ -12,9 +12,10 @@ export function statusAfterRefresh(state: Outputs): Outputs["status"] {
 
 function needsAttention(state: Outputs): boolean {
   const expected = state.state === "stopped" ? "down" : "up";
-  if (Object.values(sightsIn(state)).some(({ is }) => is !== expected)) return true;
+  if (Object.values(storedStatusesOf(state)).some(({ is }) => is !== expected)) return true;
   const { steps, refused } = planFromState(state, state);
   // After a canary, the other members wait for their change by design.
-  const isRollout = state.rollout?.canary === true && steps.some((step) => step.do === "configure" || takesAway(step));
+  const isRollout =
+    state.rollout?.canary === true && steps.some((step) => step.do === "configure" || takesMemberOutOfService(step));
   return refused !== undefined || (steps.length > 0 && !isRollout);
 }

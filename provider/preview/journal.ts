@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from "node:util";
 import type { dynamic } from "@pulumi/pulumi";
-import type { Raw } from "../document/changes";
+import type { RawProperties } from "../document/changes";
 import type { Inputs, Outputs } from "../document/inputs";
 import { entriesAfter, entriesOf, runArgumentsOf, type Journal } from "../document/journal";
-import { hasUnknown, secretsOf } from "../document/unknowns";
+import { hasUnknown, markValuesAsSecret } from "../document/unknowns";
 import type { Before } from "../index";
 import { defaultAuthorities } from "../security/authorities";
 import { newAuthority } from "../security/certificates";
 import { needsRun } from "./diff";
-import { forecast } from "./forecast";
+import { previewPlan } from "./previewPlan";
 
 interface JournalInputs {
   cluster: string;
-  document: Raw;
+  document: RawProperties;
   before: Before;
 }
 
@@ -31,14 +31,14 @@ export async function check(
   const { revision, current, earlier } = nextJournal(stored, document, before);
   const authorities =
     revision === stored?.revision ? stored.authorities : await newAuthorities(stored, document, before);
-  const secrets = secretsOf({ current, earlier, authorities: authorities ?? {} });
+  const secrets = markValuesAsSecret({ current, earlier, authorities: authorities ?? {} });
   return { inputs: { cluster, revision, ...secrets }, failures: [] };
 }
 
 /** Creates the desired CAs that the cluster does not have yet, and keeps those that an interrupted run created. */
 async function newAuthorities(
   stored: Journal | undefined,
-  document: Raw,
+  document: RawProperties,
   before: Before,
 ): Promise<Journal["authorities"]> {
   const { owner, authorities: desired = defaultAuthorities } = document as Inputs;
@@ -51,7 +51,7 @@ async function newAuthorities(
   return Object.fromEntries(await Promise.all(entries));
 }
 
-function nextJournal(stored: Journal | undefined, document: Raw, before: Before): Journal {
+function nextJournal(stored: Journal | undefined, document: RawProperties, before: Before): Journal {
   const current = runArgumentsOf(document);
   if (stored && isDeepStrictEqual(stored.current, current) && !hasWorkLeft(stored, before)) return stored;
   const returned = (before.cluster as Outputs | undefined)?.revision;
@@ -67,7 +67,7 @@ function hasWorkLeft({ revision, current }: Journal, before: Before): boolean {
   if (before.journal === undefined || current.maintenance === true) return false;
   const cluster = before.cluster as Outputs | undefined;
   if (cluster?.revision !== revision) return true;
-  const { lines, refused } = forecast(cluster, cluster);
+  const { lines, refused } = previewPlan(cluster, cluster);
   return !refused && (needsRun(cluster) || lines.length > 0);
 }
 
@@ -76,7 +76,11 @@ export const create = async (inputs: { cluster: string }): Promise<dynamic.Creat
   outs: inputs,
 });
 
-export const update = async (_id: string, _olds: Raw, inputs: Raw): Promise<dynamic.UpdateResult> => ({ outs: inputs });
+export const update = async (
+  _id: string,
+  _olds: RawProperties,
+  inputs: RawProperties,
+): Promise<dynamic.UpdateResult> => ({ outs: inputs });
 
 /** The journal as the component passes it to the cluster. */
 export interface JournalView extends Partial<Journal> {
@@ -101,7 +105,7 @@ export function inputsFromJournal(
 }
 
 /** Refuses a change that the journal has not recorded, because `--target` or `--exclude` left the journal out. */
-export function unrecordedChange({ current }: JournalView, document: Raw): dynamic.CheckFailure[] {
+export function checkChangeIsJournaled({ current }: JournalView, document: RawProperties): dynamic.CheckFailure[] {
   const desired = runArgumentsOf(document);
   if (current === undefined || hasUnknown([current, desired]) || isDeepStrictEqual(current, desired)) return [];
   const { cluster } = (document as Inputs).owner;

@@ -1,20 +1,20 @@
-import type { Raw } from "../document/changes";
-import { byName } from "../datastores";
-import type { Memory } from "../guest/machine";
+import type { RawProperties } from "../document/changes";
+import { datastoreByName } from "../datastores";
+import type { MemoryRequirement } from "../guest/machine";
 
 /**
  * Returns the lowest memory requirement among the given members. For a new cluster, the requirement includes headroom
  * (`room`) if the datastore specifies it. Returns undefined if the options are invalid or still unknown.
  */
-export function memoryOf(
-  { datastore, options: rawOptions }: Raw,
+export function minimumMemory(
+  { datastore, options: rawOptions }: RawProperties,
   members: string[],
   isNew: boolean,
-): Memory | undefined {
+): MemoryRequirement | undefined {
   const {
     options: { schema },
     requirements,
-  } = byName(datastore as string);
+  } = datastoreByName(datastore as string);
   const { data } = schema.safeParse(rawOptions);
   if (data === undefined) return undefined;
   const perMember = members.map((name) => {

@@ -1,13 +1,18 @@
 import { flavorOf } from "../document/servers";
-import { growthOf, volumeOf } from "../document/volumes";
+import { volumeGrowthOf, volumeOf } from "../document/volumes";
 import type { Facts } from "../index";
-import { thing, type Asked, type Wrong } from "./asked";
+import { uniqueMatch, type ClusterRequest, type CheckFailures } from "./asked";
 
-const groupsOf = ({ cluster = "", members = [], groups }: Partial<Asked>): Record<string, string[]> =>
+const groupsOf = ({ cluster = "", members = [], groups }: Partial<ClusterRequest>): Record<string, string[]> =>
   groups ?? { [cluster]: members };
 
 /** Returns a failure for each kind of project quota that the change would exceed. `added` lists the new members. */
-export function exceeded(request: Asked, added: string[], facts: Facts, olds: Partial<Asked> | undefined): Wrong {
+export function checkQuotas(
+  request: ClusterRequest,
+  added: string[],
+  facts: Facts,
+  olds: Partial<ClusterRequest> | undefined,
+): CheckFailures {
   const property = request.groups ? "shards" : "members";
   const isNew = added.length > 0;
   const shortfalls = Object.entries(requiredQuotas(request, added, facts, olds)).flatMap(([quota, need]) => {
@@ -16,7 +21,7 @@ export function exceeded(request: Asked, added: string[], facts: Facts, olds: Pa
     const left = used === undefined ? `the limit is ${limit}` : `${limit - used} of ${limit} left`;
     return [`${need} ${quota} (${left})`];
   });
-  const failures: Wrong = [];
+  const failures: CheckFailures = [];
   if (shortfalls.length > 0) {
     const subject = isNew ? "the new members need" : "the larger volumes need";
     failures.push({
@@ -37,21 +42,21 @@ export function exceeded(request: Asked, added: string[], facts: Facts, olds: Pa
 
 /** Returns the amount of each quota that a change needs. */
 function requiredQuotas(
-  request: Asked,
+  request: ClusterRequest,
   added: string[],
   { flavors }: Facts,
-  olds: Partial<Asked> | undefined,
+  olds: Partial<ClusterRequest> | undefined,
 ): Record<string, number> {
   const { servers, members } = request;
   const before = olds?.members === undefined ? {} : groupsOf(olds);
   const sumOverAdded = (needOf: (member: string) => number) =>
     added.map(needOf).reduce((total, amount) => total + amount, 0);
   const flavor = (key: "ram" | "vcpus") =>
-    sumOverAdded((member) => thing(flavors[flavorOf(servers, member)!])?.[key] ?? 0);
+    sumOverAdded((member) => uniqueMatch(flavors[flavorOf(servers, member)!])?.[key] ?? 0);
   const sizeOf = (member: string) => volumeOf(servers, member).size ?? 0;
   const volumeGrowth = members
     .filter((member) => !added.includes(member))
-    .reduce((total, member) => total + Math.max(0, growthOf(olds?.servers ?? {}, servers, member)), 0);
+    .reduce((total, member) => total + Math.max(0, volumeGrowthOf(olds?.servers ?? {}, servers, member)), 0);
   return {
     instances: added.length,
     cores: flavor("vcpus"),

@@ -1,19 +1,24 @@
 import type { dynamic } from "@pulumi/pulumi";
-import type { Raw } from "../document/changes";
+import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
-import { changedServers, rebuilt, resized } from "../document/servers";
+import { unsupportedServerChanges, membersToRebuild, membersToResize } from "../document/servers";
 import { volumeArgument, volumeOf } from "../document/volumes";
-import { failure, hasUnknown } from "../document/unknowns";
+import { redactCheckFailure, hasUnknown } from "../document/unknowns";
 import type { Before, Facts } from "../index";
-import type { Asked, Wrong } from "./asked";
-import { keepsItsName, madeAnew, refusedChange, unguardedMembers } from "./before";
-import { memoryOf } from "./memory";
-import { exceeded } from "./quota";
-import { unreachableNova, wrongArguments } from "./refusals";
-import { missing, type ResourceRequest } from "./supply";
+import type { ClusterRequest, CheckFailures } from "./asked";
+import {
+  cannotRenameMessage,
+  checkAccidentalRecreation,
+  checkChangeEarly,
+  checkRemovalOfUnguardedMembers,
+} from "./before";
+import { minimumMemory } from "./memory";
+import { checkQuotas } from "./quota";
+import { checkNovaAccess, validateNewCluster } from "./refusals";
+import { checkCloudResources, type ResourceRequest } from "./supply";
 
-interface RequirementsInputs extends Asked {
-  document: Raw;
+interface RequirementsInputs extends ClusterRequest {
+  document: RawProperties;
   facts: Facts;
   late?: unknown;
   before?: Before;
@@ -26,14 +31,19 @@ interface RequirementsInputs extends Asked {
  * Accepted parts are not checked again. A cluster keeps working after its image is deleted, and resources that an
  * interrupted run already created need no further quota.
  */
-export async function check(olds: Partial<Asked> | undefined, news: RequirementsInputs): Promise<dynamic.CheckResult> {
+export async function check(
+  olds: Partial<ClusterRequest> | undefined,
+  news: RequirementsInputs,
+): Promise<dynamic.CheckResult> {
   const { document: _, facts: __, late: ___, before, ...request } = news;
   const refusal =
     before &&
-    (checkComponentRename(olds, request, before) ?? madeAnew(before) ?? unguardedMembers(before, olds ?? {}, request));
+    (checkComponentRename(olds, request, before) ??
+      checkAccidentalRecreation(before) ??
+      checkRemovalOfUnguardedMembers(before, olds ?? {}, request));
   if (refusal !== undefined) return refusalResult(request, refusal);
   const failures = await validateRequest(olds, news, request);
-  if (failures.length > 0) return { inputs: request, failures: failures.map(failure) };
+  if (failures.length > 0) return { inputs: request, failures: failures.map(redactCheckFailure) };
   const changeRefusal = before && (await checkChangeIfKnown(news, request, before));
   if (changeRefusal !== undefined) return refusalResult(request, changeRefusal);
   if (request.members.some((name) => !olds?.members?.includes(name)))
@@ -41,35 +51,35 @@ export async function check(olds: Partial<Asked> | undefined, news: Requirements
   return { inputs: request, failures: [] };
 }
 
-const refusalResult = (request: Asked, reason: string): dynamic.CheckResult => ({
+const refusalResult = (request: ClusterRequest, reason: string): dynamic.CheckResult => ({
   inputs: request,
   failures: [{ property: "", reason }],
 });
 
 /** Refuses to rename a component that contains a cluster, because the cluster would be renamed too. */
 const checkComponentRename = (
-  olds: Partial<Asked> | undefined,
-  { cluster }: Asked,
+  olds: Partial<ClusterRequest> | undefined,
+  { cluster }: ClusterRequest,
   before: Before,
 ): string | undefined =>
   olds?.cluster === undefined || olds.cluster === cluster
     ? undefined
-    : keepsItsName(before.resource, olds.cluster, cluster);
+    : cannotRenameMessage(before.resource, olds.cluster, cluster);
 
 /** Returns the reason why the Cluster resource would refuse the change, if all the values that decide it are known. */
 const checkChangeIfKnown = async (
   { document, late }: RequirementsInputs,
-  request: Asked,
+  request: ClusterRequest,
   before: Before,
 ): Promise<string | undefined> =>
-  hasUnknown([before, request, document, late]) ? undefined : refusedChange(before, request, document);
+  hasUnknown([before, request, document, late]) ? undefined : checkChangeEarly(before, request, document);
 
 /** Validates a request on its own and as a change. If the change is allowed, also checks it against the cloud. */
 async function validateRequest(
-  olds: Partial<Asked> | undefined,
+  olds: Partial<ClusterRequest> | undefined,
   news: RequirementsInputs,
-  request: Asked,
-): Promise<Wrong> {
+  request: ClusterRequest,
+): Promise<CheckFailures> {
   const { document, facts, late, before } = news;
   const isNew = olds?.members === undefined;
   const staying = request.members.filter((name) => olds?.members?.includes(name));
@@ -77,8 +87,8 @@ async function validateRequest(
     ...checkIgnoredChanges(olds, request, staying, lastRunSucceededWith(before, staying)),
     ...checkVolumeTypeChange(olds, request),
   ];
-  if (olds?.servers) changeFailures.push(...(await unreachableNova(olds.servers, request.servers, staying, document)));
-  const failures = isNew ? [...wrongArguments(document), ...changeFailures] : [...changeFailures];
+  if (olds?.servers) changeFailures.push(...(await checkNovaAccess(olds.servers, request.servers, staying, document)));
+  const failures = isNew ? [...validateNewCluster(document), ...changeFailures] : [...changeFailures];
   if (changeFailures.length > 0 || hasUnknown([request, facts, late])) return failures;
 
   const added = request.members.filter((name) => !staying.includes(name));
@@ -86,24 +96,28 @@ async function validateRequest(
     added.includes(name) || (request.replace?.includes(name) && !olds?.replace?.includes(name));
   const resources: ResourceRequest = {
     servers: request.servers,
-    was: olds?.servers,
-    come: request.members.filter(getsNewServer),
-    others: olds?.servers ? resizedOrRebuilt(olds.servers, request.servers, staying) : [],
+    previousServers: olds?.servers,
+    created: request.members.filter(getsNewServer),
+    changed: olds?.servers ? resizedOrRebuilt(olds.servers, request.servers, staying) : [],
     facts,
-    memory: memoryOf(document, request.members, isNew),
+    memory: minimumMemory(document, request.members, isNew),
   };
   if (isNew) failures.push(...checkNameCollision(request, facts));
-  return [...failures, ...missing(resources), ...exceeded(request, added, facts, olds)];
+  return [...failures, ...checkCloudResources(resources), ...checkQuotas(request, added, facts, olds)];
 }
 
 /** Returns the members whose servers get a different flavor or image. */
-const resizedOrRebuilt = (was: Asked["servers"], desired: Asked["servers"], members: string[]): string[] => [
-  ...resized(was, desired, members),
-  ...rebuilt(was, desired, members),
-];
+const resizedOrRebuilt = (
+  was: ClusterRequest["servers"],
+  desired: ClusterRequest["servers"],
+  members: string[],
+): string[] => [...membersToResize(was, desired, members), ...membersToRebuild(was, desired, members)];
 
-export const create = async (request: Asked): Promise<dynamic.CreateResult> => ({ id: request.cluster, outs: request });
-export const update = async (_id: string, _olds: unknown, request: Asked): Promise<dynamic.UpdateResult> => ({
+export const create = async (request: ClusterRequest): Promise<dynamic.CreateResult> => ({
+  id: request.cluster,
+  outs: request,
+});
+export const update = async (_id: string, _olds: unknown, request: ClusterRequest): Promise<dynamic.UpdateResult> => ({
   outs: request,
 });
 
@@ -114,13 +128,13 @@ export const update = async (_id: string, _olds: unknown, request: Asked): Promi
  * suggest destroying anything.
  */
 function checkIgnoredChanges(
-  olds: Partial<Asked> | undefined,
-  { servers }: Asked,
+  olds: Partial<ClusterRequest> | undefined,
+  { servers }: ClusterRequest,
   staying: string[],
   isRunning: boolean,
-): Wrong {
+): CheckFailures {
   if (!olds?.servers) return [];
-  return changedServers(olds.servers, servers, staying).map(({ argument, was, why }) => {
+  return unsupportedServerChanges(olds.servers, servers, staying).map(({ argument, was, why }) => {
     const sentences = [
       `the existing resources were created ${describeOriginalValue(was)}, and changing it ${why}. Revert the change`,
     ];
@@ -153,7 +167,10 @@ const lastRunSucceededWith = (before: Before | undefined, members: string[]): bo
  * Rejects a new volume type for a member that was already in `replace`. Its server is not replaced again, so the volume
  * would be swapped under a running server.
  */
-function checkVolumeTypeChange(olds: Partial<Asked> | undefined, { servers, replace = [] }: Asked): Wrong {
+function checkVolumeTypeChange(
+  olds: Partial<ClusterRequest> | undefined,
+  { servers, replace = [] }: ClusterRequest,
+): CheckFailures {
   if (!olds?.servers || hasUnknown(servers)) return [];
   const was = olds.servers;
   const alreadyReplaced = replace.filter(
@@ -183,7 +200,7 @@ function describeOriginalValue(value: unknown): string {
  * hosts. If Nova finds no host, the OpenStack provider reports only that the server is in ERROR. The line has no
  * `[cluster]` prefix, so that it is not mistaken for a plan step.
  */
-function warnAboutLocality({ cluster, members, servers: { locality } }: Asked, isNew: boolean): void {
+function warnAboutLocality({ cluster, members, servers: { locality } }: ClusterRequest, isNew: boolean): void {
   const requirement = {
     "anti-affinity": `a separate host for each of its ${members.length} members`,
     affinity: `one host with capacity for all of its ${members.length} members`,
@@ -202,7 +219,7 @@ function warnAboutLocality({ cluster, members, servers: { locality } }: Asked, i
  * Rejects a new cluster whose name is already used by a cluster in another state, or in none. The keypair reveals this,
  * because keypair names are unique and server names are not.
  */
-const checkNameCollision = ({ cluster }: Asked, { keyPair }: Facts): Wrong =>
+const checkNameCollision = ({ cluster }: ClusterRequest, { keyPair }: Facts): CheckFailures =>
   keyPair === undefined
     ? []
     : [

@@ -1,30 +1,33 @@
-import { defaultAuthorities, recalled } from "../security/authorities";
-import type { Document } from "../document/changes";
+import { defaultAuthorities, restoreAuthorities } from "../security/authorities";
+import type { ClusterDocument } from "../document/changes";
 import { desiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
 import { assumeStatuses, stoppedStatuses } from "../core/predict";
-import { byName } from "../datastores";
-import { outdatedBy } from "../core/pending";
+import { datastoreByName } from "../datastores";
+import { markPendingChanges } from "../core/pending";
 import { Refused } from "../errors";
-import { optionsOf, type Inputs, type Outputs } from "../document/inputs";
-import { admission, changesKey, dismissal } from "../security/keys";
-import { dueOf, givenBefore } from "../cloud/machines";
+import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
+import { describeAdmitStep, isSshKeyChanging, describeDismissStep } from "../security/sshKeys";
+import { findPendingServerChanges, recordedServerSpecs } from "../cloud/serverUpdater";
 import type { Passwords } from "../security/passwords";
-import { describe, type Step } from "../planning/step";
-import { isWell, takesAway } from "../planning/rollout";
-import { names } from "../planning/spec";
-import { sightsIn, unreachable } from "../member/model";
+import { describeSteps, type Step } from "../planning/step";
+import { areAllMembersUp, takesMemberOutOfService } from "../planning/rollout";
+import { memberNamesOf } from "../planning/spec";
+import { storedStatusesOf, unreachableStatus } from "../member/model";
 import type { MemberStatus, Statuses } from "../member/status";
 import { hasUnknown } from "../document/unknowns";
-import { withSwappedVolume } from "../document/volumes";
+import { membersWithSwappedVolume } from "../document/volumes";
 
 /** Returns the members whose server ID has changed, or is unknown because the server is about to be replaced. */
-export const madeAgain = (before: Inputs["members"], { members }: Pick<Document, "members">): string[] =>
+export const membersWithNewServer = (
+  before: Inputs["members"],
+  { members }: Pick<ClusterDocument, "members">,
+): string[] =>
   members
     .filter(({ name, server }) => before.some((old) => old.name === name && old.server !== server))
     .map(({ name }) => name);
 
-export interface Forecast {
+export interface PreviewPlan {
   /** The steps that the run may perform. */
   steps: Step[];
   /** The text that the preview prints. */
@@ -33,7 +36,7 @@ export interface Forecast {
 }
 
 /** The cluster as stored in Pulumi's state. */
-export type Last = Pick<
+export type StoredCluster = Pick<
   Outputs,
   "datastore" | "members" | "options" | "authorities" | "servers" | "state" | "known" | "seen" | "unreached"
 > &
@@ -42,8 +45,8 @@ export type Last = Pick<
 
 /** A change from the stored state to the desired inputs, with the member names that planning needs. */
 interface Change {
-  olds: Last;
-  news: Document;
+  olds: StoredCluster;
+  news: ClusterDocument;
   /** The members in the stored state. */
   was: string[];
   wanted: string[];
@@ -57,36 +60,39 @@ interface Change {
  * Plans a change from the members' last observed state. A server whose ID has changed or is unknown is treated as new,
  * and keeps its data if its volume is the same.
  */
-export function planFromState(olds: Last, news: Document): Forecast {
-  const [was, wanted] = [names({ members: olds.known }), names(news)];
-  const recreated = madeAgain(olds.known, news);
+export function planFromState(olds: StoredCluster, news: ClusterDocument): PreviewPlan {
+  const [was, wanted] = [memberNamesOf({ members: olds.known }), memberNamesOf(news)];
+  const recreated = membersWithNewServer(olds.known, news);
   const replace = news.replace?.filter((name) => recreated.includes(name)) ?? [];
   const change = { olds, news, was, wanted, recreated, replace };
 
   const { steps, lines, refused } = planWithForgottenMembers(change);
-  if (refused || !changesKey(olds, news)) return { steps, lines, refused };
-  return { steps, lines: [admission([...new Set([...wanted, ...was])]), ...lines, dismissal(wanted)] };
+  if (refused || !isSshKeyChanging(olds, news)) return { steps, lines, refused };
+  return {
+    steps,
+    lines: [describeAdmitStep([...new Set([...wanted, ...was])]), ...lines, describeDismissStep(wanted)],
+  };
 }
 
 /** Returns the steps that create a cluster on new servers. */
-export function stepsOfCreation(document: Document): Step[] {
+export function creationSteps(document: ClusterDocument): Step[] {
   const { members, authorities } = document;
-  const datastore = byName(document.datastore);
+  const datastore = datastoreByName(document.datastore);
   const desired = desiredState({ members, authorities, options: knownOptions(document) });
   const observed = Object.fromEntries(desired.members.map((name) => [name, datastore.model.newServer]));
   return planCluster(datastore, desired, observed).steps;
 }
 
 /** Returns a document's options with their defaults, or undefined while any of them is unknown. */
-const knownOptions = ({ datastore, options }: Document): unknown =>
-  hasUnknown(options) ? undefined : optionsOf(byName(datastore).options.schema, options);
+const knownOptions = ({ datastore, options }: ClusterDocument): unknown =>
+  hasUnknown(options) ? undefined : optionsWithDefaults(datastoreByName(datastore).options.schema, options);
 
 /**
  * Plans a change in which `forget` may name members. They are first assumed to be as last observed, and assumed to be
  * gone if that plan is refused. A member that the last observation did not reach may be either. If losing it needs
  * different steps, those are listed first, followed by the steps that apply if it returns.
  */
-function planWithForgottenMembers(change: Change): Forecast {
+function planWithForgottenMembers(change: Change): PreviewPlan {
   const { olds, news, was, wanted } = change;
   const forgotten = was.filter((name) => news.forget?.includes(name) && !wanted.includes(name));
   const asObserved = planAssumingGone(change, []);
@@ -106,7 +112,7 @@ function planWithForgottenMembers(change: Change): Forecast {
 }
 
 /** Plans a change, assuming that the members in `gone` are permanently unreachable. */
-function planAssumingGone(change: Change, gone: string[]): Forecast {
+function planAssumingGone(change: Change, gone: string[]): PreviewPlan {
   const last = assumedStatuses(change, gone);
   const observed = predictStatuses(change, gone, last);
   try {
@@ -120,14 +126,14 @@ function planAssumingGone(change: Change, gone: string[]): Forecast {
 
 /** Returns the statuses assumed from the stored state, for all members except those in `gone`. */
 function assumedStatuses({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberStatus> {
-  const { model } = byName(news.datastore);
+  const { model } = datastoreByName(news.datastore);
   const present = was.filter((name) => !gone.includes(name));
   const leaving = present.filter((name) => !wanted.includes(name));
-  const observed = sightsIn(olds);
+  const observed = storedStatusesOf(olds);
   const stored = { ...(olds.state === "stopped" && stoppedStatuses(model, present)), ...observed };
   const statuses = Object.entries(assumeStatuses(model, present, stored, leaving)).map(([name, status]) => [
     name,
-    recalled(status, observed[name], olds.authorities ?? defaultAuthorities),
+    restoreAuthorities(status, observed[name], olds.authorities ?? defaultAuthorities),
   ]);
   return Object.fromEntries(statuses) as Record<string, MemberStatus>;
 }
@@ -139,16 +145,17 @@ const keepsVolume = ({ olds, news }: Change, name: string) =>
 /** Predicts the status of each desired and leaving member after Pulumi has created the servers and volumes. */
 function predictStatuses(change: Change, gone: string[], last: Record<string, MemberStatus>): Statuses<MemberStatus> {
   const { olds, news, was, wanted, recreated, replace } = change;
-  const { newServer, afterServerReplaced } = byName(news.datastore).model;
+  const { newServer, afterServerReplaced } = datastoreByName(news.datastore).model;
   const statusOf = (name: string) => {
-    if (gone.includes(name)) return unreachable("listed in `forget`");
+    if (gone.includes(name)) return unreachableStatus("listed in `forget`");
     if (!was.includes(name)) return newServer;
     if (recreated.includes(name)) return keepsVolume(change, name) ? afterServerReplaced(last[name]!) : newServer;
     // A server may be replaced only if all other members were observed running. An older status is not enough.
-    if (replace.length > 0 && olds.unreached.includes(name)) return unreachable("not reached at the last observation");
+    if (replace.length > 0 && olds.unreached.includes(name))
+      return unreachableStatus("not reached at the last observation");
     return last[name]!;
   };
-  const withPendingChanges = outdatedBy(olds, news);
+  const withPendingChanges = markPendingChanges(olds, news);
   const all = [...new Set([...wanted, ...was])];
   return all.map((name) => [name, wanted.includes(name) ? withPendingChanges(name, statusOf(name)) : statusOf(name)]);
 }
@@ -156,7 +163,7 @@ function predictStatuses(change: Change, gone: string[], last: Record<string, Me
 /** Refuses to replace a volume without its server, or a member whose data or role no other member has. */
 function refuseLostVolumes(change: Change): void {
   const { olds, news, wanted, replace } = change;
-  const swapped = withSwappedVolume(olds.known, news.members);
+  const swapped = membersWithSwappedVolume(olds.known, news.members);
   if (swapped.length > 0)
     throw new Refused(
       "cannot replace a member's volume without replacing its server",
@@ -170,7 +177,7 @@ function refuseLostVolumes(change: Change): void {
       "add members first, or keep the current volume type",
     );
   const reached = replace.filter((name) => !olds.unreached.includes(name));
-  const refusal = byName(news.datastore).disruption.checkReplaceable?.(reached, sightsIn(olds));
+  const refusal = datastoreByName(news.datastore).disruption.checkReplaceable?.(reached, storedStatusesOf(olds));
   if (refusal) throw refusal;
 }
 
@@ -181,23 +188,24 @@ function statusesAfterVolumeLoss(
   predicted: Statuses<MemberStatus>,
 ): Record<string, MemberStatus> {
   const isLost = (name: string) => change.recreated.includes(name) && !keepsVolume(change, name);
-  const { model } = byName(change.news.datastore);
+  const { model } = datastoreByName(change.news.datastore);
   const lost = Object.fromEntries(Object.entries(last).filter(([name]) => isLost(name)));
   const others = Object.fromEntries(predicted.filter(([name]) => !(name in lost)));
   return { ...Object.fromEntries(predicted), ...model.afterLoss?.(others, lost) };
 }
 
 /** Plans the change. If a canary goes first, returns only its steps and names the members that follow. */
-function planWithCanary({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): Forecast {
-  const datastore = byName(news.datastore);
-  const pending = dueOf(wanted, givenBefore(news.members, olds), news.servers);
+function planWithCanary({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): PreviewPlan {
+  const datastore = datastoreByName(news.datastore);
+  const pending = findPendingServerChanges(wanted, recordedServerSpecs(news.members, olds), news.servers);
   const desired = desiredState({ ...news, options: knownOptions(news) }, { pending, replace });
   // A change that would be refused after its canary is refused before it.
   if (desired.canary) planCluster(datastore, { ...desired, canary: false }, observed);
   const { steps, deferred } = planCluster(datastore, desired, observed);
   if (deferred.length > 0)
-    return { steps, lines: [...describe(steps), `canary: the next run changes ${deferred.join(" ")}`] };
-  const isCanarySkipped = desired.canary === true && steps.some(takesAway) && !isWell(wanted, observed);
+    return { steps, lines: [...describeSteps(steps), `canary: the next run changes ${deferred.join(" ")}`] };
+  const isCanarySkipped =
+    desired.canary === true && steps.some(takesMemberOutOfService) && !areAllMembersUp(wanted, observed);
   const remark = isCanarySkipped && "canary: skipped, because members are joining, leaving or unhealthy";
-  return { steps, lines: [...describe(steps), remark].filter((line) => line !== false) };
+  return { steps, lines: [...describeSteps(steps), remark].filter((line) => line !== false) };
 }

@@ -1,31 +1,31 @@
 import { flavorOf } from "../document/servers";
 import { volumeArgument, volumeOf } from "../document/volumes";
-import type { Memory } from "../guest/machine";
+import type { MemoryRequirement } from "../guest/machine";
 import type { Facts, Named } from "../index";
-import { thing, type Asked, type Wrong } from "./asked";
+import { uniqueMatch, type ClusterRequest, type CheckFailures } from "./asked";
 
-type Servers = Asked["servers"];
+type Servers = ClusterRequest["servers"];
 
 /** The cloud resources that a change needs. */
 export interface ResourceRequest {
   servers: Servers;
   /** The previous server settings. Undefined for a new cluster. */
-  was?: Servers;
+  previousServers?: Servers;
   /** The members whose servers are created. */
-  come: string[];
+  created: string[];
   /** The members whose servers get a different flavor or image. */
-  others: string[];
+  changed: string[];
   facts: Facts;
   /** The minimum memory that a member needs. */
-  memory?: Memory;
+  memory?: MemoryRequirement;
 }
 
 /**
  * Checks that the requested image, flavors, networks, zones and volume types exist and are usable. Reports only the
  * first failure for each argument.
  */
-export function missing(request: ResourceRequest): Wrong {
-  const { come: created, others: changed } = request;
+export function checkCloudResources(request: ResourceRequest): CheckFailures {
+  const { created, changed } = request;
   const members = [...new Set([...created, ...changed])];
   const failures = members.flatMap((member) => [...checkFlavor(request, member), ...checkPlacement(request, member)]);
   if (members.length > 0) failures.unshift(...checkImage(request));
@@ -34,7 +34,7 @@ export function missing(request: ResourceRequest): Wrong {
   return failures.filter(({ property }, index) => failures.findIndex((each) => each.property === property) === index);
 }
 
-const checkImage = ({ servers: { image }, facts }: ResourceRequest): Wrong =>
+const checkImage = ({ servers: { image }, facts }: ResourceRequest): CheckFailures =>
   checkLookup("image", { kind: "image", name: image }, facts.images[image]);
 
 /** Returns a failure if a name matches no cloud resource or several, or if the lookup failed. */
@@ -42,7 +42,7 @@ function checkLookup<T extends object>(
   property: string,
   { kind, name }: { kind: string; name: string },
   found: Named<T> | undefined,
-): Wrong {
+): CheckFailures {
   const quoted = JSON.stringify(name);
   const listHint = `Run \`openstack ${kind} list\` to see`;
   if (found === "none")
@@ -58,7 +58,7 @@ function checkLookup<T extends object>(
 const argumentNameFor = ({ memberOverrides }: Servers, member: string, key: string): string =>
   key in (memberOverrides?.[member] ?? {}) ? `memberOverrides.${member}.${key}` : key;
 
-function checkFlavor(request: ResourceRequest, member: string): Wrong {
+function checkFlavor(request: ResourceRequest, member: string): CheckFailures {
   const { servers, facts } = request;
   const name = flavorOf(servers, member)!;
   const property = argumentNameFor(servers, member, "flavor");
@@ -73,8 +73,8 @@ function checkFlavor(request: ResourceRequest, member: string): Wrong {
 
 /** Returns the reason why a flavor cannot boot the image, or is too small for the database. */
 function checkFlavorSize({ servers, facts, memory }: ResourceRequest, name: string): string | undefined {
-  const flavor = thing(facts.flavors[name]);
-  const image = thing(facts.images[servers.image]);
+  const flavor = uniqueMatch(facts.flavors[name]);
+  const image = uniqueMatch(facts.images[servers.image]);
   if (!flavor) return undefined;
   // Nova's zero_disk_flavor policy allows only administrators to boot such a flavor from an image.
   if (flavor.disk === 0)
@@ -97,13 +97,13 @@ function checkFlavorSize({ servers, facts, memory }: ResourceRequest, name: stri
 
 /** Returns the reason why an existing server cannot be resized to this flavor, if its disk would have to shrink. */
 function checkDiskShrink(
-  { was, come: created, facts }: ResourceRequest,
+  { previousServers: was, created, facts }: ResourceRequest,
   member: string,
   name: string,
 ): string | undefined {
   const previousName = was && !created.includes(member) ? flavorOf(was, member) : undefined;
-  const previous = thing(previousName === undefined ? undefined : facts.flavors[previousName]);
-  const flavor = thing(facts.flavors[name]);
+  const previous = uniqueMatch(previousName === undefined ? undefined : facts.flavors[previousName]);
+  const flavor = uniqueMatch(facts.flavors[name]);
   if (!flavor || !previous || flavor.disk >= previous.disk) return undefined;
   return (
     `cannot resize ${member} from ${previousName} (${previous.disk} GiB of disk) to ${name} (${flavor.disk} GiB), ` +
@@ -113,7 +113,7 @@ function checkDiskShrink(
 }
 
 /** Checks the networks and the availability zone of a member whose server is to be created. */
-function checkPlacement({ servers, come: created, facts }: ResourceRequest, member: string): Wrong {
+function checkPlacement({ servers, created, facts }: ResourceRequest, member: string): CheckFailures {
   if (!created.includes(member)) return [];
   const { networks = [], zone } = servers.memberOverrides?.[member] ?? {};
   const failures = checkNetwork("network", servers.network, facts);
@@ -123,9 +123,9 @@ function checkPlacement({ servers, come: created, facts }: ResourceRequest, memb
   return failures;
 }
 
-function checkNetwork(property: string, name: string, { networks }: Facts): Wrong {
+function checkNetwork(property: string, name: string, { networks }: Facts): CheckFailures {
   const failures = checkLookup(property, { kind: "network", name }, networks[name]);
-  const network = thing(networks[name]);
+  const network = uniqueMatch(networks[name]);
   if (!network || network.subnets.includes(4)) return failures;
   const missingSubnet = network.subnets.length > 0 ? "IPv4 subnet" : "subnet";
   return [
@@ -136,7 +136,7 @@ function checkNetwork(property: string, name: string, { networks }: Facts): Wron
   ];
 }
 
-function checkVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, member: string): Wrong {
+function checkVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, member: string): CheckFailures {
   const { type: volumeType } = volumeOf(servers, member);
   // Cinder also accepts an ID.
   const isId = volumeType !== undefined && /^[0-9a-f-]{32,36}$/.test(volumeType);
@@ -145,7 +145,7 @@ function checkVolumeType({ servers, facts: { volumeTypes } }: ResourceRequest, m
   return [{ property: volumeArgument(servers, member, "type"), reason }];
 }
 
-function checkZones({ servers, facts: { zones: available } }: ResourceRequest): Wrong {
+function checkZones({ servers, facts: { zones: available } }: ResourceRequest): CheckFailures {
   const zones = servers.availabilityZones?.filter((zone) => available && !available.includes(zone)) ?? [];
   return zones.length > 0 ? [{ property: "availabilityZones", reason: missingZoneMessage(zones, available!) }] : [];
 }

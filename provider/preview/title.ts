@@ -1,21 +1,21 @@
-import type { Document } from "../document/changes";
-import { movedArguments } from "../document/moves";
-import { flavorOf, imageOf, rebuilt, resized } from "../document/servers";
-import { newSizeOf } from "../document/volumes";
-import { names } from "../planning/spec";
-import { changesKey } from "../security/keys";
-import { madeAgain } from "./storedPlan";
-import { argumentsOf } from "./words";
+import type { ClusterDocument } from "../document/changes";
+import { changedPlacementArguments } from "../document/placement";
+import { flavorOf, imageOf, membersToRebuild, membersToResize } from "../document/servers";
+import { grownVolumeSize } from "../document/volumes";
+import { memberNamesOf } from "../planning/spec";
+import { isSshKeyChanging } from "../security/sshKeys";
+import { membersWithNewServer } from "./storedPlan";
+import { changedArgumentNames } from "./messages";
 
 interface Change {
-  before: Document;
-  after: Document;
+  before: ClusterDocument;
+  after: ClusterDocument;
   /** The properties that differ. */
   keys: string[];
 }
 
 /** Returns the title that summarises a change in the preview, such as `members 3 to 5, flavor to m1.large`. */
-export function titleOf(before: Document, after: Document, keys: string[]): string {
+export function changeTitle(before: ClusterDocument, after: ClusterDocument, keys: string[]): string {
   const change = { before, after, keys };
   const clauses = [
     stateClause(change),
@@ -32,13 +32,14 @@ export function titleOf(before: Document, after: Document, keys: string[]): stri
   return clauses.filter(Boolean).join(", ") || `change ${keys.join(", ")}`;
 }
 
-const stayingMembers = ({ before, after }: Change) => names(before).filter((name) => names(after).includes(name));
+const stayingMembers = ({ before, after }: Change) =>
+  memberNamesOf(before).filter((name) => memberNamesOf(after).includes(name));
 
 const stateClause = ({ after, keys }: Change) =>
   keys.includes("state") && (after.state === "stopped" ? "stop" : "start");
 
 function membershipClause({ before, after }: Change) {
-  const [previous, desired] = [names(before), names(after)];
+  const [previous, desired] = [memberNamesOf(before), memberNamesOf(after)];
   if (previous.length !== desired.length) return `members ${previous.length} to ${desired.length}`;
   const removed = previous.filter((name) => !desired.includes(name));
   const added = desired.filter((name) => !previous.includes(name));
@@ -46,24 +47,26 @@ function membershipClause({ before, after }: Change) {
 }
 
 function volumeSizeClause({ before, after }: Change) {
-  const sizes = new Set(names(after).flatMap((name) => newSizeOf(before.servers, after.servers, name) ?? []));
+  const sizes = new Set(
+    memberNamesOf(after).flatMap((name) => grownVolumeSize(before.servers, after.servers, name) ?? []),
+  );
   return sizes.size > 0 && `volumes to ${[...sizes].join(" and ")} GiB`;
 }
 
 function replaceClause({ before, after }: Change) {
-  const replaced = madeAgain(before.members, after);
+  const replaced = membersWithNewServer(before.members, after);
   return replaced.length > 0 && `replace ${replaced.join(", ")}`;
 }
 
 const imageClause = (change: Change) =>
-  rebuilt(change.before.servers, change.after.servers, stayingMembers(change)).length > 0 &&
+  membersToRebuild(change.before.servers, change.after.servers, stayingMembers(change)).length > 0 &&
   `image to ${imageOf(change.after.servers)}`;
 
 /** Returns one clause for each new flavor. A clause names its members unless all members get that flavor. */
 function flavorClauses(change: Change): string[] {
   const { before, after } = change;
   const staying = stayingMembers(change);
-  const resizedMembers = resized(before.servers, after.servers, staying);
+  const resizedMembers = membersToResize(before.servers, after.servers, staying);
   const flavors = [...new Set(resizedMembers.map((name) => flavorOf(after.servers, name)!))];
   if (flavors.length === 1 && resizedMembers.length === staying.length) return [`flavor to ${flavors[0]}`];
   return flavors.map((flavor) => {
@@ -76,11 +79,11 @@ const recoveryClause = ({ after, keys }: Change) =>
   keys.includes("recovery") && after.recovery && `recover from ${after.recovery.from}`;
 
 const placementClauses = (change: Change) =>
-  movedArguments(change.before.servers, change.after.servers, stayingMembers(change)).map(
+  changedPlacementArguments(change.before.servers, change.after.servers, stayingMembers(change)).map(
     (argument) => `change ${argument}`,
   );
 
-const sshKeyClause = ({ before, after }: Change) => changesKey(before, after) && "new access.privateKey";
+const sshKeyClause = ({ before, after }: Change) => isSshKeyChanging(before, after) && "new access.privateKey";
 
 /** Returns a clause for the changed arguments that no other clause covers. */
 function otherArgumentsClause(change: Change) {
@@ -88,7 +91,7 @@ function otherArgumentsClause(change: Change) {
   const covered = ["members", "servers", "replace", "state"];
   if (recoveryClause(change)) covered.push("recovery");
   if (sshKeyClause(change)) covered.push("access");
-  const others = argumentsOf(
+  const others = changedArgumentNames(
     before,
     after,
     keys.filter((key) => !covered.includes(key)),

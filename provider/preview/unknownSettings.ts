@@ -1,7 +1,7 @@
 import type { dynamic } from "@pulumi/pulumi";
-import { byName } from "../datastores";
-import { softwareOf, type Versioned } from "../planning/versions";
-import type { Doubt } from "../member/known";
+import { datastoreByName } from "../datastores";
+import { softwareOf, type MemberVersions } from "../planning/versions";
+import type { UnknownSetting } from "../member/knownSettings";
 
 interface SettingsSource {
   datastore?: unknown;
@@ -14,12 +14,15 @@ interface SettingsSource {
  * Returns the newly added settings that the desired server version may not know. Existing settings are skipped, because
  * the cluster's servers have already judged them.
  */
-function findUnknownSettings({ datastore, options }: SettingsSource, before: SettingsSource | undefined): Doubt[] {
+function findUnknownSettings(
+  { datastore, options }: SettingsSource,
+  before: SettingsSource | undefined,
+): UnknownSetting[] {
   const existing = settingNames(before?.options);
   const settings = settingNames(options).filter((setting) => !existing.includes(setting));
   if (settings.length === 0) return [];
   const { vendor, version = commonVersion(before?.seen) } = softwareOf(options);
-  return byName(datastore as string).options.unknownSettings?.(settings, { vendor, version }) ?? [];
+  return datastoreByName(datastore as string).options.unknownSettings?.(settings, { vendor, version }) ?? [];
 }
 
 /** Returns the names of the settings in `configuration`. They are known even while their values are not. */
@@ -30,18 +33,18 @@ function settingNames(options: unknown): string[] {
 
 /** Returns the major version that the members last reported, or undefined if they differ. */
 function commonVersion(observed: SettingsSource["seen"] = {}): string | undefined {
-  const versions = new Set(Object.values(observed).map((status) => (status as Versioned).version));
+  const versions = new Set(Object.values(observed).map((status) => (status as MemberVersions).version));
   return versions.size === 1 ? [...versions][0] : undefined;
 }
 
 /** Returns a failure for each new setting that can only be a misspelling of a known one. */
-export const misspelt = (document: SettingsSource, before?: SettingsSource): dynamic.CheckFailure[] =>
+export const checkMisspeltSettings = (document: SettingsSource, before?: SettingsSource): dynamic.CheckFailure[] =>
   findUnknownSettings(document, before)
     .filter(({ isMisspelt }) => isMisspelt)
     .map(({ setting, why }) => ({ property: `options.configuration.${setting}`, reason: why }));
 
 /** Returns a warning for each new, unrecognized setting that only the server can validate. */
-export const doubtful = (document: SettingsSource, before?: SettingsSource): string[] =>
+export const unknownSettingWarnings = (document: SettingsSource, before?: SettingsSource): string[] =>
   findUnknownSettings(document, before)
     .filter(({ isMisspelt }) => !isMisspelt)
     .map(({ setting, why }) => `warning: configuration.${setting} ${why}`);

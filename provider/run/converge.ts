@@ -1,54 +1,54 @@
-import { refuseSecondCluster } from "../cloud/formers";
-import { toStored } from "../core/predict";
-import type { Raw } from "../document/changes";
+import { refuseIfPreviousServersExist } from "../cloud/previousServers";
+import { toStoredStatuses } from "../core/predict";
+import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
 import { imageOf } from "../document/servers";
 import type { Guest } from "../guest/guest";
-import { lease, type Held } from "../guest/lease";
-import type { Approved } from "../planning/approval";
-import { names, type Member } from "../planning/spec";
-import { Admission } from "./admission";
-import { endWithEngine } from "./engine";
-import { failureOf } from "./failure";
-import { outputsOf } from "./outputs";
-import { acceptRebuilt } from "./reach";
+import { acquireLeases, type HeldLeases } from "../guest/lease";
+import type { ApprovedPlan } from "../planning/approval";
+import { memberNamesOf, type Member } from "../planning/spec";
+import { SshKeyRotation } from "./keyRotation";
+import { exitWhenEngineIsGone } from "./engine";
+import { buildFailureError } from "./failure";
+import { buildOutputs } from "./outputs";
+import { acceptRebuiltHostKeys } from "./connect";
 import { Reconnection } from "./reconnect";
-import { runOf, type Run } from "./run";
-import { tellOfKeptVolumes } from "./volumes";
+import { createRun, type Run } from "./run";
+import { logKeptVolumes } from "./volumes";
 
 /**
  * Brings a cluster to its desired state. Create and update both use it and both observe first, because neither a create
  * call nor an empty state proves that nothing exists yet.
  */
-export async function converge(raw: Raw, approved: Approved, olds?: Outputs): Promise<Raw> {
-  endWithEngine();
-  const run = runOf(raw, olds);
+export async function converge(raw: RawProperties, approved: ApprovedPlan, olds?: Outputs): Promise<RawProperties> {
+  exitWhenEngineIsGone();
+  const run = createRun(raw, olds);
   if (olds && run.olds)
-    acceptRebuilt(run.guests, run.olds, run.cloud, { stored: olds, wanted: imageOf(run.news.servers) });
-  await refuseSecondCluster({ members: run.news.members, known: olds?.known }, run.cloud);
+    acceptRebuiltHostKeys(run.guests, run.olds, run.cloud, { stored: olds, wanted: imageOf(run.news.servers) });
+  await refuseIfPreviousServersExist({ members: run.news.members, known: olds?.known }, run.cloud);
   try {
     return await changeUnderLease(run, approved);
   } catch (error) {
-    throw await failureOf(run, error);
+    throw await buildFailureError(run, error);
   } finally {
     await run.guests.close();
   }
 }
 
 /** Changes a cluster while holding its lease, which excludes other runs. Returns the cluster's outputs. */
-async function changeUnderLease(run: Run, approved: Approved): Promise<Raw> {
+async function changeUnderLease(run: Run, approved: ApprovedPlan): Promise<RawProperties> {
   const { news, leaving, guests, cluster } = run;
   const reconnection = new Reconnection(guests, news.forget ?? [], (line) =>
     console.log(`[${news.owner.cluster}] ${line}`),
   );
-  const allNames = names({ members: [...news.members, ...leaving] }).sort();
+  const allNames = memberNamesOf({ members: [...news.members, ...leaving] }).sort();
   const [title = ""] = Object.keys(news.plan);
   const heldLease = await reconnection.retry(async () => {
     // Unreachable members get no lease. The planner observes them as unreachable and decides how to proceed.
     const reached = (await Promise.allSettled(allNames.map(guests.reach))).flatMap((answer) =>
       answer.status === "fulfilled" ? [answer.value] : [],
     );
-    return lease(reached, cluster.run, `${news.owner.project}/${news.owner.stack}: ${title}`);
+    return acquireLeases(reached, cluster.run, `${news.owner.project}/${news.owner.stack}: ${title}`);
   });
   try {
     return await applyChanges(run, { approved, held: heldLease, reconnection });
@@ -60,13 +60,13 @@ async function changeUnderLease(run: Run, approved: Approved): Promise<Raw> {
 /** The context of a run that holds the cluster's lease. */
 interface LeasedRun {
   /** The steps that the preview listed. */
-  approved: Approved;
-  held: Held;
+  approved: ApprovedPlan;
+  held: HeldLeases;
   reconnection: Reconnection;
 }
 
 /** Authorizes the new SSH key, runs all steps, and revokes the previous keys. Returns the cluster's outputs. */
-async function applyChanges(run: Run, { approved, held: heldLease, reconnection }: LeasedRun): Promise<Raw> {
+async function applyChanges(run: Run, { approved, held: heldLease, reconnection }: LeasedRun): Promise<RawProperties> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
    * Runs a Nova operation that reboots a member's server, then reconnects. The server must present its previous host
@@ -74,20 +74,23 @@ async function applyChanges(run: Run, { approved, held: heldLease, reconnection 
    */
   const withReboot = async (member: Member, operation: (log: Guest["log"]) => Promise<string[] | void>) => {
     const guest = await guests.reach(member.name);
-    await heldLease.through(guest, () =>
-      reconnection.rebooting(async () => guests.again(member.name, await operation(guest.log))),
+    await heldLease.holdAcrossReboot(guest, () =>
+      reconnection.runReboot(async () => guests.reconnectAfterBoot(member.name, await operation(guest.log))),
     );
   };
   const serverOperations = {
-    pendingServerChanges: () => machines.pending(names(news).filter((name) => !guests.isReached(name))),
+    pendingServerChanges: () => machines.pending(memberNamesOf(news).filter((name) => !guests.isReached(name))),
     resize: (member: Member) => withReboot(member, (log) => machines.resize(member, log)),
     rebuild: (member: Member) => withReboot(member, (log) => machines.rebuild(member, log)),
   };
-  const keyRotation = new Admission(news, former, { guests, held: heldLease, machines });
+  const keyRotation = new SshKeyRotation(news, former, { guests, held: heldLease, machines });
   const isReached = ({ name }: Member) => guests.isReached(name);
-  await reconnection.retry(() => keyRotation.admit([...news.members, ...leaving].filter(isReached)), heldLease);
+  await reconnection.retry(
+    () => keyRotation.authorizeNewKey([...news.members, ...leaving].filter(isReached)),
+    heldLease,
+  );
   const observed = await reconnection.reconcile(datastore, { ...cluster, ...serverOperations }, approved, heldLease);
-  await reconnection.retry(() => keyRotation.dismiss(news.members), heldLease);
-  tellOfKeptVolumes(news.owner.cluster, leaving);
-  return outputsOf(run, "ready", news.members, { seen: toStored(datastore.model, observed), unreached: [] });
+  await reconnection.retry(() => keyRotation.revokePreviousKeys(news.members), heldLease);
+  logKeptVolumes(news.owner.cluster, leaving);
+  return buildOutputs(run, "ready", news.members, { seen: toStoredStatuses(datastore.model, observed), unreached: [] });
 }

@@ -7,7 +7,7 @@ let watching = false;
  * Exits this process soon after the Pulumi engine that started it is gone. After `kill -9` of the CLI, the provider
  * would otherwise keep working alongside the next run. Its lease on the guests expires on its own.
  */
-export function endWithEngine(address: string | undefined = process.argv[2]): void {
+export function exitWhenEngineIsGone(address: string | undefined = process.argv[2]): void {
   if (watching) return;
   const match = /^(?:.*\/\/)?([\w.:[\]-]*):(\d+)$/.exec(address ?? "");
   if (!match) return;

@@ -1,14 +1,14 @@
 import { isDeepStrictEqual } from "node:util";
 import type { AnyDatastore } from "../datastores/datastore";
-import { outdatedBy } from "../core/pending";
-import { optionsOf, type Inputs, type Outputs } from "../document/inputs";
-import { reason } from "../errors";
-import { isAskedToEnd } from "../interruption";
+import { markPendingChanges } from "../core/pending";
+import { optionsWithDefaults, type Inputs, type Outputs } from "../document/inputs";
+import { errorMessage } from "../errors";
+import { isRunCancelled } from "../interruption";
 import type { RunContext } from "../member/runContext";
-import { sightsIn } from "../member/model";
+import { storedStatusesOf } from "../member/model";
 import type { MemberStatus } from "../member/status";
-import { names, type Member } from "../planning/spec";
-import { outputsOf, remembering } from "./outputs";
+import { memberNamesOf, type Member } from "../planning/spec";
+import { buildOutputs, mergeObservation } from "./outputs";
 import { observe } from "./reconcile";
 import type { Run } from "./run";
 
@@ -16,16 +16,16 @@ import type { Run } from "./run";
  * Returns the error to throw for a failed run. Because the error has an `id`, Pulumi stores its `properties` and calls
  * update at the next `pulumi up`. Pulumi prints only `reasons`.
  */
-export async function failureOf(run: Run, error: unknown): Promise<Error> {
+export async function buildFailureError(run: Run, error: unknown): Promise<Error> {
   const { news, olds, datastore, leaving, cluster } = run;
-  const reasons = error instanceof AggregateError ? error.errors.map(reason) : [reason(error)];
+  const reasons = error instanceof AggregateError ? error.errors.map(errorMessage) : [errorMessage(error)];
   const before = olds ? validStoredStatuses(run, olds) : {};
   const unchanged = olds && (await observeWithPreviousOptions(datastore, cluster, olds.options));
   const observed =
-    unchanged?.seen ?? (await observe(datastore, { ...cluster, ...(isAskedToEnd() && { passive: true }) }));
+    unchanged?.seen ?? (await observe(datastore, { ...cluster, ...(isRunCancelled() && { passive: true }) }));
   const known = [...news.members, ...leaving];
   const properties = {
-    ...(await outputsOf(run, "failed", known, remembering(datastore, before, observed))),
+    ...(await buildOutputs(run, "failed", known, mergeObservation(datastore, before, observed))),
     ...(unchanged && { options: unchanged.options }),
     failure: reasons,
   };
@@ -38,18 +38,18 @@ export async function failureOf(run: Run, error: unknown): Promise<Error> {
 
 /** Returns the stored member statuses that are still valid after a failed run. */
 function validStoredStatuses({ news, leaving }: Run, olds: Outputs): Record<string, MemberStatus> {
-  const observed = sightsIn(olds);
+  const observed = storedStatusesOf(olds);
   // A stored status is invalid if it describes a different server with the same member name.
   const isSameServer = ({ name, server }: Member) =>
     observed[name] !== undefined && olds.known.some((old) => old.name === name && old.server === server);
   // An unreachable member may not have received this run's changes, so treat them as pending.
-  const withPendingChanges = outdatedBy(olds, news);
+  const withPendingChanges = markPendingChanges(olds, news);
   return Object.fromEntries([
-    ...names({ members: news.members.filter(isSameServer) }).map((name) => [
+    ...memberNamesOf({ members: news.members.filter(isSameServer) }).map((name) => [
       name,
       withPendingChanges(name, observed[name]!),
     ]),
-    ...names({ members: leaving.filter(isSameServer) }).map((name) => [name, observed[name]!]),
+    ...memberNamesOf({ members: leaving.filter(isSameServer) }).map((name) => [name, observed[name]!]),
   ]);
 }
 
@@ -62,7 +62,7 @@ async function observeWithPreviousOptions(
   cluster: RunContext<unknown>,
   previous: Inputs["options"],
 ): Promise<{ options: Inputs["options"]; seen: Record<string, MemberStatus> } | undefined> {
-  const options = optionsOf(datastore.options.schema, previous);
+  const options = optionsWithDefaults(datastore.options.schema, previous);
   if (isDeepStrictEqual(options, cluster.spec.options)) return undefined;
   const observed = await observe(datastore, { ...cluster, spec: { ...cluster.spec, options }, passive: true });
   const runsWithOptions = (status: MemberStatus) => status.is === "up" && status.configured && status.current;

@@ -1,18 +1,24 @@
-import { ofAll, ofNewcomers, type Complaint, type Machine, type Severity } from "../member/preflight";
+import {
+  allHostChecks,
+  newHostChecks,
+  type PreflightProblem,
+  type PreflightHost,
+  type Severity,
+} from "../member/preflight";
 
-export interface Finding extends Omit<Complaint, "grave"> {
+export interface Finding extends Omit<PreflightProblem, "grave"> {
   severity: Severity;
 }
 
 /**
  * Runs the preflight checks and returns their findings, errors first. Identical findings on several hosts are merged.
  */
-export function findings(machines: Machine[]): Finding[] {
+export function collectFindings(machines: PreflightHost[]): Finding[] {
   // New hosts are compared with an existing member, if there is one.
   const reference = machines.find(({ newcomer }) => !newcomer) ?? machines[0];
   const merged = new Map<string, { finding: Finding; names: string[] }>();
-  for (const check of [...ofNewcomers, ...ofAll]) {
-    for (const machine of machines.filter(({ newcomer }) => newcomer || ofAll.includes(check))) {
+  for (const check of [...newHostChecks, ...allHostChecks]) {
+    for (const machine of machines.filter(({ newcomer }) => newcomer || allHostChecks.includes(check))) {
       const complaint = check(
         machine,
         machines.filter((each) => each !== machine),
@@ -39,4 +45,4 @@ export function findings(machines: Machine[]): Finding[] {
  * Checks whether a finding on this host may block the run. A host that an earlier run started to change never blocks
  * it: the step that fails reports the cause.
  */
-const canBlockRun = ({ newcomer, sight: status }: Machine): boolean => newcomer === "error" && !status.begun;
+const canBlockRun = ({ newcomer, sight: status }: PreflightHost): boolean => newcomer === "error" && !status.begun;

@@ -1,20 +1,26 @@
-import { byName } from "../datastores";
+import { datastoreByName } from "../datastores";
 import type { Outputs } from "../document/inputs";
-import { reason } from "../errors";
-import { lease } from "../guest/lease";
-import { leavers } from "../planning/spec";
-import { loginSeconds, reach } from "./reach";
+import { errorMessage } from "../errors";
+import { acquireLeases } from "../guest/lease";
+import { leavingMembersOf } from "../planning/spec";
+import { loginTimeoutSeconds, connectToCluster } from "./connect";
 
 /**
  * Switches off the automatic recovery of a cluster that enters maintenance. One paused member is enough, because a
  * recovery needs every member. Maintenance must be possible while the cluster is down, so reaching none only warns.
  */
 export async function pauseRecovery(state: Outputs): Promise<void> {
-  const { pauseRecovery: pause } = byName(state.datastore).actions;
+  const { pauseRecovery: pause } = datastoreByName(state.datastore).actions;
   if (!pause) return;
   const { pins, formerKeys: former, owner } = state;
-  const leaving = leavers(state, state.known);
-  const { guests, cluster } = reach(state, { leaving, pins, former, seconds: loginSeconds, log: console.log });
+  const leaving = leavingMembersOf(state, state.known);
+  const { guests, cluster } = connectToCluster(state, {
+    leaving,
+    pins,
+    former,
+    seconds: loginTimeoutSeconds,
+    log: console.log,
+  });
   const warn = (text: string) => console.log(`[${owner.cluster}] warning: ${text}`);
   try {
     // Every run takes the leases in the order of the members' names.
@@ -24,7 +30,7 @@ export async function pauseRecovery(state: Outputs): Promise<void> {
         guests.reach(member.name).then(
           (guest) => [{ member, guest }],
           (error) => {
-            warn(`cannot pause automatic recovery on ${member.name}: ${reason(error)}`);
+            warn(`cannot pause automatic recovery on ${member.name}: ${errorMessage(error)}`);
             return [];
           },
         ),
@@ -34,7 +40,7 @@ export async function pauseRecovery(state: Outputs): Promise<void> {
     if (reached.length === 0)
       return warn("automatic recovery is still on. Once a member is reachable, set `maintenance` to false and back");
     const title = `${owner.project}/${owner.stack}: start maintenance`;
-    const heldLease = await lease(
+    const heldLease = await acquireLeases(
       reached.map(({ guest }) => guest),
       cluster.run,
       title,

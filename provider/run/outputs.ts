@@ -1,26 +1,26 @@
-import { toStored } from "../core/predict";
+import { toStoredStatuses } from "../core/predict";
 import type { AnyDatastore } from "../datastores/datastore";
-import type { Raw } from "../document/changes";
+import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
-import { plain } from "../document/unknowns";
-import { unseen } from "../member/model";
+import { toPlainJson } from "../document/unknowns";
+import { unreachableReason } from "../member/model";
 import type { MemberStatus } from "../member/status";
-import { names, type Member } from "../planning/spec";
+import { memberNamesOf, type Member } from "../planning/spec";
 import type { Run } from "./run";
-import { warningsOf } from "./warnings";
+import { placementWarnings } from "./warnings";
 
-export type Look = Pick<Outputs, "seen" | "unreached">;
+export type StoredObservation = Pick<Outputs, "seen" | "unreached">;
 
 /** Returns the statuses to store. A member that is unreachable now keeps its previously stored status. */
-export function remembering(
+export function mergeObservation(
   datastore: AnyDatastore,
   before: Record<string, unknown>,
   now: Record<string, MemberStatus>,
-): Look {
-  const unreached = Object.keys(now).filter((name) => unseen(now[name]!) !== undefined);
+): StoredObservation {
+  const unreached = Object.keys(now).filter((name) => unreachableReason(now[name]!) !== undefined);
   return {
     seen: Object.fromEntries(
-      Object.entries(toStored(datastore.model, now)).map(([name, status]) => [
+      Object.entries(toStoredStatuses(datastore.model, now)).map(([name, status]) => [
         name,
         unreached.includes(name) ? (before[name] ?? status) : status,
       ]),
@@ -30,19 +30,24 @@ export function remembering(
 }
 
 /** Returns the outputs that Pulumi stores after a run. `known` lists the members that exist or may still exist. */
-export async function outputsOf(run: Run, status: Outputs["status"], known: Member[], observation: Look): Promise<Raw> {
+export async function buildOutputs(
+  run: Run,
+  status: Outputs["status"],
+  known: Member[],
+  observation: StoredObservation,
+): Promise<RawProperties> {
   const { raw, news, olds, former, guests, cloud, machines } = run;
-  return plain({
+  return toPlainJson({
     ...raw,
     unfinished: undefined,
     stateVersion: 1,
     status,
     known,
-    seen: Object.fromEntries(names({ members: known }).map((name) => [name, observation.seen[name]])),
+    seen: Object.fromEntries(memberNamesOf({ members: known }).map((name) => [name, observation.seen[name]])),
     unreached: observation.unreached,
     ...machines.given,
-    warnings: await warningsOf(news, cloud, olds?.warnings),
-    pins: await guests.shown(known),
+    warnings: await placementWarnings(news, cloud, olds?.warnings),
+    pins: await guests.pinsToStore(known),
     ...(status === "failed" && former.length > 0 && { formerKeys: former }),
   });
 }

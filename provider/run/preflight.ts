@@ -1,10 +1,10 @@
 import { newHosts } from "../core/predict";
 import type { Datastore } from "../datastores/datastore";
 import type { RunContext } from "../member/runContext";
-import type { Machine, Severity } from "../member/preflight";
-import { Refused, reason } from "../errors";
-import { findings } from "./findings";
-import { lookAtMachine } from "../guest/machine";
+import type { PreflightHost, Severity } from "../member/preflight";
+import { Refused, errorMessage } from "../errors";
+import { collectFindings } from "./findings";
+import { observeMachine } from "../guest/machine";
 import type { MemberStatus } from "../member/status";
 import type { Member } from "../planning/spec";
 
@@ -34,10 +34,10 @@ export async function preflight<O, S extends MemberStatus, Action extends string
     address,
     ports: severities[name] ? requirementsOf(name).ports.members : [],
   }));
-  const inspectHost = async (member: Member): Promise<Machine[]> => {
+  const inspectHost = async (member: Member): Promise<PreflightHost[]> => {
     const needs = requirementsOf(member.name);
     try {
-      const status = await lookAtMachine(await cluster.guest(member.name), {
+      const status = await observeMachine(await cluster.guest(member.name), {
         member,
         needs,
         others: probeTargets.filter(({ name }) => name !== member.name),
@@ -46,15 +46,15 @@ export async function preflight<O, S extends MemberStatus, Action extends string
         { ...member, needs, volumeSize: volumeSizes?.[member.name], newcomer: severities[member.name], sight: status },
       ];
     } catch (error) {
-      log(`warning: cannot run the preflight checks on ${member.name}: ${reason(error)}`);
+      log(`warning: cannot run the preflight checks on ${member.name}: ${errorMessage(error)}`);
       return [];
     }
   };
-  const found = findings((await Promise.all(members.map(inspectHost))).flat());
+  const found = collectFindings((await Promise.all(members.map(inspectHost))).flat());
   const withSeverity = (wanted: Severity) => found.filter(({ severity }) => severity === wanted);
   for (const { rule, saw, wayForward } of withSeverity("warning"))
     log(`warning: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`);
   const errors = withSeverity("error").map(({ rule, saw, wayForward }) => new Refused(rule, saw, wayForward));
-  if (errors.length > 0) throw new AggregateError(errors, errors.map(reason).join("\n"));
+  if (errors.length > 0) throw new AggregateError(errors, errors.map(errorMessage).join("\n"));
   return true;
 }

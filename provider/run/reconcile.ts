@@ -3,14 +3,14 @@ import { desiredState } from "../core/desired";
 import { planCluster } from "../core/plan";
 import type { Datastore } from "../datastores/datastore";
 import type { RunContext, RolloutProgress } from "../member/runContext";
-import { unreachable } from "../member/model";
+import { unreachableStatus } from "../member/model";
 import { namesWhere, type MemberStatus } from "../member/status";
-import { reason, Refused, StepFailed } from "../errors";
-import { isAskedToEnd } from "../interruption";
-import { unapprovedSteps, type ApprovalRules, type Approved } from "../planning/approval";
-import { describe, together, type Step } from "../planning/step";
+import { errorMessage, Refused, StepFailed } from "../errors";
+import { isRunCancelled } from "../interruption";
+import { unapprovedSteps, type ApprovalRules, type ApprovedPlan } from "../planning/approval";
+import { describeSteps, parallelSteps, type Step } from "../planning/step";
 import { preflight } from "./preflight";
-import { takesAway } from "../planning/rollout";
+import { takesMemberOutOfService } from "../planning/rollout";
 import type { Member, ClusterSpec } from "../planning/spec";
 
 type Log = (line: string) => void;
@@ -25,7 +25,10 @@ export async function observe<O, S extends MemberStatus, Action extends string>(
 ): Promise<Record<string, S>> {
   // Every datastore's planner handles unreachable members, so a failed observation is not an error.
   const observeMember = async (member: Member) =>
-    [member.name, await datastore.observe(cluster, member).catch((error) => unreachable(reason(error)) as S)] as const;
+    [
+      member.name,
+      await datastore.observe(cluster, member).catch((error) => unreachableStatus(errorMessage(error)) as S),
+    ] as const;
   return Object.fromEntries(await Promise.all(allMembers(cluster).map(observeMember)));
 }
 
@@ -39,7 +42,7 @@ const allMembers = ({ spec, leaving }: RunContext<unknown>): Member[] => [...spe
 export async function reconcile<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
-  approved: Approved,
+  approved: ApprovedPlan,
   log: Log,
 ): Promise<Record<string, S>> {
   const { rollout = {} } = cluster;
@@ -62,9 +65,9 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
     }
     if (round > maxRounds)
       throw new Error(
-        `the cluster did not converge after ${maxRounds} plans. Remaining steps: ${describe(plan).join("; ")}. Run \`pulumi up\` again`,
+        `the cluster did not converge after ${maxRounds} plans. Remaining steps: ${describeSteps(plan).join("; ")}. Run \`pulumi up\` again`,
       );
-    log(`plan: ${describe(plan).join("; ")}`);
+    log(`plan: ${describeSteps(plan).join("; ")}`);
     // A host whose image started its own database server is recognized as new only after that server is stopped.
     preflightDone ||= await preflight(datastore, cluster, observed, log);
     const steps = plan.filter(({ on }) => on.length > 0);
@@ -81,18 +84,18 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
  * Approves `clean` for the volumes of members that have left. The cluster has released their data, and a preview cannot
  * know that a new member gets such a volume, as it does after a run that was killed between two deletions.
  */
-function withReturningMembers(approved: Approved, observed: Record<string, MemberStatus>): Approved {
+function withReturningMembers(approved: ApprovedPlan, observed: Record<string, MemberStatus>): ApprovedPlan {
   const left = namesWhere(Object.entries(observed), (status) => status.is === "down" && status.left);
-  return { ...approved, implied: together("clean", left) };
+  return { ...approved, implied: parallelSteps("clean", left) };
 }
 
 /** Refuses a plan with a step that needs approval and that the preview did not list. */
-function refuseUnapproved(plan: Step[], approved: Approved, rules: ApprovalRules): void {
+function refuseUnapproved(plan: Step[], approved: ApprovedPlan, rules: ApprovalRules): void {
   const unapproved = unapprovedSteps(plan, approved, rules);
   if (unapproved.length === 0) return;
-  const [listed, needed] = [approved.steps, plan].map((steps) => describe(steps).join("; "));
+  const [listed, needed] = [approved.steps, plan].map((steps) => describeSteps(steps).join("; "));
   throw new Refused(
-    `cannot run steps that the preview did not list: ${describe(unapproved).join("; ")}`,
+    `cannot run steps that the preview did not list: ${describeSteps(unapproved).join("; ")}`,
     `the preview listed [${listed || "nothing"}], but the members now need [${needed}]`,
     "run `pulumi refresh`, read the preview again, then `pulumi up`",
   );
@@ -100,9 +103,9 @@ function refuseUnapproved(plan: Step[], approved: Approved, rules: ApprovalRules
 
 /** Throws between two steps if the user has cancelled the run. */
 function throwIfCancelled(remaining: Step<string>[]): void {
-  if (!isAskedToEnd()) return;
+  if (!isRunCancelled()) return;
   throw new Error(
-    `cancelled before these steps: ${describe(remaining).join("; ")}. Run \`pulumi up\` again to continue from the current state`,
+    `cancelled before these steps: ${describeSteps(remaining).join("; ")}. Run \`pulumi up\` again to continue from the current state`,
   );
 }
 
@@ -110,7 +113,7 @@ function throwIfCancelled(remaining: Step<string>[]): void {
 function createRolloutPause(spec: ClusterSpec<unknown>, rollout: RolloutProgress) {
   const seconds = spec.rollout?.pauseSeconds ?? 0;
   return async (step: Step<string>, log: Log): Promise<void> => {
-    if (!takesAway(step)) return;
+    if (!takesMemberOutOfService(step)) return;
     if (rollout.hasBegun && seconds > 0) {
       log(`pausing for ${seconds} s (rollout.pauseSeconds)`);
       await sleep(seconds * 1000);
@@ -125,7 +128,7 @@ async function performStep<O, S extends MemberStatus, Action extends string>(
   step: Step<Action>,
   log: Log,
 ) {
-  const [line] = describe([step]);
+  const [line] = describeSteps([step]);
   const startedAt = Date.now();
   log(`${line}`);
   const results = await Promise.allSettled(
@@ -137,6 +140,6 @@ async function performStep<O, S extends MemberStatus, Action extends string>(
     }),
   );
   const failed = results.filter((each) => each.status === "rejected").map((each) => each.reason as StepFailed);
-  if (failed.length > 0) throw new AggregateError(failed, failed.map(reason).join("\n"));
+  if (failed.length > 0) throw new AggregateError(failed, failed.map(errorMessage).join("\n"));
   log(`${line}: done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
 }

@@ -1,11 +1,11 @@
 import type { AnyDatastore } from "../datastores/datastore";
-import { reason } from "../errors";
-import type { Guests } from "../guest/guests";
-import type { Held } from "../guest/lease";
-import { isAskedToEnd } from "../interruption";
+import { errorMessage } from "../errors";
+import type { GuestConnections } from "../guest/guests";
+import type { HeldLeases } from "../guest/lease";
+import { isRunCancelled } from "../interruption";
 import type { RunContext } from "../member/runContext";
 import type { MemberStatus } from "../member/status";
-import type { Approved } from "../planning/approval";
+import type { ApprovedPlan } from "../planning/approval";
 import { reconcile } from "./reconcile";
 
 /** The maximum number of reconnections in a run, and the seconds to wait for the members each time. */
@@ -21,7 +21,7 @@ export class Reconnection {
 
   /** `dispensable` names the members that the run can do without: those in `forget`. */
   constructor(
-    private readonly guests: Guests,
+    private readonly guests: GuestConnections,
     private readonly dispensable: string[],
     private readonly log: (line: string) => void,
   ) {}
@@ -30,7 +30,7 @@ export class Reconnection {
    * Calls `attempt`, and calls it again after reconnecting if it fails while a connection is down. The state of the
    * connections decides, because steps wrap the error of a dropped connection or mistake it for a database that is down.
    */
-  async retry<Result>(attempt: () => Promise<Result>, heldLease?: Held): Promise<Result> {
+  async retry<Result>(attempt: () => Promise<Result>, heldLease?: HeldLeases): Promise<Result> {
     for (;;) {
       try {
         return await attempt();
@@ -41,9 +41,9 @@ export class Reconnection {
   }
 
   /** Reconnects after `failure`. Throws it, with the reason to give up, if the run cannot continue. */
-  private async recover(failure: unknown, heldLease?: Held): Promise<void> {
+  private async recover(failure: unknown, heldLease?: HeldLeases): Promise<void> {
     if (!this.canReconnect()) throw failure;
-    this.log(`interrupted: ${reason(failure).replaceAll("\n", "; ")}`);
+    this.log(`interrupted: ${errorMessage(failure).replaceAll("\n", "; ")}`);
     while (this.count++ < limits.reconnections) {
       try {
         return await this.reconnect(heldLease);
@@ -55,11 +55,11 @@ export class Reconnection {
   }
 
   private canReconnect(): boolean {
-    return this.isAllowed && this.guests.dropped().length > 0 && !isAskedToEnd();
+    return this.isAllowed && this.guests.dropped().length > 0 && !isRunCancelled();
   }
 
   /** Runs an action that reboots a member. If it fails, the run ends: the dropped connection is not the cause. */
-  async rebooting<Result>(action: () => Promise<Result>): Promise<Result> {
+  async runReboot<Result>(action: () => Promise<Result>): Promise<Result> {
     try {
       return await action();
     } catch (error) {
@@ -72,12 +72,12 @@ export class Reconnection {
   reconcile(
     datastore: AnyDatastore,
     cluster: RunContext<unknown>,
-    approved: Approved,
-    heldLease: Held,
+    approved: ApprovedPlan,
+    heldLease: HeldLeases,
   ): Promise<Record<string, MemberStatus>> {
     let hasActed = false;
     let { rollout } = cluster;
-    const guarded = this.guarded(datastore, () => (hasActed = true));
+    const guarded = this.withConnectionChecks(datastore, () => (hasActed = true));
     return this.retry(async () => {
       // The canary may have been chosen from an observation that the dropped connection made inaccurate.
       if (!hasActed) rollout = {};
@@ -98,7 +98,7 @@ export class Reconnection {
    * Wraps a datastore so that it neither plans nor begins a step while a connection is down. The observation would show
    * a healthy member as unreachable or silent, and that member's lease is no longer being renewed.
    */
-  private guarded(datastore: AnyDatastore, onStep: () => void): AnyDatastore {
+  private withConnectionChecks(datastore: AnyDatastore, onStep: () => void): AnyDatastore {
     const requireConnections = () => {
       const dropped = this.guests.dropped();
       if (dropped.length > 0) throw new Error(`the SSH connection to ${dropped.join(", ")} dropped`);
@@ -121,7 +121,7 @@ export class Reconnection {
     };
   }
 
-  private async reconnect(heldLease?: Held): Promise<void> {
+  private async reconnect(heldLease?: HeldLeases): Promise<void> {
     const dropped = this.guests.dropped().join(", ");
     this.log(`lost the SSH connection to ${dropped}; reconnecting (${this.count} of ${limits.reconnections})`);
     const names = this.guests.reconnect(limits.seconds, heldLease?.suspend());
@@ -133,12 +133,12 @@ export class Reconnection {
     this.log("reconnected; continuing from the current state of the members");
   }
 
-  private async resume(name: string, heldLease?: Held): Promise<void> {
+  private async resume(name: string, heldLease?: HeldLeases): Promise<void> {
     const guest = await this.guests.reach(name).catch((error: unknown) => {
       if (this.dispensable.includes(name)) return undefined;
       this.isAllowed = false;
       const remedy = "Run `pulumi up` again once it is reachable";
-      throw new Error(`cannot reconnect to ${name}: ${reason(error)}. ${remedy}`, { cause: error });
+      throw new Error(`cannot reconnect to ${name}: ${errorMessage(error)}. ${remedy}`, { cause: error });
     });
     if (guest) await heldLease?.resume(guest);
   }
@@ -155,5 +155,5 @@ export class Reconnection {
 function combineErrors(errors: unknown[]): unknown {
   if (errors.length === 1) return errors[0];
   const all = errors.flatMap((error) => (error instanceof AggregateError ? (error.errors as unknown[]) : [error]));
-  return new AggregateError(all, all.map(reason).join("\n"));
+  return new AggregateError(all, all.map(errorMessage).join("\n"));
 }

@@ -1,38 +1,38 @@
-import { cloudWhenAsked } from "../cloud/access";
-import { byName } from "../datastores";
-import type { Raw } from "../document/changes";
+import { lazyCloudClient } from "../cloud/access";
+import { datastoreByName } from "../datastores";
+import type { RawProperties } from "../document/changes";
 import type { Outputs } from "../document/inputs";
-import { plain } from "../document/unknowns";
-import { unseen } from "../member/model";
-import { leavers } from "../planning/spec";
-import { remembering } from "./outputs";
-import { loginSeconds, reach } from "./reach";
+import { toPlainJson } from "../document/unknowns";
+import { unreachableReason } from "../member/model";
+import { leavingMembersOf } from "../planning/spec";
+import { mergeObservation } from "./outputs";
+import { loginTimeoutSeconds, connectToCluster } from "./connect";
 import { observe } from "./reconcile";
-import { warningsOf } from "./warnings";
+import { placementWarnings } from "./warnings";
 
 /** Observes a cluster for `pulumi refresh`, and returns its new outputs. `props` are the stored outputs, unparsed. */
-export async function look(olds: Outputs, props: Outputs): Promise<Raw> {
-  const datastore = byName(olds.datastore);
-  const { guests, cluster } = reach(olds, {
-    leaving: leavers(olds, olds.known),
+export async function refreshOutputs(olds: Outputs, props: Outputs): Promise<RawProperties> {
+  const datastore = datastoreByName(olds.datastore);
+  const { guests, cluster } = connectToCluster(olds, {
+    leaving: leavingMembersOf(olds, olds.known),
     pins: olds.pins,
     former: olds.formerKeys,
-    seconds: loginSeconds,
+    seconds: loginTimeoutSeconds,
     log: console.log,
   });
   try {
     const now = await observe(datastore, { ...cluster, passive: olds.maintenance });
-    const { seen: observed, unreached } = remembering(datastore, olds.seen, now);
+    const { seen: observed, unreached } = mergeObservation(datastore, olds.seen, now);
     for (const name of unreached)
       console.log(
-        `[${olds.owner.cluster}] cannot observe ${name} (${unseen(now[name]!)}); keeping its last known status`,
+        `[${olds.owner.cluster}] cannot observe ${name} (${unreachableReason(now[name]!)}); keeping its last known status`,
       );
-    return plain({
+    return toPlainJson({
       ...props,
       seen: observed,
       unreached,
-      warnings: await warningsOf(olds, cloudWhenAsked(olds), olds.warnings),
-      pins: await guests.shown(olds.known),
+      warnings: await placementWarnings(olds, lazyCloudClient(olds), olds.warnings),
+      pins: await guests.pinsToStore(olds.known),
     });
   } finally {
     await guests.close();

@@ -1,5 +1,5 @@
 import { Refused } from "../errors";
-import { together, type Step } from "../planning/step";
+import { parallelSteps, type Step } from "../planning/step";
 
 /** The CA names of a cluster that does not set `authorities`. */
 export const defaultAuthorities = ["1"];
@@ -8,7 +8,7 @@ export const defaultAuthorities = ["1"];
  * Returns the reason why an existing cluster cannot make this change of CAs in one run, if there is one. Members and
  * clients need time to trust a CA before it signs.
  */
-export function wrongStep(previous: string[], desired: string[]): string | undefined {
+export function checkAuthorityChange(previous: string[], desired: string[]): string | undefined {
   const [[currentSigner], [signer]] = [previous as [string], desired as [string]];
   const list = (names: string[]) => JSON.stringify(names);
   if (!previous.includes(signer))
@@ -19,7 +19,7 @@ export function wrongStep(previous: string[], desired: string[]): string | undef
 }
 
 /** The observed state of a member's certificates. All fields are absent if it has none yet. */
-export interface Certified {
+export interface CertificateStatus {
   /** The names of the CAs that the member trusts. The first one signed the member's own certificate. */
   authorities?: string[];
   /** Set if the files changed and the server may not have reloaded them, because a run was interrupted. */
@@ -28,28 +28,28 @@ export interface Certified {
   remembers?: true;
 }
 
-type Statuses = [name: string, status: object & Certified & { is: string; hasHadData?: boolean }][];
+type Statuses = [name: string, status: object & CertificateStatus & { is: string; hasHadData?: boolean }][];
 
 /**
  * Returns the name for a CA that a run created and lost, because the run was interrupted before the CA was saved in the
  * state. Its key is gone, and it has signed nothing.
  */
-export const ofAnotherRun = (name: string): string => `${name} of another run`;
+export const orphanedAuthorityName = (name: string): string => `${name} of another run`;
 
 /** Checks whether a member trusts a CA that is no longer desired. */
-export const drops = (desired: string[], { authorities = [] }: Certified): boolean =>
-  authorities.some((name) => ![...desired, ...desired.map(ofAnotherRun)].includes(name));
+export const trustsUndesiredAuthority = (desired: string[], { authorities = [] }: CertificateStatus): boolean =>
+  authorities.some((name) => ![...desired, ...desired.map(orphanedAuthorityName)].includes(name));
 
 /** Checks whether a member's certificates need no change. */
-const isUpToDate = (desired: string[], { authorities, unloaded }: Certified): boolean =>
+const isUpToDate = (desired: string[], { authorities, unloaded }: CertificateStatus): boolean =>
   authorities === undefined || (!unloaded && authorities.join() === desired.join());
 
 /** Checks whether any member's certificates need to change. */
-export const rotates = (desired: string[], observed: Record<string, unknown>): boolean =>
-  Object.values(observed).some((status) => !isUpToDate(desired, status as Certified));
+export const isRotatingAuthorities = (desired: string[], observed: Record<string, unknown>): boolean =>
+  Object.values(observed).some((status) => !isUpToDate(desired, status as CertificateStatus));
 
 /** A member that has certificates. */
-type CertifiedMember = Certified & { name: string; authorities: string[] };
+type CertifiedMember = CertificateStatus & { name: string; authorities: string[] };
 
 /**
  * Returns the `configure` steps that move members to the desired CAs. The last step also writes the rest of the
@@ -61,10 +61,10 @@ type CertifiedMember = Certified & { name: string; authorities: string[] };
  *
  * `settings` describes the changed settings, and `evidence` describes the members for a refusal.
  */
-export function configures(
+export function planConfigureSteps(
   desired: string[],
   statuses: Statuses,
-  membersWhere: (predicate: (status: { configured: boolean } & Certified) => boolean) => string[],
+  membersWhere: (predicate: (status: { configured: boolean } & CertificateStatus) => boolean) => string[],
   { settings, evidence }: { settings: string | undefined; evidence: string },
 ): Step<"configure">[] {
   const members = statuses.some(([, { hasHadData }]) => hasHadData) ? certifiedMembers(statuses) : [];
@@ -77,7 +77,7 @@ export function configures(
     );
   const { trusting, signing, dropped, last } = rotationStages(desired, members);
   const note = [settings, ...last].filter((each) => each !== undefined);
-  const lastStep = together(
+  const lastStep = parallelSteps(
     "configure" as const,
     membersWhere((status) => !status.configured || !isUpToDate(desired, status)),
   ).map((step) => ({
@@ -119,7 +119,7 @@ function rotationStages(desired: string[], members: CertifiedMember[]) {
 }
 
 const stageSteps = (argument: string, on: string[], note: string): Step<"configure">[] =>
-  together("configure" as const, on).map((step) => ({ ...step, argument, note }));
+  parallelSteps("configure" as const, on).map((step) => ({ ...step, argument, note }));
 const trustNote = (desired: string[]) =>
   desired.length === 1 ? `trusts authority ${desired[0]}` : `trusts authorities ${desired.join(", ")}`;
 const signNote = (signer: string) => `certificates signed by authority ${signer}`;
@@ -128,10 +128,10 @@ const signNote = (signer: string) => `certificates signed by authority ${signer}
  * Returns a status for storage, without its `authorities` if they are the default. That keeps it equal to the states
  * that were stored before CAs had names.
  */
-export function kept<Status extends object>(status: Status): Status {
-  const { authorities, unloaded, configured } = status as Certified & { configured?: boolean };
+export function omitDefaultAuthorities<Status extends object>(status: Status): Status {
+  const { authorities, unloaded, configured } = status as CertificateStatus & { configured?: boolean };
   if (!configured || unloaded || authorities?.join() !== defaultAuthorities.join()) return status;
-  const { authorities: _, ...rest } = status as Certified;
+  const { authorities: _, ...rest } = status as CertificateStatus;
   return rest as Status;
 }
 
@@ -139,12 +139,12 @@ export function kept<Status extends object>(status: Status): Status {
  * Restores the CA names that `omitDefaultAuthorities` left out. A member without a stored status is assumed to have the
  * previously desired CAs.
  */
-export function recalled<Status extends object>(
+export function restoreAuthorities<Status extends object>(
   status: Status,
   stored: object | undefined,
   previous: string[],
 ): Status {
-  if ((status as Certified).authorities !== undefined || !(status as { configured?: boolean }).configured)
+  if ((status as CertificateStatus).authorities !== undefined || !(status as { configured?: boolean }).configured)
     return status;
   return { ...status, authorities: stored !== undefined && "configured" in stored ? defaultAuthorities : previous };
 }

@@ -51,11 +51,11 @@ export async function newAuthority(cluster: string, name = "1"): Promise<Authori
 type MemberIdentity = Record<"name" | "address", string>;
 
 /** Issues a member's certificate for server and client authentication, because members also connect to each other. */
-export const newLeaf = async (authority: Authority, name: string, address: string) =>
+export const newLeafCertificate = async (authority: Authority, name: string, address: string) =>
   issueLeaf(authority, name, [{ name, address }], await generateKeyPair());
 
 /** Issues one RSA certificate for all members of a cluster, for a database that supports nothing else. */
-export async function newSharedLeaf(authority: Authority, cluster: string, members: MemberIdentity[]) {
+export async function newSharedLeafCertificate(authority: Authority, cluster: string, members: MemberIdentity[]) {
   const rsa = {
     name: "RSASSA-PKCS1-v1_5",
     modulusLength: 3072,
@@ -92,7 +92,7 @@ async function issueLeaf(authority: Authority, name: string, members: MemberIden
 }
 
 /** Checks that `certificate` was signed by `authority`, names this member, and is valid for at least another year. */
-export async function isLeaf(
+export async function isValidLeafCertificate(
   certificate: string,
   authority: Authority,
   name: string,

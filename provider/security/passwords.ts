@@ -5,7 +5,7 @@ import { hasUnknown } from "../document/unknowns";
 export type Passwords = Pick<Inputs, "rootPassword" | "formerPasswords">;
 
 /** Returns all valid passwords, with the current one first. */
-export const passwordsOf = ({
+export const validPasswordsOf = ({
   rootPassword,
   formerPasswords = [],
 }: Passwords): [present: string, ...former: string[]] => [rootPassword, ...formerPasswords];
@@ -14,11 +14,11 @@ export const passwordsOf = ({
  * Describes a password change without revealing any password, or returns undefined if nothing changes. If
  * `rootPassword` is omitted, the current password stays.
  */
-export function rotation(
+export function describePasswordChange(
   previous: Passwords,
   { rootPassword = previous.rootPassword, formerPasswords }: Partial<Passwords>,
 ): string | undefined {
-  const [olds, news] = [passwordsOf(previous), passwordsOf({ rootPassword, formerPasswords })];
+  const [olds, news] = [validPasswordsOf(previous), validPasswordsOf({ rootPassword, formerPasswords })];
   if (isDeepStrictEqual(olds, news)) return undefined;
   if (hasUnknown(news)) return "password may change";
   const revoked = olds.filter((password) => !news.includes(password)).length;

@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import execa from "execa";
-import { clustersOf } from "../../cli/stack";
+import { readClusters } from "../../cli/stack";
 import { engine } from "../../tools/engine";
 import { exported, orders } from "./terminal";
 
@@ -43,12 +43,13 @@ describe("the clusters of a stack", function () {
     process.env.PULUMI_CONFIG_PASSPHRASE = "tiny";
   });
 
-  it("are read with their secrets", async () => deepEqual(await clustersOf({ cwd: folder, stack: "test" }), [orders]));
+  it("are read with their secrets", async () =>
+    deepEqual(await readClusters({ cwd: folder, stack: "test" }), [orders]));
 
   const tells = (what: string, where: { cwd?: string; stack?: string }, words: RegExp, passphrase?: string) =>
     it(`cannot be read ${what}: it says so, and the way forward`, async () => {
       if (passphrase !== undefined) process.env.PULUMI_CONFIG_PASSPHRASE = passphrase;
-      await rejects(clustersOf({ cwd: folder, ...where }), (error: Error) => {
+      await rejects(readClusters({ cwd: folder, ...where }), (error: Error) => {
         equal(error.message.includes("\n"), false);
         return words.test(error.message) || error.message;
       });

@@ -2,7 +2,7 @@ import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import { join } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import type { ClusterStatus } from "../../cli/status";
-import { text } from "../../cli/text";
+import { formatClusterStatus } from "../../cli/statusText";
 import { runArgumentsOf } from "../../provider/document/journal";
 import { golden } from "../support/goldens";
 import { member } from "../support/cluster";
@@ -360,7 +360,7 @@ describe("status", () => {
         },
       ],
     };
-    const printed = text(status, false);
+    const printed = formatClusterStatus(status, false);
     doesNotMatch(printed.replaceAll("\n", ""), /\p{Cc}/u);
     equal(printed.split("one ]0;title two 2J").length, 4);
   });

@@ -2,10 +2,10 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
 import { Readable, Writable } from "node:stream";
-import { run } from "../../cli/program";
+import { runCli } from "../../cli/program";
 import type { Outputs } from "../../provider/document/inputs";
 import type { Status } from "../../provider/datastores/galera/status";
-import { names } from "../../provider/planning/spec";
+import { memberNamesOf } from "../../provider/planning/spec";
 import { accountsWith } from "../provider/datastores/galera/look";
 import { sight } from "../provider/datastores/galera/model";
 import { known } from "../support/document";
@@ -74,7 +74,7 @@ export class Terminal {
   commands: Record<string, { words: string; outlives?: ("TERM" | "KILL")[] }[]> = {};
 
   constructor(states: Outputs[] = [orders]) {
-    this.fleet = new Fleet(Object.fromEntries(states.flatMap(names).map((name) => [name, sight("synced", 3)])));
+    this.fleet = new Fleet(Object.fromEntries(states.flatMap(memberNamesOf).map((name) => [name, sight("synced", 3)])));
     this.fleet.answer = (member, command) => this.answer(member, command);
     this.pulumi({ prints: JSON.stringify(exported(states)) });
     process.env.PATH = `${this.folder}${delimiter}${this.path}`;
@@ -117,7 +117,7 @@ export class Terminal {
           done();
         },
       });
-    const code = await run(command.split(" ").filter(Boolean), {
+    const code = await runCli(command.split(" ").filter(Boolean), {
       input: Object.assign(Readable.from([input ?? ""]), { isTTY: input === null }),
       out: to("out"),
       error: to("error"),

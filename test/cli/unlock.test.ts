@@ -1,12 +1,12 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
-import { onlyUnder } from "../../provider/guest/lease";
+import { requireLeaseScript } from "../../provider/guest/lease";
 import { privateKey, rootPassword } from "../support/document";
 import { Terminal } from "./terminal";
 
 const title = "shop/test: replace orders-3, on laptop, since 2026-11-24T01:17:29.878Z";
 /** As a guest shows our shell. */
 const shell = (command: string) =>
-  ["/bin/bash", "--norc", "-euo", "pipefail", "-c", `${onlyUnder("run-1")}\n${command}`].join("\0");
+  ["/bin/bash", "--norc", "-euo", "pipefail", "-c", `${requireLeaseScript("run-1")}\n${command}`].join("\0");
 
 describe("unlock", () => {
   let at: Terminal;

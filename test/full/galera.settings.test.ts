@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
-import { lease } from "../../provider/guest/lease";
+import { acquireLeases } from "../../provider/guest/lease";
 import { connect } from "../../provider/guest/ssh";
 import { GaleraFixture } from "../harness/galera/fixture";
 import { until } from "../harness/fixture";
@@ -156,7 +156,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
         log: () => undefined,
       },
     );
-    const { release } = await lease([guest], "hung", "shop/test: by hand");
+    const { release } = await acquireLeases([guest], "hung", "shop/test: by hand");
     try {
       const hangs = rejects(guest.run("sleep 900"));
       await until("the command to run", async () => (await guest.probe("pgrep -fx 'sleep 900' || true")) !== "");

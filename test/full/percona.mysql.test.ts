@@ -1,16 +1,20 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { accountsOf, secureAccounts } from "../../provider/datastores/galera/accounts/percona";
-import { busyWrite } from "../../provider/datastores/galera/report/busy";
-import { certificates, dataPath, optionsText } from "../../provider/datastores/galera/settings/configuration";
-import { ownRows } from "../../provider/datastores/galera/report/engines";
-import { judgeOptions } from "../../provider/datastores/galera/settings/judge";
-import { makeData } from "../../provider/datastores/galera/settings/lasting";
+import { observePerconaAccounts, secureAccounts } from "../../provider/datastores/galera/accounts/percona";
+import { findSlowWrite } from "../../provider/datastores/galera/report/slowWrites";
+import {
+  certificateDirectory,
+  dataPath,
+  renderOptionsFile,
+} from "../../provider/datastores/galera/settings/configuration";
+import { findUnreplicatedTables } from "../../provider/datastores/galera/report/unreplicatedTables";
+import { validateOptionsOnServer } from "../../provider/datastores/galera/settings/validate";
+import { initializeDataScript } from "../../provider/datastores/galera/settings/initialization";
 import type { Options } from "../../provider/datastores/galera/options";
-import { droppedIn84 } from "../../provider/datastores/galera/vendors/perconaOptions";
-import { withWayIn } from "../../provider/datastores/galera/accounts/rescue";
-import { fixedOf, setLive } from "../../provider/datastores/galera/settings/settings";
-import { provideFor } from "../../provider/datastores/galera/actions/surroundings";
-import { percona, type Server } from "../../provider/datastores/galera/vendors/vendor";
+import { optionsRemovedIn84 } from "../../provider/datastores/galera/vendors/perconaOptions";
+import { restartWithRootReset } from "../../provider/datastores/galera/accounts/rootAccess";
+import { settingsNeedingRestart, applyDynamicSettings } from "../../provider/datastores/galera/settings/settings";
+import { ensureSettingPrerequisites } from "../../provider/datastores/galera/actions/settingPrerequisites";
+import { percona, type GuestWithVendor } from "../../provider/datastores/galera/vendors/vendor";
 import { writeCertificates } from "../../provider/guest/certificates";
 import { newAuthority } from "../../provider/security/certificates";
 import { unpackMySql, releases } from "../../tools/mysql";
@@ -29,14 +33,14 @@ function optionsWith(configuration: Options["configuration"] = {}): string {
   const { spec } = cluster(["db-1"], { vendor: "percona" as const, configuration }, () =>
     Promise.reject(new Error("nobody")),
   );
-  return optionsText(spec, member("db-1"), { certificate: "" }).replace(/^(wsrep|pxc)_.*\n/gm, "");
+  return renderOptionsFile(spec, member("db-1"), { certificate: "" }).replace(/^(wsrep|pxc)_.*\n/gm, "");
 }
 
 for (const release of Object.values(releases))
   describe(`what the provider tells Percona's server, told to MySQL ${release}`, function () {
     this.timeout("10m");
     let room: Room;
-    let guest: Server;
+    let guest: GuestWithVendor;
 
     async function restartWith(options: string): Promise<void> {
       await room.stop();
@@ -53,22 +57,25 @@ for (const release of Object.values(releases))
         vendor,
         probe: (command, input) => room.guest.probe(`exec < <(cat)\n${command}`, input),
       };
-      await guest.run(`mkdir -p ${certificates}; chown mysql /var/log/mysql`);
-      const place = { folder: certificates, owner: "mysql:mysql" };
+      await guest.run(`mkdir -p ${certificateDirectory}; chown mysql /var/log/mysql`);
+      const place = { folder: certificateDirectory, owner: "mysql:mysql" };
       await writeCertificates(guest, member("db-1"), { wanted: await newAuthority("db"), step: undefined }, place);
     });
     after(() => room?.end());
 
     it("has options judged before there are data, and leaves no data folder by that", async () => {
-      equal(await judgeOptions(guest, optionsWith()), undefined);
-      match((await judgeOptions(guest, optionsWith({ no_such: "1" }))) ?? "", /unknown variable 'no_such=1'/);
+      equal(await validateOptionsOnServer(guest, optionsWith()), undefined);
+      match(
+        (await validateOptionsOnServer(guest, optionsWith({ no_such: "1" }))) ?? "",
+        /unknown variable 'no_such=1'/,
+      );
       equal(await guest.probe("ls /var/lib/datastore"), "");
       deepEqual(room.said.splice(0), []);
     });
 
     it("makes data in which only root on the guest logs in", async () => {
       await guest.write(vendor.optionsFile, optionsWith());
-      await guest.run(makeData(guest, dataPath));
+      await guest.run(initializeDataScript(guest, dataPath));
       match(await room.start(), /ready for connections/);
       equal(await room.ask("SELECT User, plugin FROM mysql.user WHERE account_locked = 'N'"), "root\tauth_socket");
       await rejects(guest.probe("runuser -u mysql -- mysql -uroot -e 'SELECT 1'"), /Access denied/);
@@ -78,11 +85,11 @@ for (const release of Object.values(releases))
       const [old, next] = ["old-pass-w0rd", `it's a "new" \\ one # ü`];
       const steps: [string, ...string[]][] = [[old], [next, old], [next]];
       for (const passwords of steps) {
-        equal((await accountsOf(guest, passwords)).secured, false);
+        equal((await observePerconaAccounts(guest, passwords)).secured, false);
         await secureAccounts(guest, passwords);
-        equal((await accountsOf(guest, passwords)).secured, true);
+        equal((await observePerconaAccounts(guest, passwords)).secured, true);
       }
-      equal((await accountsOf(guest, [old])).secured, false);
+      equal((await observePerconaAccounts(guest, [old])).secured, false);
     });
 
     for (const [key, value] of Object.entries({
@@ -96,21 +103,21 @@ for (const release of Object.values(releases))
       character_set_server: "nonsense",
     }))
       it(`refuses ${key} = ${value} beside a server that runs`, async () => {
-        const refusal = (await judgeOptions(guest, optionsWith({ [key]: value }))) ?? "";
+        const refusal = (await validateOptionsOnServer(guest, optionsWith({ [key]: value }))) ?? "";
         match(refusal, new RegExp(`would not start.*${value}`));
         equal(await room.ask("SELECT 1"), "1");
       });
 
     it("knows the options that are refused for 8.4 only if it is older", async () => {
-      for (const name of droppedIn84) {
-        const refusal = (await judgeOptions(guest, optionsWith({ [name]: "1" }))) ?? "";
+      for (const name of optionsRemovedIn84) {
+        const refusal = (await validateOptionsOnServer(guest, optionsWith({ [name]: "1" }))) ?? "";
         equal(refusal.includes("unknown variable"), release.startsWith("8.4"), name);
       }
     });
 
     it("refuses a wrong option also where errors are logged to a file", async () => {
       const options = optionsWith({ log_error: "/var/log/mysql/own.log", no_such: "1" });
-      match((await judgeOptions(guest, options)) ?? "", /unknown variable 'no_such=1'/);
+      match((await validateOptionsOnServer(guest, options)) ?? "", /unknown variable 'no_such=1'/);
     });
 
     it("sets live what a restart would set, and takes it back", async () => {
@@ -134,15 +141,15 @@ for (const release of Object.values(releases))
       const names = Object.keys(settings);
       const values = () => room.ask(`SHOW GLOBAL VARIABLES WHERE Variable_name IN ('${names.join("', '")}')`);
       const before = await values();
-      deepEqual(await fixedOf(guest, [...names, "back_log"]), ["back_log"]);
+      deepEqual(await settingsNeedingRestart(guest, [...names, "back_log"]), ["back_log"]);
       room.said.splice(0);
-      equal(await judgeOptions(guest, optionsWith(settings)), undefined);
-      await setLive(guest, optionsWith(), optionsWith(settings));
+      equal(await validateOptionsOnServer(guest, optionsWith(settings)), undefined);
+      await applyDynamicSettings(guest, optionsWith(), optionsWith(settings));
       const live = await values();
       match(live, /^binlog_transaction_compression\tON$/m);
       await restartWith(optionsWith(settings));
       equal(await values(), live);
-      await setLive(guest, optionsWith(settings), optionsWith());
+      await applyDynamicSettings(guest, optionsWith(settings), optionsWith());
       equal(await values(), before);
       deepEqual(room.said, []);
     });
@@ -155,7 +162,7 @@ for (const release of Object.values(releases))
 
     it("refuses the name of a time zone until the command that it gives has loaded the names", async () => {
       const options = optionsWith({ default_time_zone: "Europe/Helsinki" });
-      const provide = () => provideFor(guest, optionsWith(), options);
+      const provide = () => ensureSettingPrerequisites(guest, optionsWith(), options);
       await room.stop();
       await rejects(provide(), /its data do not have the time zone/);
       await room.start();
@@ -171,14 +178,14 @@ for (const release of Object.values(releases))
 
     it("tells of rows that would not be replicated, and of no long write", async () => {
       await room.ask("CREATE DATABASE shop; CREATE TABLE shop.own (i int) ENGINE=MyISAM; INSERT shop.own VALUES (1)");
-      deepEqual(await ownRows(guest), ["shop.own (MyISAM)"]);
-      equal(await busyWrite(guest), undefined);
+      deepEqual(await findUnreplicatedTables(guest), ["shop.own (MyISAM)"]);
+      equal(await findSlowWrite(guest), undefined);
     });
 
     it("lets root in again after a restored dump has given it a password", async () => {
       await room.ask("ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'unknown'");
       await rejects(room.ask("SELECT 1"), /Access denied/);
-      await withWayIn(guest, () => restartWith(optionsWith()));
+      await restartWithRootReset(guest, () => restartWith(optionsWith()));
       equal(await room.ask("SELECT CURRENT_USER()"), "root@localhost");
     });
   });

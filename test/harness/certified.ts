@@ -1,7 +1,7 @@
-import { drops, type Certified } from "../../provider/security/authorities";
+import { trustsUndesiredAuthority, type CertificateStatus } from "../../provider/security/authorities";
 import type { Step } from "../../provider/planning/step";
 
-type Statuses = Record<string, object & Certified>;
+type Statuses = Record<string, object & CertificateStatus>;
 
 const starts = ["bootstrap", "recover", "join", "start", "restart"];
 
@@ -13,7 +13,7 @@ export function certifiedAfter<Seen extends Statuses>(
   authorities: string[],
   forgets: boolean,
 ): Seen {
-  for (const [name, status] of Object.entries(then) as [string, Certified & object][]) {
+  for (const [name, status] of Object.entries(then) as [string, CertificateStatus & object][]) {
     if (!("installed" in status)) continue;
     const { authorities: were, unloaded, remembers } = before[name] ?? {};
     const isOn = step.on.includes(name);
@@ -24,13 +24,15 @@ export function certifiedAfter<Seen extends Statuses>(
             unloaded: undefined,
             remembers:
               remembers ??
-              (!forgets && step.argument === "drop" && drops(authorities, { authorities: were }) ? true : undefined),
+              (!forgets && step.argument === "drop" && trustsUndesiredAuthority(authorities, { authorities: were })
+                ? true
+                : undefined),
           }
         : isOn && step.do === "rebuild"
           ? { authorities: undefined, unloaded: undefined, remembers: undefined }
           : { authorities: were, unloaded, remembers: isOn && starts.includes(step.do) ? undefined : remembers };
     for (const [key, value] of Object.entries(is))
-      if (value === undefined) delete status[key as keyof Certified];
+      if (value === undefined) delete status[key as keyof CertificateStatus];
       else Object.assign(status, { [key]: value });
     // Its options file names the authorities that it has.
     if (isOn && step.do === "configure" && is.authorities!.join() !== authorities.join())

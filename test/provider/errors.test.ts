@@ -1,5 +1,5 @@
 import { equal, ok } from "node:assert/strict";
-import { CommandFailed, reason, Refused, StepFailed, TimedOut } from "../../provider/errors";
+import { CommandFailed, errorMessage, Refused, StepFailed, TimedOut } from "../../provider/errors";
 
 describe("errors", () => {
   it("a refusal says its rule, what was seen, and the way forward", () => {
@@ -63,7 +63,7 @@ describe("errors", () => {
   });
 
   it("a reason is a text whatever was thrown", () => {
-    equal(reason(new Error("why")), "why");
-    equal(reason("why"), "why");
+    equal(errorMessage(new Error("why")), "why");
+    equal(errorMessage("why"), "why");
   });
 });

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
-import { inputs } from "../../provider/document/inputs";
+import { inputsSchema } from "../../provider/document/inputs";
 import * as lifecycle from "../../provider/lifecycle";
 import { all, sight } from "./datastores/galera/model";
 import { known, privateKey, rootPassword } from "../support/document";
@@ -136,7 +136,7 @@ describe("lifecycle", () => {
     deepEqual([properties.__provider, properties.status, properties.known], ["the text", "failed", known.members]);
     deepEqual((properties as { failure?: string[] }).failure, reasons);
     deepEqual(properties.pins, pinned);
-    deepEqual(inputs.safeParse(properties).error, undefined);
+    deepEqual(inputsSchema.safeParse(properties).error, undefined);
     survivesTheWire(properties);
   });
 

@@ -2,7 +2,7 @@ import { deepEqual, doesNotMatch, equal, match, notEqual, ok, rejects } from "no
 import { runtime } from "@pulumi/pulumi";
 import { galera } from "../../provider/datastores/galera";
 import type { Status } from "../../provider/datastores/galera/status";
-import { optionsOf } from "../../provider/document/inputs";
+import { optionsWithDefaults } from "../../provider/document/inputs";
 import { afterInterruption, runArgumentsOf } from "../../provider/document/journal";
 import * as lifecycle from "../../provider/lifecycle";
 import { member } from "../support/cluster";
@@ -146,7 +146,8 @@ describe("a killed run", () => {
     const canary = { ...three, rollout: { canary: true }, options: { vendor: "mariadb", configuration } };
     const restarts = (done: string[]) => done.filter((step) => step.startsWith("restart"));
     await stack.up(three);
-    for (const name of names(three)) stack.fleet.options[name] = optionsOf(galera.options.schema, three.options);
+    for (const name of names(three))
+      stack.fleet.options[name] = optionsWithDefaults(galera.options.schema, three.options);
     await stack.killBefore("restart orders-3", canary);
     Object.assign(stack.fleet.seen["orders-3"]!, { current: false });
     deepEqual(restarts(await stack.up(canary)), ["restart orders-3"]);

@@ -1,5 +1,5 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
-import { dueOf, givenBefore, Machines } from "../../provider/cloud/machines";
+import { findPendingServerChanges, recordedServerSpecs, ServerUpdater } from "../../provider/cloud/serverUpdater";
 import type { Outputs } from "../../provider/document/inputs";
 import { fingerprintsOf } from "../../provider/guest/ssh";
 import { create, diff, update } from "../../provider/lifecycle";
@@ -30,32 +30,36 @@ describe("flavors", () => {
 
   it("that servers were given are those that were asked for, or that are remembered, and none of a server that is another", () => {
     const olds = { known: known.members, servers: small };
-    deepEqual(givenBefore(known.members, olds).flavors, {
+    deepEqual(recordedServerSpecs(known.members, olds).flavors, {
       "orders-1": "small",
       "orders-2": "medium",
       "orders-3": "small",
     });
     deepEqual(
-      givenBefore([known.members[0]!, { ...known.members[1]!, server: "another" }, member("orders-4")], {
+      recordedServerSpecs([known.members[0]!, { ...known.members[1]!, server: "another" }, member("orders-4")], {
         ...olds,
         flavors: { "orders-1": "large" },
       }).flavors,
       { "orders-1": "large" },
     );
-    deepEqual(givenBefore(known.members), { flavors: {}, images: {} });
+    deepEqual(recordedServerSpecs(known.members), { flavors: {}, images: {} });
   });
 
   it("that are other than those asked for are told, where both are known", () =>
-    deepEqual(dueOf(names, { flavors: { "orders-1": "small", "orders-2": "small" }, images: {} }, small).resize, {
-      "orders-2": "medium",
-    }));
+    deepEqual(
+      findPendingServerChanges(names, { flavors: { "orders-1": "small", "orders-2": "small" }, images: {} }, small)
+        .resize,
+      {
+        "orders-2": "medium",
+      },
+    ));
 
   it("are not asked of Nova where a server was given what is asked for, whatever somebody gave it since", async () =>
     deepEqual(
-      await new Machines(
+      await new ServerUpdater(
         known.members,
         small,
-        givenBefore(known.members, { known: known.members, servers: small }),
+        recordedServerSpecs(known.members, { known: known.members, servers: small }),
         () => Promise.reject(new Error("asked")),
       ).pending(),
       noServerChanges,
@@ -63,11 +67,11 @@ describe("flavors", () => {
 
   it("of new servers are taken for what was asked for where Nova does not tell; of others that is said", async () => {
     deepEqual(
-      await new Machines(known.members, small, { flavors: {}, images: {} }, async () => undefined).pending(),
+      await new ServerUpdater(known.members, small, { flavors: {}, images: {} }, async () => undefined).pending(),
       noServerChanges,
     );
     await rejects(
-      new Machines(
+      new ServerUpdater(
         known.members,
         small,
         { flavors: { "orders-3": "large" }, images: {} },

@@ -2,10 +2,15 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan as planGalera } from "../../provider/datastores/galera/plan";
 import { plan as planRedis } from "../../provider/datastores/redis/plan";
-import { isIn, shardOf, type Status } from "../../provider/datastores/redis/status";
+import { isClustered, shardOf, type Status } from "../../provider/datastores/redis/status";
 import { check, diff, update } from "../../provider/lifecycle";
-import { describe as lines, type Step } from "../../provider/planning/step";
-import { dueWithout, deferredByCanary, takesAway, without } from "../../provider/planning/rollout";
+import { describeSteps as lines, type Step } from "../../provider/planning/step";
+import {
+  pendingChangesExcept,
+  deferredByCanary,
+  takesMemberOutOfService,
+  maskDeferredChanges,
+} from "../../provider/planning/rollout";
 import { fast } from "../support/clock";
 import { under } from "../support/cluster";
 import {
@@ -125,7 +130,7 @@ describe("a rollout with a canary", () => {
       for (const each of Object.values(observed)) Object.assign(each, change);
       const back = deferredByCanary(names, observed);
       deepEqual(back, "configured" in change ? ["db-1-1", "db-2-1"] : []);
-      deepEqual(lines(planRedis({ members: names }, without(back, observed as Record<string, never>))), [
+      deepEqual(lines(planRedis({ members: names }, maskDeferredChanges(back, observed as Record<string, never>))), [
         ...("configured" in change ? ["configure db-3-1"] : []),
         `secure ${names.join(" ")}`,
         `verify ${names.join(" ")}`,
@@ -140,7 +145,12 @@ describe("a rollout with a canary", () => {
     const back = deferredByCanary(members, observed, pending);
     deepEqual(back, ["orders-1", "orders-2"]);
     const planned = (observed: SeenGalera) =>
-      lines(planGalera({ members, version, pending: dueWithout(back, pending) }, without(back, observed)));
+      lines(
+        planGalera(
+          { members, version, pending: pendingChangesExcept(back, pending) },
+          maskDeferredChanges(back, observed),
+        ),
+      );
     deepEqual(
       planned(observed).map((line) => line.split(" ").slice(0, 2).join(" ")),
       ["rebuild", "install", "mount", "configure", "join", "upgrade"]
@@ -206,7 +216,7 @@ describe("a rollout with a canary", () => {
           ) => {
             const run = (observed: Seen): [Seen, string[]] => {
               const back = deferredByCanary(names, observed);
-              const steps = plan(without(back, observed as Record<string, never>) as Seen).filter(
+              const steps = plan(maskDeferredChanges(back, observed as Record<string, never>) as Seen).filter(
                 ({ on }) => on.length > 0,
               );
               return [
@@ -314,9 +324,12 @@ describe("a rollout with maxUnavailable", () => {
     let [now, most] = [observed, 0];
     const does = (step: Step) => {
       const away = [
-        ...new Set([...names.filter((name) => now[name]!.is !== "up"), ...(takesAway(step) ? step.on : [])]),
+        ...new Set([
+          ...names.filter((name) => now[name]!.is !== "up"),
+          ...(takesMemberOutOfService(step) ? step.on : []),
+        ]),
       ];
-      if (takesAway(step)) {
+      if (takesMemberOutOfService(step)) {
         bearable(now, away);
         most = Math.max(most, away.length);
       }
@@ -327,7 +340,7 @@ describe("a rollout with maxUnavailable", () => {
     const cut = at % (steps.length + 1);
     steps.slice(0, cut).forEach(does);
     const step = steps[cut];
-    if (step && takesAway(step))
+    if (step && takesMemberOutOfService(step))
       now = stopped(
         now,
         step.on.filter((_, index) => some & (1 << index)),
@@ -417,7 +430,7 @@ describe("a rollout with maxUnavailable", () => {
                   ok(away.length <= allowed);
                   equal(new Set(away.map(shardOf)).size, away.length, `${away.join()} are away`);
                   const primaries = Object.entries(now)
-                    .filter(([, status]) => isIn(status) && (status as Status & { slots: string }).slots !== "")
+                    .filter(([, status]) => isClustered(status) && (status as Status & { slots: string }).slots !== "")
                     .map(([name]) => name);
                   const gone = primaries.filter((name) => away.includes(name));
                   if (replicas > 0) deepEqual(gone, []);

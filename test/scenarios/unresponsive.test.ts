@@ -1,7 +1,7 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import { byName } from "../../provider/datastores";
-import { prepared } from "../../provider/member/model";
-import { forecast } from "../../provider/preview/forecast";
+import { datastoreByName } from "../../provider/datastores";
+import { readyHostStatus } from "../../provider/member/model";
+import { previewPlan } from "../../provider/preview/previewPlan";
 import { running as cassandra } from "../provider/datastores/cassandra/model";
 import { all as galera } from "../provider/datastores/galera/model";
 import { named, running as mongodb } from "../provider/datastores/mongodb/model";
@@ -12,7 +12,7 @@ import { known, of } from "../support/document";
 import { JournaledStack } from "../support/journaled";
 import { predictionsOf } from "../support/predictions";
 
-const silent = { is: "silent", why: "timed out", ...prepared } as const;
+const silent = { is: "silent", why: "timed out", ...readyHostStatus } as const;
 
 describe("a member that was unresponsive at the last refresh", () => {
   let stack: JournaledStack;
@@ -72,10 +72,10 @@ describe("the preview of a cluster with unresponsive members", () => {
         const stored = {
           ...document,
           known: members,
-          seen: predictionsOf(byName(datastore).model).toStored(observed as never),
+          seen: predictionsOf(datastoreByName(datastore).model).toStored(observed as never),
           unreached: [],
         };
-        const { refused, lines } = forecast(stored, document);
+        const { refused, lines } = previewPlan(stored, document);
         equal(refused?.message, undefined, affected.join());
         match(lines[0]!, /^warning: .* did not answer/);
       }

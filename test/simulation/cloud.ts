@@ -1,6 +1,6 @@
 import { createHash } from "node:crypto";
 import type { Cloud, Server as NovaServer } from "../../provider/cloud/nova";
-import { byName } from "../../provider/datastores";
+import { datastoreByName } from "../../provider/datastores";
 import { whyNeeded } from "./members";
 import type { Resource, Server, World } from "./world";
 
@@ -40,7 +40,7 @@ const creators: Record<string, (world: World, inputs: Properties, id: string) =>
     const { name, flavorName: flavor, imageName: image, keyPair } = inputs as Record<string, string>;
     const authorizedKeys = `${world.keyPairs[keyPair!]}\n`;
     world.servers[id] = { name, address, flavor, image, keyPair, rebuilds: {}, authorizedKeys } as Server;
-    world.model[name!] ??= structuredClone(byName(world.datastore).model.newServer);
+    world.model[name!] ??= structuredClone(datastoreByName(world.datastore).model.newServer);
     return { availabilityZone: "nova" };
   },
   VolumeAttach: (world, { instanceId, volumeId }) => {
@@ -71,7 +71,7 @@ function deleteServer(world: World, id: string, name: string): void {
   delete world.servers[id];
   delete world.files[name];
   delete world.processes[name];
-  world.model[name] = byName(world.datastore).model.afterServerReplaced(world.model[name]!);
+  world.model[name] = datastoreByName(world.datastore).model.afterServerReplaced(world.model[name]!);
   for (const [other, { properties }] of Object.entries(world.resources))
     if (properties.instanceId === id) delete world.resources[other];
 }
@@ -95,7 +95,7 @@ export class Nova implements Cloud {
     serverOf(this.world, id).flavor = flavor;
   }
 
-  async diskOf(): Promise<number> {
+  async flavorDiskGiB(): Promise<number> {
     return 20;
   }
 
@@ -110,7 +110,7 @@ export class Nova implements Cloud {
     server.rebuilds[image] = (server.rebuilds[image] ?? 0) + 1;
   }
 
-  async giveKey(keyPair: string, publicKey: string): Promise<void> {
+  async setKeyPair(keyPair: string, publicKey: string): Promise<void> {
     this.world.keyPairs[keyPair] = publicKey;
   }
 

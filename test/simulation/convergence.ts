@@ -2,8 +2,8 @@ import { deepEqual, equal } from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import { derivePublicKey } from "../../components/keys";
-import { certificatesIn } from "../../provider/security/bundle";
-import { isSameKey } from "../../provider/security/keys";
+import { splitCertificates } from "../../provider/security/bundle";
+import { isSameKey } from "../../provider/security/sshKeys";
 import { configurationFor, stateOf } from "./members";
 import { models } from "./models";
 import { declarationOf, membersOf, privateKeyOf, type Program } from "./programs";
@@ -65,7 +65,7 @@ export function differences(stack: Stack, program: Program): string[] {
 
   const component = resourcesIn(stack.checkpoint).find(({ type }) => type.startsWith("pulumi-openstack-datastores:"));
   const { caCertificate = "", status } = component?.outputs ?? {};
-  const certificates = certificatesIn(String(caCertificate));
+  const certificates = splitCertificates(String(caCertificate));
   const publicKey = derivePublicKey("db", privateKeyOf(program.key));
   const problems = unmet([
     ["the status output", status, "ready"],
@@ -112,7 +112,7 @@ function memberExpectations(
   const isStopped = program.state === "stopped";
   const isVertica = world.datastore === "vertica";
   const accounts = models[world.datastore].accounts(name);
-  const trusts = (bundle = "") => isDeepStrictEqual(certificatesIn(bundle), certificates);
+  const trusts = (bundle = "") => isDeepStrictEqual(splitCertificates(bundle), certificates);
   const keys = server.authorizedKeys.trim().split("\n");
 
   const expectations: Expectation[] = [

@@ -1,13 +1,13 @@
 import type { MemberStatus } from "../../provider/member/status";
-import { describe, type Step } from "../../provider/planning/step";
-import { isSameKey } from "../../provider/security/keys";
+import { describeSteps, type Step } from "../../provider/planning/step";
+import { isSameKey } from "../../provider/security/sshKeys";
 import { answer } from "../support/machine";
 import { hostKeyOf } from "./cloud";
 import { applyStep, observe, partialSteps } from "./members";
 import type { Desired, Listener, Server, World } from "./world";
 
 const authorizedKeysFile = "/home/debian/.ssh/authorized_keys";
-const actionOf = (step: Step): string => describe([{ ...step, note: undefined }])[0]!;
+const actionOf = (step: Step): string => describeSteps([{ ...step, note: undefined }])[0]!;
 
 /** The guests' side of the calls that `processes/redirect.js` makes. Leases are always free. */
 export class Guests {

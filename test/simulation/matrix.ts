@@ -1,6 +1,6 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { isDeepStrictEqual } from "node:util";
-import { isOlder } from "../../provider/planning/versions";
+import { isOlderVersion } from "../../provider/planning/versions";
 import { changesOf, startOf, type Change } from "./changes";
 import { Command } from "./command";
 import {
@@ -159,7 +159,7 @@ async function upAll(
 /** Whether a later version than the program's has opened the data of any member. */
 function isDowngrade({ world }: Stack, program: Program): boolean {
   const { version } = declarationOf(world.datastore, program).args as Options;
-  return Object.keys(world.model).some((name) => isOlder(version, stateOf(world, name).writtenBy ?? version));
+  return Object.keys(world.model).some((name) => isOlderVersion(version, stateOf(world, name).writtenBy ?? version));
 }
 
 /**

@@ -1,9 +1,15 @@
-import { seriesOf } from "../../provider/datastores/vertica/upgradePaths";
-import type { MemberStatus, Prepared } from "../../provider/member/status";
+import { majorVersionOf } from "../../provider/datastores/vertica/upgradePaths";
+import type { MemberStatus, CommonHostStatus } from "../../provider/member/status";
 import type { Step } from "../../provider/planning/step";
-import { names } from "../../provider/planning/spec";
+import { memberNamesOf } from "../../provider/planning/spec";
 import { defaultAuthorities } from "../../provider/security/authorities";
-import { afterStep, bundle, certificatesIn, certified, sumOf } from "../../provider/security/bundle";
+import {
+  authoritiesAfterStage,
+  trustBundleOf,
+  splitCertificates,
+  certificateStatusOf,
+  certificateChecksum,
+} from "../../provider/security/bundle";
 import { sha256 } from "../../provider/datastores/redis/settings/configuration";
 import * as redis from "../provider/datastores/redis/model";
 import { models } from "./models";
@@ -14,7 +20,7 @@ import type { Configuration, Desired, World } from "./world";
 // records the values that each member has, and derives the flags from those and from the program that asks.
 
 /** A member's state in any of the models. */
-export type State = Prepared & {
+export type State = CommonHostStatus & {
   is: MemberStatus["is"];
   data?: boolean | { is: string };
   state?: string;
@@ -42,7 +48,7 @@ export function configurationFor(world: World, spec: Pick<Desired["spec"], "memb
 
 const fileFor = (world: World, { spec, authority }: Desired, name: string): Configuration => ({
   ...configurationFor(world, spec, name),
-  bundle: world.datastore === "vertica" ? "" : bundle(authority),
+  bundle: world.datastore === "vertica" ? "" : trustBundleOf(authority),
 });
 
 const isSame = (a: unknown, b: unknown): boolean => JSON.stringify(a) === JSON.stringify(b);
@@ -52,7 +58,7 @@ const addressesOf = ({ spec }: Desired): string => spec.members.map(({ address }
 function rejectsRun(world: World, { authority }: Desired, name: string): boolean {
   const process = world.processes[name];
   if (world.datastore !== "redis" || !process) return false;
-  return !certificatesIn(process.bundle).some((certificate) => bundle(authority).includes(certificate));
+  return !splitCertificates(process.bundle).some((certificate) => trustBundleOf(authority).includes(certificate));
 }
 
 /** Returns the status that the datastore's `observe` reports for a member. */
@@ -80,15 +86,15 @@ function observeCertificates(world: World, { spec, authority }: Desired, name: s
   const text = world.files[name]?.bundle ?? "";
   // Only Galera keeps trusting a removed CA until it restarts.
   const loaded = world.datastore === "galera" ? (world.processes[name]?.loaded ?? []) : [];
-  const dropped = loaded.filter((certificate) => !text.includes(certificate)).map(sumOf);
+  const dropped = loaded.filter((certificate) => !text.includes(certificate)).map(certificateChecksum);
   const answers = { bundle: text, record: sha256(text), dropped: dropped.join(" ") };
-  return certified(spec.authorities ?? defaultAuthorities, authority, answers);
+  return certificateStatusOf(spec.authorities ?? defaultAuthorities, authority, answers);
 }
 
 function observeVertica({ catalog }: World, desired: Desired, self: State, hasPasswords: boolean): State {
   if (self.is !== "up") return self;
   const { options, authorities = defaultAuthorities } = desired.spec;
-  const isCertified = catalog.bundle === bundle(desired.authority) && catalog.addresses === addressesOf(desired);
+  const isCertified = catalog.bundle === trustBundleOf(desired.authority) && catalog.addresses === addressesOf(desired);
   const secured = self.secured && hasPasswords && isCertified;
   return {
     ...self,
@@ -103,7 +109,7 @@ function observeVertica({ catalog }: World, desired: Desired, self: State, hasPa
 export function applyStep(world: World, desired: Desired, step: Step): void {
   prepareModel(world, desired, step);
   const [members, orphans] = splitOrphans(world);
-  world.model = { ...models[world.datastore].after(members, step, names(desired.spec)), ...orphans };
+  world.model = { ...models[world.datastore].after(members, step, memberNamesOf(desired.spec)), ...orphans };
   for (const name of step.on) applyToMember(world, desired, step, name);
   if (world.datastore === "vertica") applyToCatalog(world, desired, step);
   updateProcesses(world);
@@ -114,7 +120,7 @@ export function partialSteps(before: World, desired: Desired, step: Step): World
   const world = structuredClone(before);
   prepareModel(world, desired, step);
   const [members, orphans] = splitOrphans(world);
-  return models[world.datastore].during(members, step, names(desired.spec)).map((model) => {
+  return models[world.datastore].during(members, step, memberNamesOf(desired.spec)).map((model) => {
     const partial = structuredClone({ ...world, model: { ...model, ...orphans } });
     // A model may finish the step on some members. Those members then have what the step writes.
     const finished = step.on.filter((name) => !isSame(model[name], world.model[name]));
@@ -168,19 +174,19 @@ function install(world: World, { spec }: Desired, name: string): void {
 
 function configure(world: World, desired: Desired, step: Step, name: string): void {
   const isRejected = rejectsRun(world, desired, name);
-  const authority = afterStep(step.argument, desired.authority, world.files[name]?.bundle ?? "");
+  const authority = authoritiesAfterStage(step.argument, desired.authority, world.files[name]?.bundle ?? "");
   const file = fileFor(world, { ...desired, authority }, name);
   world.files[name] = file;
   const process = world.processes[name];
   if (!process || isRejected) return;
-  const loaded = [...new Set([...process.loaded, ...certificatesIn(file.bundle)])];
+  const loaded = [...new Set([...process.loaded, ...splitCertificates(file.bundle)])];
   world.processes[name] = { ...file, fixed: process.fixed, loaded };
 }
 
 function applyToCatalog({ catalog }: World, desired: Desired, step: Step): void {
   if (["bootstrap", "tune"].includes(step.do)) catalog.settings = JSON.stringify(desired.spec.options.configuration);
   if (step.do === "secure")
-    Object.assign(catalog, { bundle: bundle(desired.authority), addresses: addressesOf(desired) });
+    Object.assign(catalog, { bundle: trustBundleOf(desired.authority), addresses: addressesOf(desired) });
 }
 
 /** A process that has just started reads its configuration file, and opens the data with its version. */
@@ -193,9 +199,9 @@ function updateProcesses(world: World): void {
     }
     const file = world.files[name];
     if (!file) throw new Error(`${name} cannot start without a configuration file`);
-    world.processes[name] ??= { ...file, loaded: certificatesIn(file.bundle) };
+    world.processes[name] ??= { ...file, loaded: splitCertificates(file.bundle) };
     if (world.datastore === "galera") self.tables ??= self.version;
-    const version = self.release === undefined ? self.version : seriesOf(self.release);
+    const version = self.release === undefined ? self.version : majorVersionOf(self.release);
     if (self.mounted) self.writtenBy = version;
     if (world.datastore === "mongodb" && ["primary", "secondary"].includes(self.state ?? ""))
       self.features ??= members.map(([, other]) => other.features).find(Boolean) ?? self.version;

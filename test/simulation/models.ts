@@ -1,4 +1,4 @@
-import { seedsAmong } from "../../provider/datastores/cassandra/seeds";
+import { selectSeeds } from "../../provider/datastores/cassandra/seeds";
 import { groupOf, roleOf } from "../../provider/datastores/mongodb/roles";
 import type { MemberStatus } from "../../provider/member/status";
 import type { Step } from "../../provider/planning/step";
@@ -74,7 +74,7 @@ const cassandraModel: Model<cassandra.Seen> = {
   during: cassandraCuts.during,
   isListed: (state, name) => cassandra.placesIn(state).includes(name),
   problems: (state, members) => cassandraRun.isWell(members, state),
-  peers: (members) => seedsAmong(members),
+  peers: (members) => selectSeeds(members),
   settings: usualSettings,
   accounts: () => "db",
 };

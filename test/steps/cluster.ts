@@ -3,7 +3,7 @@ import { mock } from "node:test";
 import * as sshpk from "sshpk";
 import { down, reserve, upWithoutOpenStack } from "../../devcloud";
 import type { BareGuest, BareGuests } from "../../devcloud/bare";
-import type { Raw } from "../../provider/document/changes";
+import type { RawProperties } from "../../provider/document/changes";
 import type { Outputs } from "../../provider/document/inputs";
 import { connect } from "../../provider/guest/ssh";
 import * as lifecycle from "../../provider/lifecycle";
@@ -37,7 +37,7 @@ export class Cluster {
   private hypervisor!: BareGuests;
   private readonly guests = new Map<string, BareGuest>();
   private options: object = {};
-  private inputs: Raw | undefined;
+  private inputs: RawProperties | undefined;
   private outputs!: Outputs;
   private client: { writer: Writer; missing(ids: number[]): Promise<number[]> } | undefined;
 

@@ -1,6 +1,6 @@
 import { once } from "node:events";
 import { text } from "node:stream/consumers";
-import type { Feed, Follow } from "../../provider/guest/commands";
+import type { FeedCommand, FollowCommand } from "../../provider/guest/commands";
 import type { Session } from "../../provider/guest/session";
 import * as ssh from "../../provider/guest/ssh";
 import type { Guest } from "../../provider/guest/guest";
@@ -8,8 +8,8 @@ import { galera } from "../../provider/datastores/galera";
 import type { Options } from "../../provider/datastores/galera/options";
 import type { Status } from "../../provider/datastores/galera/status";
 import { CommandFailed, TimedOut, WrongHostKey } from "../../provider/errors";
-import { isSameKey } from "../../provider/security/keys";
-import { names } from "../../provider/planning/spec";
+import { isSameKey } from "../../provider/security/sshKeys";
+import { memberNamesOf } from "../../provider/planning/spec";
 import { after, type Seen } from "../provider/datastores/galera/model";
 import { answer, type Told } from "./machine";
 
@@ -67,8 +67,8 @@ export class Fleet {
 
   constructor(public seen: Seen) {
     Object.assign(ssh, {
-      connect: (target: ssh.Target, session: Session) => this.connect(target, session),
-      connectBastion: async (target: ssh.Target): Promise<ssh.Bastion> => ({
+      connect: (target: ssh.SshTarget, session: Session) => this.connect(target, session),
+      connectBastion: async (target: ssh.SshTarget): Promise<ssh.Bastion> => ({
         fingerprint: this.shown(target),
         byFormer: this.bastionByFormer,
         tunnel: () => Promise.reject(new Error("nobody goes through")),
@@ -117,7 +117,7 @@ export class Fleet {
     console.log = this.real.log;
   }
 
-  private shown({ name, pins }: ssh.Target): string {
+  private shown({ name, pins }: ssh.SshTarget): string {
     this.accepted[name] = pins;
     const key = this.hostKeys[name] ?? pins?.[0] ?? `SHA256:of-${name}`;
     if (pins && !pins.includes(key))
@@ -129,13 +129,13 @@ export class Fleet {
   private async letIn(name: string, { access, former = [] }: Session): Promise<number> {
     const file = this.authorized[name];
     if (file === undefined) return 0;
-    const halves = await Promise.all([access.privateKey, ...former].map(ssh.publicHalf));
+    const halves = await Promise.all([access.privateKey, ...former].map(ssh.toPublicKey));
     const found = halves.findIndex((half) => file.split("\n").some((line) => isSameKey(line, half)));
     if (found < 0) throw new TimedOut(`SSH to ${name}`, 20, "All configured authentication methods failed");
     return found;
   }
 
-  private async connect(target: ssh.Target, session: Session): Promise<ssh.Connection> {
+  private async connect(target: ssh.SshTarget, session: Session): Promise<ssh.Connection> {
     const { seconds } = session;
     const { name, address } = target;
     this.dialled.push(name);
@@ -156,12 +156,12 @@ export class Fleet {
       if (command.includes("/lease")) this.leases.push(`${name}: ${/'(\w+\/\w+: .*?), on /.exec(command)?.[1]}`);
       return this.answer(name, command);
     };
-    const follow: Follow = async (command, to, until) => {
+    const follow: FollowCommand = async (command, to, until) => {
       this.followed.push(`${name}: ${command}`);
       to.write(this.answer(name, command));
       if (command.includes("--follow")) await once(until, "abort");
     };
-    const feed: Feed = async (command, from, to) => {
+    const feed: FeedCommand = async (command, from, to) => {
       to.write(this.act(name, command, await text(from)));
     };
     const byFormer = (await this.letIn(name, session)) > 0;
@@ -186,4 +186,4 @@ export class Fleet {
   }
 }
 
-const membersOf = ({ spec }: Parameters<typeof galera.observe>[0]) => names(spec).join();
+const membersOf = ({ spec }: Parameters<typeof galera.observe>[0]) => memberNamesOf(spec).join();

@@ -2,7 +2,7 @@ import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { Refused } from "../../provider/errors";
 import type { MemberStatus } from "../../provider/member/status";
-import { describe as lines, type Step } from "../../provider/planning/step";
+import { describeSteps as lines, type Step } from "../../provider/planning/step";
 import type { Desired } from "../../provider/planning/spec";
 import { scaled } from "./depth";
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { galera } from "../../provider/datastores/galera";
-import type { Document, Raw } from "../../provider/document/changes";
+import type { ClusterDocument, RawProperties } from "../../provider/document/changes";
 import type { Outputs } from "../../provider/document/inputs";
 import * as lifecycle from "../../provider/lifecycle";
 import { Fleet } from "./fleet";
@@ -13,15 +13,15 @@ import { unwrapped } from "./wire";
 export class JournaledStack {
   readonly fleet = new Fleet({});
   outs?: Outputs;
-  inputs?: Raw;
-  journal?: Raw;
+  inputs?: RawProperties;
+  journal?: RawProperties;
   /** The members whose servers exist. */
   servers: string[] = [];
   /** False where the program cannot read the stack's last state, as in the preview of a stack without outputs. */
   isStateReadable = true;
 
   /** Returns the title of the change and the printed lines, or nothing if Pulumi would change nothing. */
-  async preview(program: Raw): Promise<string[]> {
+  async preview(program: RawProperties): Promise<string[]> {
     this.fleet.printed.length = 0;
     const { inputs, changes } = await this.compare(program, await this.nextJournal(program));
     const lines = this.fleet.printed.map((line) => line.replace(/^\[orders\] /, ""));
@@ -29,7 +29,7 @@ export class JournaledStack {
   }
 
   /** Returns the steps that were performed. `continueOnError` tries the deletions even after the update failed. */
-  async up(program: Raw, { continueOnError = false } = {}): Promise<string[]> {
+  async up(program: RawProperties, { continueOnError = false } = {}): Promise<string[]> {
     const done = this.fleet.done.length;
     const inputs = await this.register(program);
     try {
@@ -44,7 +44,7 @@ export class JournaledStack {
   }
 
   /** Runs until `step`, such as `join orders-5`, is about to begin. Pulumi then records nothing of the cluster. */
-  async killBefore(step: string, program: Raw): Promise<void> {
+  async killBefore(step: string, program: RawProperties): Promise<void> {
     const inputs = await this.register(program);
     this.fleet.beforeStep = (action, member) => {
       if (`${action} ${member}` === step) throw new Error("killed");
@@ -61,8 +61,8 @@ export class JournaledStack {
   }
 
   /** Creates the servers and saves the journal. Returns the cluster's inputs if it is to be created or updated. */
-  async register(program: Raw): Promise<Raw | undefined> {
-    for (const { name } of (program as Document).members.filter(({ name }) => !this.servers.includes(name))) {
+  async register(program: RawProperties): Promise<RawProperties | undefined> {
+    for (const { name } of (program as ClusterDocument).members.filter(({ name }) => !this.servers.includes(name))) {
       this.servers.push(name);
       this.fleet.seen[name] = structuredClone(galera.model.newServer);
     }
@@ -72,20 +72,22 @@ export class JournaledStack {
   }
 
   /** Deletes the servers that the program no longer has, each after its guard. */
-  async deleteServers(program: Raw): Promise<void> {
-    for (const member of this.servers.filter((each) => !(program as Document).members.some((m) => m.name === each))) {
+  async deleteServers(program: RawProperties): Promise<void> {
+    for (const member of this.servers.filter(
+      (each) => !(program as ClusterDocument).members.some((m) => m.name === each),
+    )) {
       await lifecycle.removeGuard(member, { cluster: "galera/orders", member });
       this.servers = this.servers.filter((each) => each !== member);
       delete this.fleet.seen[member];
     }
   }
 
-  private async apply(inputs: Raw): Promise<Outputs> {
+  private async apply(inputs: RawProperties): Promise<Outputs> {
     const { outs } = await (this.outs ? lifecycle.update("orders", this.outs, inputs) : lifecycle.create(inputs));
     return outs as Outputs;
   }
 
-  private async nextJournal(document: Raw): Promise<Raw> {
+  private async nextJournal(document: RawProperties): Promise<RawProperties> {
     const state = this.isStateReadable ? { cluster: this.outs, journal: this.journal } : {};
     const before = { resource: "orders", servers: {}, volumes: [], ...state };
     return unwrapped(
@@ -93,10 +95,13 @@ export class JournaledStack {
     );
   }
 
-  private async compare(program: Raw, journal: Raw): Promise<{ inputs: Raw; changes: boolean }> {
+  private async compare(
+    program: RawProperties,
+    journal: RawProperties,
+  ): Promise<{ inputs: RawProperties; changes: boolean }> {
     const checked = await lifecycle.check(this.inputs, { ...program, journal });
     if (checked.failures!.length > 0) throw new Error(checked.failures!.map(({ reason }) => reason).join("; "));
-    const inputs = unwrapped(checked.inputs) as Raw;
+    const inputs = unwrapped(checked.inputs) as RawProperties;
     const forced = this.outs && (await lifecycle.diff("orders", this.outs, inputs)).changes;
     return { inputs, changes: forced ?? !isDeepStrictEqual(inputs, this.inputs) };
   }

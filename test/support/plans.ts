@@ -2,8 +2,8 @@ import { deepEqual } from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Refused } from "../../provider/errors";
-import { describe as lines, type Step } from "../../provider/planning/step";
-import type { State, Desired } from "../../provider/planning/spec";
+import { describeSteps as lines, type Step } from "../../provider/planning/step";
+import type { RunState, Desired } from "../../provider/planning/spec";
 import { under } from "./cluster";
 import { golden } from "./goldens";
 
@@ -89,7 +89,7 @@ const wantedBy = (question: Question, members: string[]): Desired => {
     vendor: vendor?.[0],
     version: version?.[0],
     ...(recovery && { recovery: { from: recovery[0]!, evidence: recovery[1]! } }),
-    ...(state && { state: state[0] as State }),
+    ...(state && { state: state[0] as RunState }),
     maxUnavailable: Number(maxUnavailable?.[0] ?? 1),
   };
 };

@@ -1,4 +1,4 @@
-import { describe, type Step } from "../../provider/planning/step";
+import { describeSteps, type Step } from "../../provider/planning/step";
 import type { Desired } from "../../provider/planning/spec";
 
 /** How often a run plans at most. */
@@ -18,7 +18,8 @@ export const runBy =
     for (let round = 0; round <= most; round++) {
       const next = plan(spec, now);
       if (next.length === 0) return steps;
-      if (round === most) throw new Error(`after ${most} plans there is still to do: ${describe(next).join("; ")}`);
+      if (round === most)
+        throw new Error(`after ${most} plans there is still to do: ${describeSteps(next).join("; ")}`);
       steps.push(...next);
       now = next.filter(({ on }) => on.length > 0).reduce((each, step) => after(each, step, spec.members), now);
     }

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { runtime } from "@pulumi/pulumi";
-import type { Document, Raw } from "../../provider/document/changes";
+import type { ClusterDocument, RawProperties } from "../../provider/document/changes";
 import { galera } from "../../provider/datastores/galera";
 import type { Outputs } from "../../provider/document/inputs";
 import * as lifecycle from "../../provider/lifecycle";
@@ -14,10 +14,10 @@ export class Stack {
   outs!: Outputs;
   /** What the last `up` printed. */
   said: string[] = [];
-  private inputs?: Raw;
+  private inputs?: RawProperties;
 
   /** The title of the change, and what is printed of it. A server that is still to be made is unknown. */
-  async preview(program: Document): Promise<string[]> {
+  async preview(program: ClusterDocument): Promise<string[]> {
     const isThere = (member: Member, key: keyof Member) =>
       this.inputs !== undefined &&
       this.outs.known.some((each) => each.name === member.name && each[key] === member[key]);
@@ -34,9 +34,9 @@ export class Stack {
   }
 
   /** What was done on the guests. What a failure leaves is kept. */
-  async up(program: Document): Promise<string[]> {
+  async up(program: ClusterDocument): Promise<string[]> {
     for (const { name } of program.members) this.fleet.seen[name] ??= structuredClone(galera.model.newServer);
-    const { inputs, changes } = await this.compare(program as unknown as Raw);
+    const { inputs, changes } = await this.compare(program as unknown as RawProperties);
     const done = this.fleet.done.length;
     try {
       if (!this.inputs) this.outs = (await lifecycle.create(inputs)).outs as Outputs;
@@ -57,10 +57,10 @@ export class Stack {
     await lifecycle.diff("orders", this.outs, this.inputs!);
   }
 
-  private async compare(program: Raw): Promise<{ inputs: Raw; changes: boolean }> {
+  private async compare(program: RawProperties): Promise<{ inputs: RawProperties; changes: boolean }> {
     const { inputs, failures } = await lifecycle.check(this.inputs, program);
     if (failures!.length > 0) throw new Error(failures!.map(({ reason }) => reason).join("; "));
-    const wanted = unwrapped(inputs) as Raw;
+    const wanted = unwrapped(inputs) as RawProperties;
     const changes = this.inputs !== undefined && (await lifecycle.diff("orders", this.outs, wanted)).changes;
     return { inputs: wanted, changes: changes || !isDeepStrictEqual(wanted, this.inputs) };
   }

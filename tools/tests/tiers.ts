@@ -30,7 +30,7 @@ const packagers = programs("mvn", "micromamba", "gpg", "strip");
 /** Files that need no guests, but cost too much for `npm test`. */
 const slowFiles = [
   "package/{example,login,protected,targets}",
-  "provider/datastores/galera/{alike,donor,dropped,known,room}",
+  "provider/datastores/galera/{donor,known,removedOptions,room,versionDefaults}",
   "tools/cassandra",
 ];
 
@@ -56,10 +56,10 @@ export const tiers: Tier[] = [
     files: [
       "provider/**/*.real",
       "provider/datastores/redis/{halfMoved,install,lab,live,move,takeover}",
-      "provider/datastores/galera/{agent,copy,group,loopback,pause,real,sources,start}",
+      "provider/datastores/galera/{agent,groupName,initialCopy,loopback,pause,real,sources,start}",
       "provider/datastores/galera/recovery/lease",
       "provider/guest/{connect,device,feed,guard,keys,lease,lockHolder,machine,packages,ssh}",
-      "provider/run/{reach,reconnect}",
+      "provider/run/{connect,reconnect}",
     ],
     needs: [root, debian, programs("mvn", "javap", "gpg", "python3")],
     caches: caches.servers,
@@ -71,10 +71,10 @@ export const tiers: Tier[] = [
     files: [
       "cli/*",
       "percona/rules",
-      "provider/datastores/cassandra/retry",
+      "provider/datastores/cassandra/retryService",
       "provider/datastores/galera/{position,prepare,upgrade}",
       "provider/datastores/galera/recovery/*",
-      "provider/datastores/redis/{crash,program}",
+      "provider/datastores/redis/{crashHook,program}",
       "provider/guest/{certificates,shell,traffic}",
       "tools/{cache,mongodb}",
     ],

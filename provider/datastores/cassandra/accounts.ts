@@ -2,14 +2,24 @@ import type { Authority } from "../../document/inputs";
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import type { Member } from "../../planning/spec";
-import { accounts } from "./configuration";
-import { administrator, execute, known, letsIn, NoLogins, query, text, type Account, type Cassandra } from "./cql";
-import { serving } from "./gates";
-import { ask, nodetool, ownKeyspaces } from "./nodetool";
+import { providerAccounts } from "./configuration";
+import {
+  findProviderAccount,
+  executeCql,
+  defaultSuperuser,
+  canLogIn,
+  AuthenticationUnavailable,
+  queryCql,
+  quoteCqlString,
+  type Account,
+  type CassandraContext,
+} from "./cql";
+import { findServingMembers } from "./gates";
+import { readClusterInfo, nodetoolCommand, replicatedSystemKeyspaces } from "./nodetool";
 import type { ActionHandler } from "./prepare";
 
 /** The name of the superuser role for users. The `password` argument sets its password. */
-export const people = "admin";
+export const adminRoleName = "admin";
 
 /**
  * Creates the provider's and the users' superuser roles, drops Cassandra's default superuser, and sets the replication
@@ -20,13 +30,13 @@ export const secure: ActionHandler = async (cluster, member, { argument: replica
   const guest = await cluster.guest(member.name);
   const providerAccount = await ensureProviderAccount(guest, member, cluster);
   const { dataCenter } = cluster.spec.options;
-  const hasReplicationFactor = (await ask(guest)).told?.copies.system_auth === Number(replicationFactor);
+  const hasReplicationFactor = (await readClusterInfo(guest)).told?.copies.system_auth === Number(replicationFactor);
   if (!hasReplicationFactor)
-    await setSystemReplication(guest, member, { own: providerAccount, copies: Number(replicationFactor), dataCenter });
-  for (const name of await serving(cluster)) await repairAccounts(await cluster.guest(name));
-  await execute(guest, member, providerAccount, `DROP ROLE IF EXISTS ${known.name};`);
-  const admin = { name: people, password: cluster.passwords[0] };
-  if (!(await letsIn(guest, member, admin))) await createOrUpdateRole(cluster, member, providerAccount, admin);
+    await setSystemReplication(guest, member, { providerAccount, copies: Number(replicationFactor), dataCenter });
+  for (const name of await findServingMembers(cluster)) await repairAccounts(await cluster.guest(name));
+  await executeCql(guest, member, providerAccount, `DROP ROLE IF EXISTS ${defaultSuperuser.name};`);
+  const admin = { name: adminRoleName, password: cluster.passwords[0] };
+  if (!(await canLogIn(guest, member, admin))) await createOrUpdateRole(cluster, member, providerAccount, admin);
 };
 
 /**
@@ -34,26 +44,36 @@ export const secure: ActionHandler = async (cluster, member, { argument: replica
  * password change per five seconds. A role that alters itself must not mention its privileges, even unchanged ones.
  */
 async function createOrUpdateRole(
-  cluster: Cassandra,
+  cluster: CassandraContext,
   member: Member,
   login: Account,
   { name, password }: Account,
 ): Promise<void> {
   const guest = await cluster.guest(member.name);
-  const rows = await query(guest, member, login, `SELECT role FROM system_auth.roles WHERE role = ${text(name)};`);
+  const rows = await queryCql(
+    guest,
+    member,
+    login,
+    `SELECT role FROM system_auth.roles WHERE role = ${quoteCqlString(name)};`,
+  );
   const verb = rows.includes("(0 rows)") ? "CREATE" : "ALTER";
   const privileges = login.name === name ? "" : " AND SUPERUSER = true AND LOGIN = true";
-  await execute(guest, member, login, `${verb} ROLE ${name} WITH PASSWORD = ${text(password)}${privileges};`);
+  await executeCql(
+    guest,
+    member,
+    login,
+    `${verb} ROLE ${name} WITH PASSWORD = ${quoteCqlString(password)}${privileges};`,
+  );
   // Each member caches the previous password for the duration of `credentials_validity`.
-  for (const memberName of await serving(cluster))
-    await (await cluster.guest(memberName)).run(nodetool("invalidatecredentialscache", name));
+  for (const memberName of await findServingMembers(cluster))
+    await (await cluster.guest(memberName)).run(nodetoolCommand("invalidatecredentialscache", name));
 }
 
 /** Returns the provider's account, after creating it or updating its password if necessary. */
-async function ensureProviderAccount(guest: Guest, member: Member, cluster: Cassandra): Promise<Account> {
+async function ensureProviderAccount(guest: Guest, member: Member, cluster: CassandraContext): Promise<Account> {
   const { authority } = cluster;
-  const current = await letIn(guest, member, authority);
-  const desired = accounts(authority)[0]!;
+  const current = await waitForAdminLogin(guest, member, authority);
+  const desired = providerAccounts(authority)[0]!;
   if (current.password !== desired.password) await createOrUpdateRole(cluster, member, current, desired);
   return desired;
 }
@@ -62,7 +82,7 @@ async function ensureProviderAccount(guest: Guest, member: Member, cluster: Cass
 const superuserSetupSeconds = 60;
 
 /** Waits until a member accepts the provider's account or Cassandra's default superuser, and returns that account. */
-export async function letIn(guest: Guest, member: Member, authority: Authority): Promise<Account> {
+export async function waitForAdminLogin(guest: Guest, member: Member, authority: Authority): Promise<Account> {
   let account: Account | undefined;
   await eventually(
     `Cassandra on ${guest.name} to accept an administrator login`,
@@ -70,9 +90,10 @@ export async function letIn(guest: Guest, member: Member, authority: Authority):
     async () => {
       try {
         account =
-          (await administrator(guest, member, authority)) ?? ((await letsIn(guest, member, known)) ? known : undefined);
+          (await findProviderAccount(guest, member, authority)) ??
+          ((await canLogIn(guest, member, defaultSuperuser)) ? defaultSuperuser : undefined);
       } catch (error) {
-        if (error instanceof NoLogins) return error.message;
+        if (error instanceof AuthenticationUnavailable) return error.message;
         throw error;
       }
       return account !== undefined || lockoutMessage;
@@ -85,7 +106,7 @@ export async function letIn(guest: Guest, member: Member, authority: Authority):
 const lockoutMessage = `it rejects both the provider's role datastores and the default role cassandra. Log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates the managed roles and drops this one`;
 
 interface SystemReplication {
-  own: Account;
+  providerAccount: Account;
   copies: number;
   dataCenter: string;
 }
@@ -94,20 +115,20 @@ interface SystemReplication {
 const setSystemReplication = (
   guest: Guest,
   member: Member,
-  { own: providerAccount, copies, dataCenter }: SystemReplication,
+  { providerAccount, copies, dataCenter }: SystemReplication,
 ): Promise<string> =>
-  execute(
+  executeCql(
     guest,
     member,
     providerAccount,
-    ownKeyspaces
+    replicatedSystemKeyspaces
       .map(
         (keyspace) =>
-          `ALTER KEYSPACE ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${text(dataCenter)}: ${copies}};`,
+          `ALTER KEYSPACE ${keyspace} WITH replication = {'class': 'NetworkTopologyStrategy', ${quoteCqlString(dataCenter)}: ${copies}};`,
       )
       .join("\n"),
   );
 
 /** Repairs `system_auth`, so that a member receives the roles that it owns under the new replication factor. */
 const repairAccounts = (guest: Guest): Promise<string> =>
-  guest.run(`${nodetool("repair", "--full", "system_auth")} >/dev/null`);
+  guest.run(`${nodetoolCommand("repair", "--full", "system_auth")} >/dev/null`);

@@ -1,9 +1,9 @@
-import { commonRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
+import { commonApprovalRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
 import type { Action } from "./plan";
 
 /** For each action, whether a run may perform it only if the preview listed it. */
 export const approval: ApprovalRules<Action> = {
-  ...commonRules,
+  ...commonApprovalRules,
   // A member starts on its own data, as it does at a boot.
   start: unrestricted,
   repair: unrestricted,

@@ -2,31 +2,31 @@ import { createHash, hkdfSync } from "node:crypto";
 import type { Authority } from "../../document/inputs";
 import { mountPoint } from "../../guest/volume";
 import type { Member, ClusterSpec } from "../../planning/spec";
-import { bundle, each } from "../../security/bundle";
-import { liveWords } from "./live";
+import { trustBundleOf, listAuthorities } from "../../security/bundle";
+import { liveSettingArgs } from "./liveSettings";
 import type { Options } from "./options";
 
 /** The server's Debian package name and display name. The installed version is read from this package. */
-export const server = { name: "cassandra", title: "Cassandra" };
-export const packages = [server.name, "xfsprogs"];
-export const port = 9042;
+export const serverPackage = { name: "cassandra", title: "Cassandra" };
+export const packages = [serverPackage.name, "xfsprogs"];
+export const clientPort = 9042;
 /** The port for traffic between members. It accepts only TLS. */
-export const memberPort = 7000;
+export const internodePort = 7000;
 /** The data directory, relative to the volume's root, where the marker also is. */
 export const dataDirectory = "cassandra";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
-export const folder = "/etc/datastores/cassandra";
-export const optionsFile = `${folder}/cassandra.yaml`;
-export const rackFile = `${folder}/rack.properties`;
-export const authorityFile = `${folder}/ca.pem`;
+export const configDirectory = "/etc/datastores/cassandra";
+export const optionsFile = `${configDirectory}/cassandra.yaml`;
+export const rackFile = `${configDirectory}/rack.properties`;
+export const authorityFile = `${configDirectory}/ca.pem`;
 /** The member's private key and certificate in one PEM file, which is the form that Cassandra reads. */
-export const identityFile = `${folder}/identity.pem`;
+export const keystoreFile = `${configDirectory}/identity.pem`;
 /**
  * The file in which Cassandra records when it last ran. It is in the data directory, because it describes that data.
  */
 export const heartbeatFile = `${dataPath}/heartbeat`;
 /** A copy of the options file, made when the server started. */
-export const runningFile = "/run/datastores/options";
+export const runningOptionsFile = "/run/datastores/options";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
@@ -34,8 +34,8 @@ export const sha256 = (text: string): string => createHash("sha256").update(text
  * Returns the provider's account once for each trusted CA, the signing CA first. The password is derived from the CA's
  * private key, which no guest has.
  */
-export const accounts = (authority: Authority): { name: string; password: string }[] =>
-  each(authority)
+export const providerAccounts = (authority: Authority): { name: string; password: string }[] =>
+  listAuthorities(authority)
     .filter(({ key }) => key !== "")
     .map(({ key }) => ({
       name: "datastores",
@@ -49,16 +49,16 @@ export const rackOf = ({ racks }: Pick<Options, "racks">, name: string): string 
 /** Returns a hash of the settings that apply only at startup, and of the restart and upgrade triggers. */
 function hashStartupSettings(options: Options): string {
   const { configuration, heap, numTokens, dataCenter, restartTrigger = "", upgradeTrigger } = options;
-  const startupSettings = Object.entries(configuration).filter(([key, value]) => !liveWords(key, value));
+  const startupSettings = Object.entries(configuration).filter(([key, value]) => !liveSettingArgs(key, value));
   const triggers = [restartTrigger, upgradeTrigger || undefined].filter((each) => each !== undefined);
   return sha256(JSON.stringify([startupSettings.sort(), heap, numTokens, dataCenter, ...triggers]));
 }
 
 /** Returns the first line of the options file. A server that was started with a different line needs a restart. */
-export const header = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
+export const optionsFileHeader = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
 
 /** Returns the contents of cassandra.yaml for one member. */
-export function optionsText(
+export function renderCassandraYaml(
   spec: ClusterSpec<Options>,
   self: Member,
   authority: Pick<Authority, "certificate" | "trusted">,
@@ -67,7 +67,7 @@ export function optionsText(
   const { owner, options } = spec;
   const tls = {
     ssl_context_factory: { class_name: "org.apache.cassandra.security.PEMBasedSslContextFactory" },
-    keystore: identityFile,
+    keystore: keystoreFile,
     truststore: authorityFile,
   };
   const settings = {
@@ -79,7 +79,7 @@ export function optionsText(
     seed_provider: [
       {
         class_name: "org.apache.cassandra.locator.SimpleSeedProvider",
-        parameters: [{ seeds: seeds.map(({ address }) => `${address}:${memberPort}`).join(",") }],
+        parameters: [{ seeds: seeds.map(({ address }) => `${address}:${internodePort}`).join(",") }],
       },
     ],
     listen_address: self.address,
@@ -109,17 +109,20 @@ export function optionsText(
     ...options.configuration,
   };
   const lines = Object.entries(settings).map(([key, value]) => `${key}: ${JSON.stringify(value)}\n`);
-  return [`${header(options)}\n# Certificates of the authority ${sha256(bundle(authority))}\n`, ...lines].join("");
+  return [
+    `${optionsFileHeader(options)}\n# Certificates of the authority ${sha256(trustBundleOf(authority))}\n`,
+    ...lines,
+  ].join("");
 }
 
 /**
  * Parses the single-line settings of a cassandra.yaml. Values may be unquoted, because users may have edited the file.
  */
-export const settingsIn = (text: string): Record<string, string> =>
+export const parseSettings = (text: string): Record<string, string> =>
   Object.fromEntries(
     [...text.matchAll(/^(\w+): *(.*?) *$/gm)].map(([, key = "", value = ""]) => [key, value.replace(/^"(.*)"$/, "$1")]),
   );
 
 /** Returns the file that sets a member's data center and rack. Cassandra places a row's replicas in different racks. */
-export const rackText = (options: Options, name: string): string =>
+export const renderRackProperties = (options: Options, name: string): string =>
   `dc=${options.dataCenter}\nrack=${rackOf(options, name)}\n`;

@@ -2,31 +2,33 @@ import { Refused } from "../../errors";
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { hasEnded, stateOf } from "../../guest/unit";
+import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
 import { allMemberNames } from "../../member/runContext";
-import { madeAnew } from "../../planning/versions";
-import { heartbeatFile, port } from "./configuration";
-import type { Cassandra } from "./cql";
-import { ringOn, versionsOn, type Told } from "./nodetool";
+import { recreateMemberAdvice } from "../../planning/versions";
+import { heartbeatFile, clientPort } from "./configuration";
+import type { CassandraContext } from "./cql";
+import { readRing, countVersions, type ClusterInfo } from "./nodetool";
 import { isJoining, waitForStreams } from "./streams";
 import { unit } from "./unit";
 
 /** The timeout for operations that stream no data, such as waiting for the ring or stopping a server. */
-export const startSeconds = 300;
+export const startTimeoutSeconds = 300;
 
-type Ring = Told["ring"];
+type Ring = ClusterInfo["ring"];
 
 /** Returns a member's view of the ring, keyed by member name. Unmanaged nodes are keyed by their address. */
-async function readNamedRing(cluster: Cassandra, name: string): Promise<Ring | undefined> {
-  const ring = await cluster.guest(name).then(ringOn, () => undefined);
-  return ring && Object.fromEntries(Object.entries(ring).map(([address, node]) => [nameOf(cluster, address), node]));
+async function readNamedRing(cluster: CassandraContext, name: string): Promise<Ring | undefined> {
+  const ring = await cluster.guest(name).then(readRing, () => undefined);
+  return (
+    ring && Object.fromEntries(Object.entries(ring).map(([address, node]) => [memberNameAt(cluster, address), node]))
+  );
 }
 
 /**
  * Returns a member's status code, such as `UN`, from each of the `others` that lists it in the ring. Throws if one of
  * them does not respond, because a missing answer does not prove that the member owns no data.
  */
-export async function lettersBy(cluster: Cassandra, others: string[], name: string): Promise<string[]> {
+export async function statusCodesSeenBy(cluster: CassandraContext, others: string[], name: string): Promise<string[]> {
   const rings = await Promise.all(others.map((other) => readNamedRing(cluster, other)));
   const unresponsive = others.filter((_, index) => !rings[index]);
   if (unresponsive.length > 0)
@@ -37,11 +39,14 @@ export async function lettersBy(cluster: Cassandra, others: string[], name: stri
 }
 
 /** Returns the name of the member with this address, or the address itself if no member has it. */
-export const nameOf = ({ spec, leaving }: Cassandra, address: string): string =>
+export const memberNameAt = ({ spec, leaving }: CassandraContext, address: string): string =>
   [...spec.members, ...leaving].find((member) => member.address === address)?.name ?? address;
 
 /** Returns the members that report their own state as normal and are not still joining. */
-export async function serving(cluster: Cassandra, candidates: string[] = allMemberNames(cluster)): Promise<string[]> {
+export async function findServingMembers(
+  cluster: CassandraContext,
+  candidates: string[] = allMemberNames(cluster),
+): Promise<string[]> {
   const isMemberServing = async (name: string) =>
     (await readNamedRing(cluster, name))?.[name]?.letters.endsWith("N") &&
     !(await isJoining(await cluster.guest(name)));
@@ -53,16 +58,16 @@ export async function serving(cluster: Cassandra, candidates: string[] = allMemb
  * Returns the members among `names` that do not listen on the client port. A starting server appears as up in the ring
  * several seconds before it listens.
  */
-export async function closedAmong(cluster: Cassandra, names: string[]): Promise<string[]> {
-  const probeClientPort = (guest: Guest) => guest.probe(`ss -Hltn 'sport = :${port}'`);
+export async function findClosedToClients(cluster: CassandraContext, names: string[]): Promise<string[]> {
+  const probeClientPort = (guest: Guest) => guest.probe(`ss -Hltn 'sport = :${clientPort}'`);
   const answers = await Promise.all(names.map((name) => cluster.guest(name).then(probeClientPort, () => "")));
   return names.filter((_, index) => answers[index] === "");
 }
 
 /** Returns the serving members that also listen for clients. A drained server still lists itself as normal. */
-export async function listening(cluster: Cassandra): Promise<string[]> {
-  const servingNames = await serving(cluster);
-  const closed = await closedAmong(cluster, servingNames);
+export async function findListeningMembers(cluster: CassandraContext): Promise<string[]> {
+  const servingNames = await findServingMembers(cluster);
+  const closed = await findClosedToClients(cluster, servingNames);
   return servingNames.filter((name) => !closed.includes(name));
 }
 
@@ -73,8 +78,8 @@ export async function listening(cluster: Cassandra): Promise<string[]> {
  * Members in `except`, such as lost or unreachable ones, may be in any state. With `idle`, it first waits for running
  * streams, such as those of a manual repair, because a stop, join or decommission would break them.
  */
-export async function gate(
-  cluster: Cassandra,
+export async function waitForHealthyRing(
+  cluster: CassandraContext,
   members: string[],
   observer: Guest,
   { except = [], idle = false }: { except?: string[]; idle?: boolean } = {},
@@ -82,10 +87,10 @@ export async function gate(
   if (idle) await Promise.all(members.map((name) => cluster.guest(name).then(waitForStreams)));
   await eventually(
     `${members.join(", ")} to form a healthy ring`,
-    { seconds: startSeconds, steady: 2, every: 2000, log: observer.log },
+    { seconds: startTimeoutSeconds, steady: 2, every: 2000, log: observer.log },
     async () => {
-      await refuseFailed(observer);
-      const closed = await closedAmong(cluster, members);
+      await throwIfServerExited(observer);
+      const closed = await findClosedToClients(cluster, members);
       if (closed.length > 0) return `the client port is closed on ${closed.join(", ")}`;
       const answers = await Promise.all(
         members.map(async (name) => [name, await readNamedRing(cluster, name)] as const),
@@ -94,7 +99,7 @@ export async function gate(
       if (mismatches.length > 0) return mismatches.join("; ");
       if (except.length > 0) return true;
       // Each major version has different system tables, and therefore its own schema version.
-      const { schemas, majors } = await versionsOn(observer);
+      const { schemas, majors } = await countVersions(observer);
       return (schemas > 0 && schemas <= Math.max(majors, 1)) || `the ring has ${schemas} schema versions`;
     },
   );
@@ -113,19 +118,19 @@ function describeRingMismatch(
   const unhealthy = others.filter(([, { letters }]) => letters !== "UN");
   const unexpected = others.filter(([other]) => !members.includes(other));
   if (missing.length > 0) return `${name} does not see ${missing.join(", ")}`;
-  if (unhealthy.length > 0) return seen(name, unhealthy);
-  return unexpected.length > 0 ? `${seen(name, unexpected)}, which is not expected in the ring` : undefined;
+  if (unhealthy.length > 0) return describeRingView(name, unhealthy);
+  return unexpected.length > 0 ? `${describeRingView(name, unexpected)}, which is not expected in the ring` : undefined;
 }
 
 /** Describes the status codes that a member reports for other nodes, such as "db-1 sees db-2 as DN". */
-export function seen(name: string, others: [who: string, as: { letters: string }][]): string {
+export function describeRingView(name: string, others: [who: string, as: { letters: string }][]): string {
   const each = others.map(([node, { letters }]) => `${node} as ${letters}`);
   return `${name} sees ${each.join(", ")}`;
 }
 
 /** Throws if a member's server has exited. The error quotes the last errors in its journal. */
-export async function refuseFailed(guest: Guest): Promise<void> {
-  if (!hasEnded(await stateOf(guest, unit))) return;
+export async function throwIfServerExited(guest: Guest): Promise<void> {
+  if (!isUnitConfirmedStopped(await readUnitState(guest, unit))) return;
   const log = await guest.probe(
     sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E 'ERROR|Exception|not started' | tail -n 3 || true`,
   );
@@ -133,7 +138,7 @@ export async function refuseFailed(guest: Guest): Promise<void> {
     throw new Refused(
       "cannot start a member that was down for longer than gc_grace_seconds, because deleted rows could reappear",
       `Cassandra on ${guest.name} exited: ${log.trim()}`,
-      `if other members kept running, replace this member: ${madeAnew}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
+      `if other members kept running, replace this member: ${recreateMemberAdvice}. Only if all members went down together, run \`sudo rm ${heartbeatFile}\` on each of them, then run \`pulumi up\` again`,
     );
   throw new Error(
     `Cassandra on ${guest.name} exited: ${log.trim() || "its journal shows no error"}. Check \`sudo journalctl -u ${unit}\` there, fix the cause, and run \`pulumi up\` again`,

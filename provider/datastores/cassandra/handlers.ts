@@ -1,29 +1,29 @@
-import { lookAtVolume } from "../../guest/volume";
-import { setAside } from "../../member/data";
-import { mount } from "../../member/prepare";
-import { names } from "../../planning/spec";
+import { observeDataVolume } from "../../guest/volume";
+import { moveOldDataAside } from "../../member/dataDirectory";
+import { mountDataVolume } from "../../member/prepare";
+import { memberNamesOf } from "../../planning/spec";
 import { secure } from "./accounts";
 import { dataPath } from "./configuration";
-import { gate } from "./gates";
+import { waitForHealthyRing } from "./gates";
 import { join } from "./join";
 import { hold, leave } from "./leave";
-import { surplusFile } from "./observe";
+import { cleanupMarkerFile } from "./observe";
 import type { Action } from "./plan";
 import { configure, install, type ActionHandler } from "./prepare";
 import { rebuild, resize, restart } from "./restart";
 import { bootstrap, markAsMember, start } from "./start";
-import { compareRows, dropSurplus, remove, repair, tidy, upgrade } from "./upkeep";
+import { runFullRepair, runCleanup, remove, repair, tidy, upgrade } from "./nodetoolJobs";
 
 /** Waits until all members form a healthy ring, then marks this member's volume as holding the ring's data. */
 const verify: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  await gate(cluster, names(cluster.spec), guest);
-  const [{ hasHadData }] = await lookAtVolume(guest, cluster.spec.owner, member, ":");
+  await waitForHealthyRing(cluster, memberNamesOf(cluster.spec), guest);
+  const [{ hasHadData }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");
   if (!hasHadData) {
     // The member finished joining after its run was interrupted. It may have been new or have replaced a lost member,
     // so run both the cleanup and the repair.
-    await dropSurplus(guest);
-    await compareRows(guest);
+    await runCleanup(guest);
+    await runFullRepair(guest);
   }
   await markAsMember(cluster, member);
 };
@@ -31,12 +31,12 @@ const verify: ActionHandler = async (cluster, member) => {
 /** The handler for each action of a plan. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
-  mount,
+  mount: mountDataVolume,
   configure,
   bootstrap,
   secure,
   start,
-  clean: (cluster, member) => setAside(cluster, member, dataPath, [surplusFile]),
+  clean: (cluster, member) => moveOldDataAside(cluster, member, dataPath, [cleanupMarkerFile]),
   repair,
   join,
   remove,

@@ -2,28 +2,28 @@ import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { withPendingChange } from "./change";
 import { unknownSettings } from "./unknownSettings";
-import { needs } from "./requirements";
+import { hostRequirements } from "./requirements";
 import { model } from "./model";
 import { observe } from "./observe";
-import { options, type Options } from "./options";
+import { optionsSchema, type Options } from "./options";
 import { disruptionLimit, plan, type Action } from "./plan";
-import { command, reads, report } from "./report";
+import { runCqlCommand, cqlStdinCommand, reportMember } from "./report";
 import type { Status } from "./status";
 import { handlers } from "./handlers";
 
 export const cassandra: Datastore<Options, Status, Action> = {
   options: {
-    schema: options,
+    schema: optionsSchema,
     passwordArgument: "password",
     immutable: ["dataCenter", "racks", "numTokens"],
     unknownSettings,
     withPendingChange,
   },
-  requirements: needs,
+  requirements: hostRequirements,
   observe,
   model,
   plan,
   disruption: { maxUnavailable: disruptionLimit },
   actions: { handlers, approval },
-  cli: { report, command, stdinCommand: reads },
+  cli: { report: reportMember, command: runCqlCommand, stdinCommand: cqlStdinCommand },
 };

@@ -1,17 +1,17 @@
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { hasEnded, stateOf } from "../../guest/unit";
-import { refuseOtherThanOthers } from "../../member/versions";
-import { server } from "./configuration";
-import { gate, refuseFailed, serving } from "./gates";
-import { ringOn } from "./nodetool";
-import { surplusFile } from "./observe";
+import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
+import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
+import { serverPackage } from "./configuration";
+import { waitForHealthyRing, throwIfServerExited, findServingMembers } from "./gates";
+import { readRing } from "./nodetool";
+import { cleanupMarkerFile } from "./observe";
 import { writeOptions, type ActionHandler } from "./prepare";
-import { markAsMember, startServer, stop } from "./start";
-import { modeOf, progressOn, stillSeconds } from "./streams";
+import { markAsMember, startServer, drainAndStop } from "./start";
+import { readOperationMode, readStreamProgress, stallTimeoutSeconds } from "./streams";
 import { unit } from "./unit";
-import { compareRows, dropSurplus } from "./upkeep";
+import { runFullRepair, runCleanup } from "./nodetoolJobs";
 
 /**
  * The JVM option that makes a joining server stream all its ranges again. Ranges from an earlier attempt lack the
@@ -25,7 +25,7 @@ const resetBootstrapOption = "-Dcassandra.reset_bootstrap_progress=true";
  * factor of 3 would fail there, because Cassandra requires either one rack or at least as many racks as replicas.
  */
 async function tokenAllocationOptions(peer: Guest): Promise<string[]> {
-  const racks = new Set(Object.values((await ringOn(peer)) ?? {}).map(({ rack }) => rack));
+  const racks = new Set(Object.values((await readRing(peer)) ?? {}).map(({ rack }) => rack));
   if (racks.size !== 2) return [];
   return [
     "-Dcassandra.config.allow_system_properties=true",
@@ -39,16 +39,16 @@ async function tokenAllocationOptions(peer: Guest): Promise<string[]> {
  */
 export const join: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  const others = (await serving(cluster)).filter((name) => name !== member.name);
+  const others = (await findServingMembers(cluster)).filter((name) => name !== member.name);
   const isLost = step.argument === "lost";
   // If an earlier run started this join, its streams are still running. `waitForJoinStreams` waits for them below.
-  const idle = hasEnded(await stateOf(guest, unit));
+  const idle = isUnitConfirmedStopped(await readUnitState(guest, unit));
   const peer = await cluster.guest(others[0]!);
-  await gate(cluster, others, peer, { except: [member.name], idle });
-  await refuseOtherThanOthers(cluster, member, server);
-  if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${surplusFile}`);
-  if ((await modeOf(guest)) === "JOINING_FAILED") await stop(guest);
-  if (hasEnded(await stateOf(guest, unit))) {
+  await waitForHealthyRing(cluster, others, peer, { except: [member.name], idle });
+  await refuseIfVersionDiffersFromCluster(cluster, member, serverPackage);
+  if (!isLost) for (const name of others) await (await cluster.guest(name)).run(sh`touch ${cleanupMarkerFile}`);
+  if ((await readOperationMode(guest)) === "JOINING_FAILED") await drainAndStop(guest);
+  if (isUnitConfirmedStopped(await readUnitState(guest, unit))) {
     await writeOptions(cluster, member);
     const placementOptions = isLost
       ? [`-Dcassandra.replace_address_first_boot=${member.address}`]
@@ -56,10 +56,10 @@ export const join: ActionHandler = async (cluster, member, step) => {
     await startServer(guest, [resetBootstrapOption, ...placementOptions].join(" "));
   }
   await waitForJoinStreams(guest);
-  await gate(cluster, [...others, member.name], guest);
+  await waitForHealthyRing(cluster, [...others, member.name], guest);
   // A replacement member misses the writes made while it streams, so it needs a repair. A new member may hold data from
   // an earlier attempt with different tokens, so it needs a cleanup.
-  await (isLost ? compareRows(guest) : dropSurplus(guest));
+  await (isLost ? runFullRepair(guest) : runCleanup(guest));
   await markAsMember(cluster, member);
 };
 
@@ -70,11 +70,11 @@ export const join: ActionHandler = async (cluster, member, step) => {
 const waitForJoinStreams = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to receive its data`,
-    { seconds: stillSeconds, every: 2000, log: guest.log, progress: () => progressOn(guest) },
+    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => readStreamProgress(guest) },
     async () => {
-      await refuseFailed(guest);
-      if ((await stateOf(guest, unit)) === "active") return true;
-      const mode = await modeOf(guest);
+      await throwIfServerExited(guest);
+      if ((await readUnitState(guest, unit)) === "active") return true;
+      const mode = await readOperationMode(guest);
       if (mode !== "JOINING_FAILED") return `its mode is ${mode || "STARTING"}`;
       throw new Error(
         `${guest.name} could not join, because a stream failed. Run \`pulumi up\` again to restart the streaming. For details, see \`sudo journalctl -u ${unit}\` there`,

@@ -1,19 +1,19 @@
-import { defaultModel, fieldsOf, lastingOf, prepared, type Model } from "../../member/model";
-import { ownCopies } from "./seeds";
-import { serves, type Status, type Statuses, type RunningStatus } from "./status";
+import { defaultModel, pickFields, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
+import { authReplicas } from "./seeds";
+import { isServing, type Status, type Statuses, type RunningStatus } from "./status";
 
 /** The preview model of Cassandra's members. */
-export const model: Model<Status> = {
+export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
     ...healthyStatus(members, name),
-    ...(last && "installed" in last && lastingOf(last, ["surplus", "files"])),
+    ...(last && "installed" in last && pickPersistentFields(last, ["surplus", "files"])),
   }),
   afterServerReplaced: (status) => ({
     ...defaultModel.afterServerReplaced(status),
-    ...("installed" in status && fieldsOf(status, ["surplus", "files"])),
+    ...("installed" in status && pickFields(status, ["surplus", "files"])),
   }),
-  isServing: serves,
+  isServing,
   volatileFields: () => ["space"],
   settle,
   afterLoss,
@@ -27,9 +27,9 @@ const healthyStatus = (names: string[], name: string): RunningStatus => ({
   state: "normal",
   ring: Object.fromEntries(names.map((each) => [each, "UN"])),
   copies: 1,
-  own: ownCopies(names.length),
+  own: authReplicas(names.length),
   current: true,
-  ...prepared,
+  ...readyHostStatus,
   secured: true,
 });
 
@@ -39,12 +39,12 @@ const healthyStatus = (names: string[], name: string): RunningStatus => ({
  */
 function settle(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = statuses.map(([name]) => name);
-  const serving = statuses.flatMap(([name, status]) => (serves(status) ? [name] : []));
+  const serving = statuses.flatMap(([name, status]) => (isServing(status) ? [name] : []));
   const gone = Object.keys(observed).filter((name) => !names.includes(name));
   return Object.fromEntries(
     statuses.map(([name, status]) => [
       name,
-      status.is === "up" && serves(status)
+      status.is === "up" && isServing(status)
         ? {
             ...status,
             ring: { ...withStatusCode(gone, "DN", status.ring), ...Object.fromEntries(serving.map(upEntry)) },

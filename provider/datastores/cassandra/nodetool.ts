@@ -3,7 +3,7 @@ import { sh } from "../../guest/shell";
 import { runQuery, type Query } from "./queries";
 
 /** A server's view of its cluster, from `nodetool status` and `nodetool describecluster`. */
-export interface Told {
+export interface ClusterInfo {
   /** The two-letter status code, host ID and rack of each node, by address. */
   ring: Record<string, { letters: string; id: string; rack: string }>;
   /**
@@ -15,12 +15,18 @@ export interface Told {
 }
 
 /** The system keyspaces that are replicated across members, as user keyspaces are. */
-export const ownKeyspaces = ["system_auth", "system_distributed", "system_traces"];
+export const replicatedSystemKeyspaces = ["system_auth", "system_distributed", "system_traces"];
 /** All system keyspaces. They are listed by name, because a user keyspace may also begin with `system`. */
-const systemKeyspaces = [...ownKeyspaces, "system", "system_schema", "system_views", "system_virtual_schema"];
+const systemKeyspaces = [
+  ...replicatedSystemKeyspaces,
+  "system",
+  "system_schema",
+  "system_views",
+  "system_virtual_schema",
+];
 
 /** Returns a `nodetool` shell command. Each such command starts a JVM, which takes about a second. */
-export const nodetool = (...words: string[]): string => sh`nodetool ${words}`;
+export const nodetoolCommand = (...words: string[]): string => sh`nodetool ${words}`;
 
 const pendingQueries = new WeakMap<Guest, Map<Query, Promise<string>>>();
 
@@ -28,7 +34,7 @@ const pendingQueries = new WeakMap<Guest, Map<Query, Promise<string>>>();
  * Returns what `nodetool` prints on a member, or an empty string if its server does not answer. Concurrent callers share
  * one answer: otherwise a step on 50 members would send 50 queries to each of them.
  */
-export function answerTo(query: Query, guest: Guest): Promise<string> {
+export function queryOutput(query: Query, guest: Guest): Promise<string> {
   const pending = pendingQueries.get(guest) ?? new Map<Query, Promise<string>>();
   const answer =
     pending.get(query) ??
@@ -40,7 +46,7 @@ export function answerTo(query: Query, guest: Guest): Promise<string> {
 }
 
 /** Returns a server's view of its ring, or the reason why it does not answer. */
-export async function ask(guest: Guest): Promise<{ told?: Told; why: string }> {
+export async function readClusterInfo(guest: Guest): Promise<{ told?: ClusterInfo; why: string }> {
   const status = await runQuery(guest, "status");
   if (status.error !== undefined) return { why: parseFailureReason(status.output + status.error) };
   const description = await runQuery(guest, "describecluster");
@@ -51,16 +57,16 @@ export async function ask(guest: Guest): Promise<{ told?: Told; why: string }> {
 /**
  * Returns only a server's view of the ring, with one query instead of two. Returns undefined if it does not respond.
  */
-export async function ringOn(guest: Guest): Promise<Told["ring"] | undefined> {
-  const ring = parseRing(await answerTo("status", guest));
+export async function readRing(guest: Guest): Promise<ClusterInfo["ring"] | undefined> {
+  const ring = parseRing(await queryOutput("status", guest));
   return Object.keys(ring).length > 0 ? ring : undefined;
 }
 
 /**
  * Counts the schema versions and the major Cassandra versions in a server's ring. Both are 0 if it does not respond.
  */
-export async function versionsOn(guest: Guest): Promise<{ schemas: number; majors: number }> {
-  const description = await answerTo("describecluster", guest);
+export async function countVersions(guest: Guest): Promise<{ schemas: number; majors: number }> {
+  const description = await queryOutput("describecluster", guest);
   const majors = [...description.matchAll(/^\s+(\d+\.\d+)\.\S+: \[/gm)].map(([, major]) => major);
   return { schemas: parseClusterDescription(description).schemas, majors: new Set(majors).size };
 }
@@ -72,14 +78,14 @@ const parseFailureReason = (answer: string): string =>
     .find((line) => /^(nodetool|error|java|Caused)/i.test(line))
     ?.trim() ?? "nodetool says nothing";
 
-const parseRing = (status: string): Told["ring"] =>
+const parseRing = (status: string): ClusterInfo["ring"] =>
   Object.fromEntries(
     [...status.matchAll(/^([UD?][NLJM]) +(\S+) .* ([0-9a-f-]{36}) +(\S.*?) *$/gm)].map(
       ([, letters = "", address = "", id = "", rack = ""]) => [address, { letters, id, rack }],
     ),
   );
 
-const parseClusterDescription = (description: string): Pick<Told, "schemas" | "copies"> => ({
+const parseClusterDescription = (description: string): Pick<ClusterInfo, "schemas" | "copies"> => ({
   schemas: [...description.matchAll(/^\s+[0-9a-f-]{36}: \[/gm)].length,
   copies: Object.fromEntries(
     [...description.matchAll(/^\s+(\S+) -> Replication class: \S+ \{(.*)\}$/gm)].map(([, keyspace = "", text = ""]) => [
@@ -93,13 +99,13 @@ const parseClusterDescription = (description: string): Pick<Told, "schemas" | "c
  * Returns the highest (`copies`) and lowest (`fewest`) replication factor of the user keyspaces, and the lowest of the
  * replicated system keyspaces (`own`).
  */
-export function copiesIn({ copies }: Told): { copies: number; fewest?: number; own: number } {
+export function replicationFactorsOf({ copies }: ClusterInfo): { copies: number; fewest?: number; own: number } {
   const userFactors = Object.entries(copies).flatMap(([name, count]) =>
     systemKeyspaces.includes(name) ? [] : [count],
   );
   return {
     copies: Math.max(1, ...userFactors),
     ...(userFactors.length > 0 && { fewest: Math.min(...userFactors) }),
-    own: Math.min(...ownKeyspaces.map((name) => copies[name] ?? 0)),
+    own: Math.min(...replicatedSystemKeyspaces.map((name) => copies[name] ?? 0)),
   };
 }

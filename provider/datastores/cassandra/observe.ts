@@ -2,75 +2,75 @@ import { TimedOut } from "../../errors";
 import { eventually, Interrupted } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { missingPackages } from "../../guest/packages";
-import { assignments } from "../../guest/shell";
-import { isDown, stateOf } from "../../guest/unit";
+import { parseKeyValues } from "../../guest/shell";
+import { isUnitDown, readUnitState } from "../../guest/unit";
 import { mountPoint } from "../../guest/volume";
 import { allMemberNames } from "../../member/runContext";
-import { spaceOn } from "../../member/data";
+import { measureDiskUsage } from "../../member/dataDirectory";
 import {
-  certificatesIn,
-  lookAtOwnVolume,
-  packagesIn,
-  tellCertificates,
-  tellInstalled,
-  tellUnheld,
+  parseCertificateStatus,
+  observeMemberVolume,
+  parsePackageStatus,
+  printCertificatesScript,
+  printServerVersionAndGuardScript,
+  printUnheldPackageScript,
 } from "../../member/observe";
-import { isUpgraded, tellUpgraded } from "../../member/upgrade";
+import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
 import {
-  accounts,
+  providerAccounts,
   dataDirectory,
   dataPath,
-  folder,
-  header,
+  configDirectory,
+  optionsFileHeader,
   optionsFile,
-  optionsText,
+  renderCassandraYaml,
   packages,
   rackFile,
-  rackText,
-  runningFile,
-  server,
+  renderRackProperties,
+  runningOptionsFile,
+  serverPackage,
 } from "./configuration";
-import { letsIn, NoLogins, type Cassandra } from "./cql";
-import { filesMark } from "./files";
-import { closedAmong, nameOf } from "./gates";
-import { answerTo, ask, copiesIn, type Told } from "./nodetool";
-import { tellRetry } from "./retry";
-import { seedsOf } from "./seeds";
-import type { Prepared, Status, View } from "./status";
+import { canLogIn, AuthenticationUnavailable, type CassandraContext } from "./cql";
+import { sstableVersionFile } from "./sstableVersion";
+import { findClosedToClients, memberNameAt } from "./gates";
+import { queryOutput, readClusterInfo, replicationFactorsOf, type ClusterInfo } from "./nodetool";
+import { printRetryEnabledScript } from "./retryService";
+import { seedsForMember } from "./seeds";
+import type { CommonStatus, Status, RingView } from "./status";
 import { isJoining } from "./streams";
 import { unit } from "./unit";
 
 /** The marker file, relative to the volume's root, that shows that the member needs `nodetool cleanup`. */
 const surplus = ".surplus";
-export const surplusFile = `${mountPoint}/${surplus}`;
+export const cleanupMarkerFile = `${mountPoint}/${surplus}`;
 
 /** A script that prints whether the volume has data, whether it needs a cleanup, and its recorded SSTable version. */
 const printDataStateScript = `[ -z "$(ls -A "$root/${dataDirectory}/data" 2>/dev/null)" ] || echo data=yes
 [ ! -e "$root/${surplus}" ] || echo surplus=yes
-echo "files=$(cat "$root/${filesMark}" 2>/dev/null)"`;
+echo "files=$(cat "$root/${sstableVersionFile}" 2>/dev/null)"`;
 
 /** The seconds that a starting server gets to find the other members before its status is reported as it is. */
 const settleSeconds = 90;
 
 /** Returns a member's status: its packages, volume, data and server. Changes nothing. */
-export async function observe(cluster: Cassandra, member: Member): Promise<Status> {
+export async function observe(cluster: CassandraContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const {
     state,
     told: info,
     why,
   } = await (cluster.passive ? observeServer(guest) : observeSettledServer(cluster, guest));
-  const down = isDown(state);
-  const volume = await lookAtOwnVolume(guest, cluster, member, {
+  const down = isUnitDown(state);
+  const volume = await observeMemberVolume(guest, cluster, member, {
     below: printDataStateScript,
     ...(!down && { server: `Cassandra is ${state}` }),
   });
   if ("is" in volume) return volume;
   const { current, hasRetry, ...software } = await observeSoftware(guest, cluster, member, volume.marks.hasHadData);
-  const { data, surplus, files } = assignments(volume.answer);
+  const { data, surplus, files } = parseKeyValues(volume.answer);
   const { held, ...marks } = volume.marks;
-  const prepared: Prepared = {
+  const prepared: CommonStatus = {
     ...software,
     ...marks,
     ...(held && { held: true as const }),
@@ -100,23 +100,23 @@ export async function observe(cluster: Cassandra, member: Member): Promise<Statu
  * writes.
  */
 async function hasStoppedServing(
-  cluster: Cassandra,
+  cluster: CassandraContext,
   { name, address }: Member,
   { state, told: info }: Omit<ServerState, "why">,
 ): Promise<boolean> {
   if (state !== "active" || stateFromStatusCode(info?.ring[address]?.letters) !== "normal") return false;
-  if ((await closedAmong(cluster, [name])).length === 0) return false;
-  if ((await answerTo("statusgossip", await cluster.guest(name))).includes("not running")) return true;
+  if ((await findClosedToClients(cluster, [name])).length === 0) return false;
+  if ((await queryOutput("statusgossip", await cluster.guest(name))).includes("not running")) return true;
   throw new Error("Cassandra does not listen for clients: run `sudo nodetool enablebinary` there");
 }
 
 /** Returns a member's view of itself and of the ring, by member name. `isStreaming` means that it is still joining. */
 async function buildRingView(
-  cluster: Cassandra,
+  cluster: CassandraContext,
   member: Member,
-  info: Told,
+  info: ClusterInfo,
   isStreaming: boolean,
-): Promise<Omit<View, "current">> {
+): Promise<Omit<RingView, "current">> {
   const guest = await cluster.guest(member.name);
   const self = info.ring[member.address];
   const state = isStreaming ? "joining" : stateFromStatusCode(self?.letters);
@@ -126,36 +126,39 @@ async function buildRingView(
     rack: self?.rack ?? "",
     state,
     ring: Object.fromEntries(
-      Object.entries(info.ring).map(([address, { letters: statusCode }]) => [nameOf(cluster, address), statusCode]),
+      Object.entries(info.ring).map(([address, { letters: statusCode }]) => [
+        memberNameAt(cluster, address),
+        statusCode,
+      ]),
     ),
-    ...copiesIn(info),
+    ...replicationFactorsOf(info),
     secured: isNormal && (await isSecured(cluster, guest, member)),
-    space: await spaceOn(guest, `${dataPath}/data`),
+    space: await measureDiskUsage(guest, `${dataPath}/data`),
   };
 }
 
 /** Converts a member's own status code to its state. A member that is missing from its own ring is decommissioned. */
-function stateFromStatusCode(statusCode: string | undefined): View["state"] {
+function stateFromStatusCode(statusCode: string | undefined): RingView["state"] {
   if (statusCode === undefined) return "gone";
   return ({ J: "joining", L: "leaving" } as const)[statusCode[1]!] ?? "normal";
 }
 
 /** Checks whether the users' and the provider's superuser roles accept their desired passwords. */
-async function isSecured({ passwords, authority }: Cassandra, guest: Guest, member: Member): Promise<boolean> {
-  const providerAccount = accounts(authority)[0]!;
+async function isSecured({ passwords, authority }: CassandraContext, guest: Guest, member: Member): Promise<boolean> {
+  const providerAccount = providerAccounts(authority)[0]!;
   const admin = { name: "admin", password: passwords[0] };
   try {
-    return (await letsIn(guest, member, admin)) && (await letsIn(guest, member, providerAccount));
+    return (await canLogIn(guest, member, admin)) && (await canLogIn(guest, member, providerAccount));
   } catch (error) {
     // Still report this member's status, so that the plan can start the members that hold the accounts' replicas.
-    if (error instanceof NoLogins) return false;
+    if (error instanceof AuthenticationUnavailable) return false;
     throw error;
   }
 }
 
 interface ServerState {
   state: string;
-  told?: Told;
+  told?: ClusterInfo;
   why: string;
 }
 
@@ -164,17 +167,17 @@ interface ServerState {
  * during that time only a joining server is queried.
  */
 async function observeServer(guest: Guest): Promise<ServerState> {
-  const state = await stateOf(guest, unit);
+  const state = await readUnitState(guest, unit);
   if (state === "activating" && !(await isJoining(guest))) return { state, why: "it does not listen for clients yet" };
-  return { state, ...(isDown(state) ? { why: "" } : await ask(guest)) };
+  return { state, ...(isUnitDown(state) ? { why: "" } : await readClusterInfo(guest)) };
 }
 
 /** Returns the server's state, after giving starting members time to discover each other. */
-async function observeSettledServer(cluster: Cassandra, guest: Guest): Promise<ServerState> {
+async function observeSettledServer(cluster: CassandraContext, guest: Guest): Promise<ServerState> {
   let last: ServerState = { state: "", why: "" };
   await eventually("Cassandra to rejoin its ring or stop", { seconds: settleSeconds, log: guest.log }, async () => {
     last = await observeServer(guest);
-    if (!last.told) return isDown(last.state) || `it is ${last.state}: ${last.why}`;
+    if (!last.told) return isUnitDown(last.state) || `it is ${last.state}: ${last.why}`;
     const returning = await findReturningMembers(cluster, last.told);
     return returning.length === 0 || `it still sees ${returning.join(", ")} as down`;
   }).catch((error) => {
@@ -187,48 +190,48 @@ async function observeSettledServer(cluster: Cassandra, guest: Guest): Promise<S
  * Returns the members that a server still sees as down although they are starting or serving. It leaves out joining
  * members, which appear as down until they have their data.
  */
-async function findReturningMembers(cluster: Cassandra, { ring }: Told): Promise<string[]> {
+async function findReturningMembers(cluster: CassandraContext, { ring }: ClusterInfo): Promise<string[]> {
   const down = Object.keys(ring)
     .filter((address) => ring[address]!.letters === "DN")
-    .map((address) => nameOf(cluster, address))
+    .map((address) => memberNameAt(cluster, address))
     .filter((name) => allMemberNames(cluster).includes(name));
   const isReturning = async (name: string) => {
     const guest = await cluster.guest(name);
-    if ((await stateOf(guest, unit)) === "activating") return !(await isJoining(guest));
-    return (await closedAmong(cluster, [name])).length === 0;
+    if ((await readUnitState(guest, unit)) === "activating") return !(await isJoining(guest));
+    return (await findClosedToClients(cluster, [name])).length === 0;
   };
   const answers = await Promise.all(down.map((name) => isReturning(name).catch(() => false)));
   return down.filter((_, index) => answers[index]);
 }
 
 /** Observes a member's packages, settings and certificates. With `hasHadData`, the member may be its own seed. */
-async function observeSoftware(guest: Guest, cluster: Cassandra, member: Member, hasHadData: boolean) {
+async function observeSoftware(guest: Guest, cluster: CassandraContext, member: Member, hasHadData: boolean) {
   const { spec, authority } = cluster;
   const missing = await missingPackages(guest, packages);
-  const answers = assignments(
+  const answers = parseKeyValues(
     await guest.probe(
       [
-        tellInstalled(server.name),
-        tellUnheld([server.name]),
-        tellUpgraded,
-        tellRetry,
+        printServerVersionAndGuardScript(serverPackage.name),
+        printUnheldPackageScript([serverPackage.name]),
+        printUpgradeMarkerScript,
+        printRetryEnabledScript,
         `echo "options=$(base64 -w 0 ${optionsFile} 2>/dev/null)"`,
         `echo "rack=$(base64 -w 0 ${rackFile} 2>/dev/null)"`,
-        `echo "running=$(head -n 1 ${runningFile} 2>/dev/null)"`,
-        tellCertificates(folder, optionsFile, "Certificates of the authority"),
+        `echo "running=$(head -n 1 ${runningOptionsFile} 2>/dev/null)"`,
+        printCertificatesScript(configDirectory, optionsFile, "Certificates of the authority"),
       ].join("\n"),
     ),
   );
   const decodeBase64 = (value = "") => Buffer.from(value, "base64").toString();
   return {
-    ...packagesIn(answers, missing, cluster),
+    ...parsePackageStatus(answers, missing, cluster),
     configured:
       !answers.keyless &&
       decodeBase64(answers.options) ===
-        optionsText(spec, member, authority, seedsOf(spec.members, member, hasHadData)) &&
-      decodeBase64(answers.rack) === rackText(spec.options, member.name),
+        renderCassandraYaml(spec, member, authority, seedsForMember(spec.members, member, hasHadData)) &&
+      decodeBase64(answers.rack) === renderRackProperties(spec.options, member.name),
     hasRetry: answers.retry === "yes",
-    current: answers.running === header(spec.options) && isUpgraded(answers, cluster),
-    ...certificatesIn(answers, cluster),
+    current: answers.running === optionsFileHeader(spec.options) && isUpgraded(answers, cluster),
+    ...parseCertificateStatus(answers, cluster),
   };
 }

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
+import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
 
 /** The cassandra.yaml settings that this package manages, each with the reason why users cannot set it. */
 const reservedSettings: [RegExp, string][] = [
@@ -18,30 +18,30 @@ const reservedSettings: [RegExp, string][] = [
 ];
 
 /** Returns the reason why users cannot set a setting, or undefined if they can. */
-export const whyOurs = (key: string): string | undefined =>
+export const reservedSettingReason = (key: string): string | undefined =>
   reservedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
-const heapError = must('a size such as "512M" or "8G", as a string');
+const heapError = mustBe('a size such as "512M" or "8G", as a string');
 
 /** Converts a heap size such as "8G" to MiB. */
-export const mibOf = (size: string): number => parseInt(size, 10) * (size.endsWith("G") ? 1024 : 1);
+export const heapSizeInMib = (size: string): number => parseInt(size, 10) * (size.endsWith("G") ? 1024 : 1);
 
-export const options = z.strictObject({
+export const optionsSchema = z.strictObject({
   restartTrigger,
   upgradeTrigger,
-  version: majorVersion("5.0"),
+  version: majorVersionSchema("5.0"),
   dataCenter: z
     .string()
-    .regex(/^[A-Za-z][\w-]{0,39}$/, must("a word, such as dc1"))
+    .regex(/^[A-Za-z][\w-]{0,39}$/, mustBe("a word, such as dc1"))
     .default("dc1"),
   /** The racks. Members are assigned to them round-robin, in this order. */
   racks: z.array(z.string()).min(1),
-  numTokens: z.number(must("a whole number, 1 to 256")).int().min(1).max(256).default(16),
+  numTokens: z.number(mustBe("a whole number, 1 to 256")).int().min(1).max(256).default(16),
   heap: z
     .string(heapError)
     .regex(/^[1-9]\d*[MG]$/, heapError)
     .optional(),
-  packages,
+  packages: packageSourceSchema,
   configuration: z
     .record(
       z
@@ -49,12 +49,13 @@ export const options = z.strictObject({
         .regex(/^[a-z][a-z0-9_]{0,79}$/, {
           error: "must be a setting name, spelled as in cassandra.yaml",
         })
-        .refine((key) => whyOurs(key) === undefined, {
-          error: ({ input }) => `cannot be set, because this package manages it: ${whyOurs(String(input))}. Remove it`,
+        .refine((key) => reservedSettingReason(key) === undefined, {
+          error: ({ input }) =>
+            `cannot be set, because this package manages it: ${reservedSettingReason(String(input))}. Remove it`,
         }),
       z.json(),
-      must("an object whose keys are setting names"),
+      mustBe("an object whose keys are setting names"),
     )
     .default({}),
 });
-export type Options = z.infer<typeof options>;
+export type Options = z.infer<typeof optionsSchema>;

@@ -1,25 +1,38 @@
-import { planContextOf, prepareMembers, restartsOf, type PlanContext as BaseContext } from "../../member/planContext";
-import { namesOf, namesWhere, sightsWhere, type Statuses as StatusesOf } from "../../member/status";
+import {
+  planContextOf,
+  planHostPreparation,
+  planRestartRounds,
+  type PlanContext as BaseContext,
+} from "../../member/planContext";
+import { namesOf, namesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { membershipOf } from "../../member/membership";
-import { inBatches, announced, oneByOne, restartsOfSilent, together, noteFor, type Step } from "../../planning/step";
-import { planShutdown } from "../../planning/stopping";
+import {
+  inBatches,
+  stepsWithoutMembers,
+  sequentialSteps,
+  restartUnresponsiveSteps,
+  parallelSteps,
+  pendingChangeNote,
+  type Step,
+} from "../../planning/step";
+import { planShutdown } from "../../planning/shutdown";
 import type { Desired } from "../../planning/spec";
 import { defaultAuthorities } from "../../security/authorities";
 import { upgradePaths } from "./upgradePaths";
 import { model } from "./model";
-import { noStreamBetweenMajors, checkSafety } from "./rules";
-import { ownCopies, seedsAmong, spreadAccounts } from "./seeds";
+import { checkStreamingVersions, checkSafety } from "./rules";
+import { authReplicas, selectSeeds, planAuthReplicas } from "./seeds";
 import {
   describeMembers,
-  hasPlace,
-  lettersIn,
-  serves,
-  standingsOf,
+  ownsTokens,
+  statusCodesOf,
+  isServing,
+  ringStatesOf,
   runningMembers,
-  type Prepared,
+  type CommonStatus,
   type Status,
   type Statuses,
-  type Standing,
+  type RingState,
   type RunningStatus,
 } from "./status";
 
@@ -46,9 +59,9 @@ export type Action =
 /** The input of the planning phases. It is built after the safety checks have passed. */
 interface PlanContext extends BaseContext<Status> {
   /** Members whose guests this plan prepares. */
-  guests: StatusesOf<Status & Prepared>;
+  guests: StatusesOf<Status & CommonStatus>;
   /** Each member's relation to the ring. */
-  standings: Map<string, Standing>;
+  ringStates: Map<string, RingState>;
   /** Members that own their share of the data and respond. */
   serving: string[];
   /** Members that are decommissioning, and joining members whose join must be abandoned. */
@@ -80,9 +93,9 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   if (refusal) throw refusal;
 
   const context = withRingStates(planContextOf(desired, observed, membership, upgradePaths));
-  const { guests, serving, standings: ringStates } = context;
+  const { guests, serving, ringStates } = context;
   // Installing a package can restart its server, so serving members are prepared one at a time.
-  const preparation = prepareMembers(context, {
+  const preparation = planHostPreparation(context, {
     guests,
     inTurn: serving,
     mayRun: ({ is }) => is !== "down",
@@ -92,8 +105,13 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   const silent = namesWhere(membership.staying, ({ is }) => is === "silent");
   // Only running members can report the state of the ring, so the rest is planned after these have started.
   if (returning.length > 0 || silent.length > 0)
-    return [...preparation, ...planStarts(returning, context), ...restartsOfSilent(silent), ...announceRest(context)];
-  const refused = noStreamBetweenMajors(context, findStreamingMembers(context));
+    return [
+      ...preparation,
+      ...planStarts(returning, context),
+      ...restartUnresponsiveSteps(silent),
+      ...announceRest(context),
+    ];
+  const refused = checkStreamingVersions(context, findStreamingMembers(context));
   if (refused) throw refused;
 
   const steps = [
@@ -127,8 +145,8 @@ const isRingHealthy = (ring: Record<string, string>, members: string[]): boolean
 /** Adds each member's relation to the ring to the common planning context. */
 function withRingStates(context: BaseContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
-  const ringStates = standingsOf(counted);
-  const serving = namesWhere(counted, serves);
+  const ringStates = ringStatesOf(counted);
+  const serving = namesWhere(counted, isServing);
   const { lost, dead } = findMissingOwners(context, ringStates);
   const isJoinInProgress = (status: Status, name: string) => ringStates.get(name) === "new" && status.is !== "down";
   const joining = namesWhere(staying, (_, name) => ["new", "left", "leaves"].includes(ringStates.get(name)!));
@@ -142,10 +160,10 @@ function withRingStates(context: BaseContext<Status>): PlanContext {
     [...desired.members, ...lost].includes(name) || ringStates.get(name) === "returns";
   return {
     ...context,
-    standings: ringStates,
+    ringStates,
     guests: counted.flatMap(([name, status]) =>
       "installed" in status && isPrepared(name) ? [[name, status] as const] : [],
-    ) as StatusesOf<Status & Prepared>,
+    ) as StatusesOf<Status & CommonStatus>,
     serving,
     departing: [
       ...namesWhere(counted, (_, name) => ringStates.get(name) === "leaves"),
@@ -158,7 +176,7 @@ function withRingStates(context: BaseContext<Status>): PlanContext {
     accounts: {
       on: [...serving, ...joining][0]!,
       copies: Math.min(
-        ...runningMembers(counted).map(([, status]) => (serves(status) ? status.own : 3)),
+        ...runningMembers(counted).map(([, status]) => (isServing(status) ? status.own : 3)),
         serving.length > 0 ? 3 : 1,
       ),
     },
@@ -170,15 +188,15 @@ function withRingStates(context: BaseContext<Status>): PlanContext {
  */
 function findMissingOwners(
   { desired, counted, forgotten }: BaseContext<Status>,
-  ringStates: Map<string, Standing>,
+  ringStates: Map<string, RingState>,
 ): Pick<PlanContext, "lost" | "dead"> {
-  const all = sightsWhere(counted, (_, name) => ringStates.get(name) === "lost");
+  const all = statusesWhere(counted, (_, name) => ringStates.get(name) === "lost");
   // A removed member that is partly restored may hold unique rows. It streams the rest first, and then decommissions.
   const lost = namesWhere(all, (status, name) => desired.members.includes(name) || status.is !== "down" || status.data);
   return {
     lost,
     dead: [
-      ...forgotten.filter((name) => hasPlace(counted, name)),
+      ...forgotten.filter((name) => ownsTokens(counted, name)),
       ...namesOf(all).filter((name) => !lost.includes(name)),
     ],
   };
@@ -200,17 +218,17 @@ const findStreamingMembers = ({ desired, serving, departing, lost, dead, joining
  * member can report whether they are still in the ring, or if there is no other member to start.
  */
 function planStarts(returning: string[], { desired, serving }: PlanContext): Step<"start">[] {
-  if (serving.length > 0) return together("start", returning);
+  if (serving.length > 0) return parallelSteps("start", returning);
   const staying = returning.filter((name) => desired.members.includes(name));
-  const seeds = seedsAmong(desired.members).filter((name) => staying.includes(name));
+  const seeds = selectSeeds(desired.members).filter((name) => staying.includes(name));
   const others = staying.length > 0 ? staying.filter((name) => !seeds.includes(name)) : returning;
-  return [...together("start", seeds), ...together("start", others)];
+  return [...parallelSteps("start", seeds), ...parallelSteps("start", others)];
 }
 
 /** Announces the steps that may follow once the ring can be observed. Their members are not known until then. */
 function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[] {
   const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
-  return announced({
+  return stepsWithoutMembers({
     verify: true,
     clean: isAny((status) => "left" in status && status.left),
     restart: isAny((status) => status.is === "up" && !status.current),
@@ -222,23 +240,23 @@ function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[
 
 /** Finishes the joins and decommissions of an interrupted run, because only one member may join or leave at a time. */
 const finishInterruptedMoves = ({ departing, halfway, desired }: PlanContext): Step<"leave" | "join">[] => [
-  ...oneByOne("leave", departing).map((step) => ({
+  ...sequentialSteps("leave", departing).map((step) => ({
     ...step,
     ...(desired.members.includes(step.on[0]!) && { note: "will rejoin as a new member" }),
   })),
-  ...oneByOne("join", halfway),
+  ...sequentialSteps("join", halfway),
 ];
 
 /** Moves aside the old data of members that left the ring or were removed from it, so that they join as new members. */
-function planDataReset({ staying, joining, departing, standings: ringStates }: PlanContext): Step<"clean">[] {
+function planDataReset({ staying, joining, departing, ringStates }: PlanContext): Step<"clean">[] {
   const gone = joining.filter((name) => departing.includes(name) || ringStates.get(name) === "left");
   const unmarked = namesWhere(staying, (status, name) => gone.includes(name) && status.is === "down" && !status.left);
   return [
-    ...together(
+    ...parallelSteps(
       "clean",
       gone.filter((name) => !unmarked.includes(name)),
     ),
-    ...together("clean", unmarked).map((step) => ({
+    ...parallelSteps("clean", unmarked).map((step) => ({
       ...step,
       note: "no longer in the ring; its old data is moved aside",
     })),
@@ -252,7 +270,7 @@ function planDataReset({ staying, joining, departing, standings: ringStates }: P
 const planBootstrap = ({ serving, joining }: PlanContext): Step<"bootstrap" | "secure">[] =>
   serving.length > 0
     ? []
-    : [...together("bootstrap", joining.slice(0, 1)), { do: "secure", on: joining.slice(0, 1), argument: "1" }];
+    : [...parallelSteps("bootstrap", joining.slice(0, 1)), { do: "secure", on: joining.slice(0, 1), argument: "1" }];
 
 /**
  * Restores the data of lost members, and removes permanently dead members from the ring. The serving members are
@@ -262,14 +280,14 @@ function planLostMemberRecovery({ lost, dead, serving, observed }: PlanContext):
   // A lost member that is running is already streaming, so the repair has already been done for it.
   const isAnyDown = [...dead, ...lost.filter((name) => observed[name]!.is === "down")].length > 0;
   return [
-    ...oneByOne("repair", isAnyDown && serving.length > 1 ? serving : []),
+    ...sequentialSteps("repair", isAnyDown && serving.length > 1 ? serving : []),
     ...dead.map((name) => ({
       do: "remove" as const,
       on: serving.slice(0, 1),
       argument: name,
       note: `${name} is permanently gone`,
     })),
-    ...oneByOne("join", lost).map((step) => ({
+    ...sequentialSteps("join", lost).map((step) => ({
       ...step,
       argument: "lost",
       note: "streams all its data from the other members",
@@ -284,12 +302,12 @@ function planLostMemberRecovery({ lost, dead, serving, observed }: PlanContext):
 function planPasswordUpdate({ desired, counted, accounts }: PlanContext): Step<"secure">[] {
   const [signingCa] = desired.authorities ?? defaultAuthorities;
   const needsUpdate = (status: RunningStatus) =>
-    serves(status) && (!status.secured || (status.authorities?.[0] ?? signingCa) !== signingCa);
+    isServing(status) && (!status.secured || (status.authorities?.[0] ?? signingCa) !== signingCa);
   const on = namesWhere(runningMembers(counted), needsUpdate).slice(0, 1);
-  return together("secure", on).map((step) => ({
+  return parallelSteps("secure", on).map((step) => ({
     ...step,
     argument: String(accounts.copies),
-    ...noteFor("passwords", counted),
+    ...pendingChangeNote("passwords", counted),
   }));
 }
 
@@ -301,12 +319,12 @@ function planJoins({ desired, serving, lost, joining, halfway, accounts }: PlanC
   const newMembers = serving.length > 0 ? joining.slice(halfway.length) : joining.slice(1);
   const existingCount =
     desired.members.filter((name) => [...serving, ...lost, ...joining].includes(name)).length - newMembers.length;
-  const factorFor = (count: number) => Math.max(accounts.copies, ownCopies(count));
+  const factorFor = (count: number) => Math.max(accounts.copies, authReplicas(count));
   return [
-    ...spreadAccounts(accounts.copies, factorFor(existingCount), accounts.on),
+    ...planAuthReplicas(accounts.copies, factorFor(existingCount), accounts.on),
     ...newMembers.flatMap((name, index) => [
-      ...together("join", [name]),
-      ...spreadAccounts(factorFor(existingCount + index), factorFor(existingCount + index + 1), accounts.on),
+      ...parallelSteps("join", [name]),
+      ...planAuthReplicas(factorFor(existingCount + index), factorFor(existingCount + index + 1), accounts.on),
     ]),
   ];
 }
@@ -315,7 +333,7 @@ function planJoins({ desired, serving, lost, joining, halfway, accounts }: PlanC
 function planCleanups({ staying, serving, joining }: PlanContext): Step<"tidy">[] {
   const last = serving.length + joining.length > 1 ? joining.at(-1) : undefined;
   const hasSurplus = (status: Status) => "surplus" in status && status.surplus === true;
-  return oneByOne(
+  return sequentialSteps(
     "tidy",
     namesWhere(staying, (status, name) => hasSurplus(status) || (last !== undefined && name !== last)),
   );
@@ -326,13 +344,13 @@ function planRestarts(context: PlanContext): Step<Action>[] {
   const { staying, pending } = context;
   const waiting = runningMembers(staying)
     .filter(
-      ([name, status]) => serves(status) && (!status.current || name in pending.resize || name in pending.rebuild),
+      ([name, status]) => isServing(status) && (!status.current || name in pending.resize || name in pending.rebuild),
     )
     .sort(([, a], [, b]) => a.rack.localeCompare(b.rack))
     .map(([name]) => name);
   const startSteps = (name: string): Step<Action>[] => [{ do: "start", on: [name] }];
   const rounds = inBatches(
-    restartsOf(waiting, context, startSteps).map((round) => [round]),
+    planRestartRounds(waiting, context, startSteps).map((round) => [round]),
     1,
     [],
   );
@@ -343,12 +361,15 @@ function planRestarts(context: PlanContext): Step<Action>[] {
 function planSstableUpgrades({ upgrades, desired, staying }: PlanContext): Step<"upgrade">[] {
   const [change] = Object.values(upgrades);
   // A new server has no version installed yet. It gets the one that last opened the data on its volume.
-  const installedVersion = ({ version, writtenBy }: Prepared) => version ?? writtenBy;
+  const installedVersion = ({ version, writtenBy }: CommonStatus) => version ?? writtenBy;
   const hasOldSstables = (status: Status) =>
     "files" in status && status.files !== undefined && status.files !== installedVersion(status);
   const on = change ? desired.members : namesWhere(staying, hasOldSstables);
-  const versionOf = (name: string) => change?.to ?? installedVersion(new Map(staying).get(name) as Prepared);
-  return oneByOne("upgrade", on).map((step) => ({ ...step, note: `rewrites SSTables for ${versionOf(step.on[0]!)}` }));
+  const versionOf = (name: string) => change?.to ?? installedVersion(new Map(staying).get(name) as CommonStatus);
+  return sequentialSteps("upgrade", on).map((step) => ({
+    ...step,
+    note: `rewrites SSTables for ${versionOf(step.on[0]!)}`,
+  }));
 }
 
 /**
@@ -357,16 +378,17 @@ function planSstableUpgrades({ upgrades, desired, staying }: PlanContext): Step<
  */
 function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanContext): Step<"leave" | "secure">[] {
   const leavers = namesWhere(leaving, (_, name) => [...serving, ...lost].includes(name));
-  const factor = Math.max(accounts.copies, ownCopies(desired.members.length));
-  const factorWithout = (left: number) => Math.min(factor, ownCopies(desired.members.length + leavers.length - left));
+  const factor = Math.max(accounts.copies, authReplicas(desired.members.length));
+  const factorWithout = (left: number) =>
+    Math.min(factor, authReplicas(desired.members.length + leavers.length - left));
   return [
     ...leavers.flatMap((name, index) => [
-      ...spreadAccounts(index === 0 ? factor : factorWithout(index), factorWithout(index + 1), accounts.on),
-      ...together("leave", [name]),
+      ...planAuthReplicas(index === 0 ? factor : factorWithout(index), factorWithout(index + 1), accounts.on),
+      ...parallelSteps("leave", [name]),
     ]),
-    ...spreadAccounts(
+    ...planAuthReplicas(
       leavers.length === 0 ? factor : factorWithout(leavers.length),
-      ownCopies(desired.members.length),
+      authReplicas(desired.members.length),
       accounts.on,
     ),
   ];
@@ -375,7 +397,7 @@ function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanCo
 /** Checks whether a member's volume marker is stale, or a serving member is not seen as up and normal by all. */
 const needsVerify = ({ guests, counted, serving }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held === true) ||
-  serving.some((name) => lettersIn(counted, name).some((letters) => letters !== "UN"));
+  serving.some((name) => statusCodesOf(counted, name).some((letters) => letters !== "UN"));
 
 /** Returns how many members may be down at once, and the reason for that limit. */
 export const disruptionLimit = (): { most: number; because: string } => ({

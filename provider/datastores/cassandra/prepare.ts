@@ -1,38 +1,43 @@
 import type { Authority } from "../../document/inputs";
-import { noteRead, showsCertificate, writeCertificates } from "../../guest/certificates";
+import { markCertificatesLoaded, waitUntilCertificateIsServed, writeCertificates } from "../../guest/certificates";
 import type { Guest } from "../../guest/guest";
-import { offeredVersion, preferVersion, sparePackages, spareUnit } from "../../guest/packages";
+import {
+  printCandidateVersionScript,
+  pinPackageVersion,
+  excludeFromUnattendedUpgrades,
+  excludeFromNeedrestart,
+} from "../../guest/packages";
 import { sh } from "../../guest/shell";
-import { addSource } from "../../guest/sources";
-import { isDown, stateOf } from "../../guest/unit";
-import { lookAtVolume } from "../../guest/volume";
-import { installVersion } from "../../member/prepare";
+import { addAptSource } from "../../guest/aptSources";
+import { isUnitDown, readUnitState } from "../../guest/unit";
+import { observeDataVolume } from "../../guest/volume";
+import { installDatabasePackages } from "../../member/prepare";
 import type { Step } from "../../planning/step";
 import type { Member } from "../../planning/spec";
 import {
-  folder,
-  identityFile,
-  memberPort,
+  configDirectory,
+  keystoreFile,
+  internodePort,
   optionsFile,
-  optionsText,
+  renderCassandraYaml,
   packages,
-  port,
+  clientPort,
   rackFile,
-  rackText,
-  server,
-  settingsIn,
+  renderRackProperties,
+  serverPackage,
+  parseSettings,
 } from "./configuration";
-import type { Cassandra } from "./cql";
-import { liveChanges } from "./live";
-import { nodetool } from "./nodetool";
+import type { CassandraContext } from "./cql";
+import { liveSettingCommands } from "./liveSettings";
+import { nodetoolCommand } from "./nodetool";
 import type { Options } from "./options";
 import type { Action } from "./plan";
-import { refuseUnfitOptions } from "./refusals";
-import { seedsOf } from "./seeds";
-import { guarded, unit } from "./unit";
+import { refuseUnusableOptions } from "./refusals";
+import { seedsForMember } from "./seeds";
+import { installGuardedUnit, unit } from "./unit";
 
 /** A function that performs one step on one member. */
-export type ActionHandler = (cluster: Cassandra, member: Member, step: Step<Action>) => Promise<void>;
+export type ActionHandler = (cluster: CassandraContext, member: Member, step: Step<Action>) => Promise<void>;
 
 /** Returns Apache's APT repository, which is used unless the arguments or the image provide the packages. */
 const apacheRepository = ({ version = "5.0" }: Pick<Options, "version">) => ({
@@ -41,21 +46,22 @@ const apacheRepository = ({ version = "5.0" }: Pick<Options, "version">) => ({
 });
 
 /** The server, package families and unit that an installation or upgrade affects. */
-export const own = { server, families: [server.name], unit };
+export const serverSoftware = { server: serverPackage, families: [serverPackage.name], unit };
 
 export const install: ActionHandler = async (cluster, member) => {
   const { options } = cluster.spec;
   const guest = await cluster.guest(member.name);
-  await sparePackages(guest, [server.name]);
-  await spareUnit(guest, unit);
-  await guarded(cluster, guest, member.address);
-  const isOffered = (await guest.probe(offeredVersion(server.name))).trim() !== "";
-  if (!options.packages && !isOffered) await addSource(guest, apacheRepository(options));
-  await installVersion(cluster, member, {
-    ...own,
+  await excludeFromUnattendedUpgrades(guest, [serverPackage.name]);
+  await excludeFromNeedrestart(guest, unit);
+  await installGuardedUnit(cluster, guest, member.address);
+  const isOffered = (await guest.probe(printCandidateVersionScript(serverPackage.name))).trim() !== "";
+  if (!options.packages && !isOffered) await addAptSource(guest, apacheRepository(options));
+  await installDatabasePackages(cluster, member, {
+    ...serverSoftware,
     packages: () => packages,
-    prefer: (to, version) => preferVersion(to, [server.name], `${version}.*`),
-    offers: async (from) => [(await from.probe(offeredVersion(server.name))).trim()].filter(Boolean),
+    prefer: (to, version) => pinPackageVersion(to, [serverPackage.name], `${version}.*`),
+    offers: async (from) =>
+      [(await from.probe(printCandidateVersionScript(serverPackage.name))).trim()].filter(Boolean),
   });
 };
 
@@ -65,57 +71,59 @@ export const install: ActionHandler = async (cluster, member) => {
  */
 export const configure: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  await refuseUnfitOptions(cluster, guest);
+  await refuseUnusableOptions(cluster, guest);
   const owner = "cassandra:cassandra";
-  await guest.run(sh`mkdir -p ${folder}; chown ${owner} ${folder}; chmod 700 ${folder}`);
-  await guarded(cluster, guest, member.address);
+  await guest.run(sh`mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${configDirectory}`);
+  await installGuardedUnit(cluster, guest, member.address);
   const { authority, anew: isNewCertificate } = await writeCertificates(
     guest,
     member,
     { wanted: cluster.authority, step: step.argument },
-    { folder, owner, shared: owner },
+    { folder: configDirectory, owner, shared: owner },
   );
-  await guest.run(sh`umask 077; cat ${folder}/server.key ${folder}/server.pem >${identityFile}.new
-chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
+  await guest.run(sh`umask 077; cat ${configDirectory}/server.key ${configDirectory}/server.pem >${keystoreFile}.new
+chown ${owner} ${keystoreFile}.new; mv ${keystoreFile}.new ${keystoreFile}`);
   await writeOptions(cluster, member, authority);
-  if (!isDown(await stateOf(guest, unit))) {
-    await guest.run(nodetool("reloadssl"));
+  if (!isUnitDown(await readUnitState(guest, unit))) {
+    await guest.run(nodetoolCommand("reloadssl"));
     if (isNewCertificate) await waitForNewCertificate(guest, member, authority);
   }
-  await noteRead(guest, folder);
+  await markCertificatesLoaded(guest, configDirectory);
 };
 
 /** Writes a member's settings. If its server is running, also applies the live settings and reloads the seeds. */
 export async function writeOptions(
-  cluster: Cassandra,
+  cluster: CassandraContext,
   member: Member,
   authority: Authority = cluster.authority,
 ): Promise<void> {
   const { spec } = cluster;
   const guest = await cluster.guest(member.name);
-  const [{ hasHadData }] = await lookAtVolume(guest, spec.owner, member, ":");
-  const seeds = seedsOf(spec.members, member, hasHadData);
+  const [{ hasHadData }] = await observeDataVolume(guest, spec.owner, member, ":");
+  const seeds = seedsForMember(spec.members, member, hasHadData);
   const file = { mode: "600", owner: "cassandra:cassandra" };
-  await guest.write(rackFile, rackText(spec.options, member.name), file);
-  const text = optionsText(spec, member, authority, seeds);
-  const isRunning = !isDown(await stateOf(guest, unit));
+  await guest.write(rackFile, renderRackProperties(spec.options, member.name), file);
+  const text = renderCassandraYaml(spec, member, authority, seeds);
+  const isRunning = !isUnitDown(await readUnitState(guest, unit));
   // Write the file last, so that the next run applies the live settings again if this one is interrupted.
   if (isRunning) await applyLiveSettings(guest, text);
   const wrote = await guest.write(optionsFile, text, file);
-  if (wrote && isRunning) await guest.run(`${nodetool("reloadseeds")} || true`);
+  if (wrote && isRunning) await guest.run(`${nodetoolCommand("reloadseeds")} || true`);
 }
 
 /** Applies the settings of a new options file that a running server can change without a restart. */
 async function applyLiveSettings(guest: Guest, text: string): Promise<void> {
   const previous = await guest.probe(sh`cat ${optionsFile} 2>/dev/null || true`);
-  const changes = liveChanges(settingsIn(previous), settingsIn(text)).map((args) => nodetool(...args));
+  const changes = liveSettingCommands(parseSettings(previous), parseSettings(text)).map((args) =>
+    nodetoolCommand(...args),
+  );
   if (changes.length > 0) await guest.run(changes.join("\n"));
 }
 
 const waitForNewCertificate = (guest: Guest, { address }: Member, authority: Authority): Promise<void> =>
-  showsCertificate(
+  waitUntilCertificateIsServed(
     guest,
     authority,
-    [port, memberPort].map((each) => `-connect ${address}:${each}`),
-    { folder },
+    [clientPort, internodePort].map((each) => `-connect ${address}:${each}`),
+    { folder: configDirectory },
   );

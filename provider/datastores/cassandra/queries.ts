@@ -1,7 +1,7 @@
 import { CommandFailed, isConnectionLost } from "../../errors";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { render, word } from "../../member/template";
+import { renderTemplate, requirePlainWord } from "../../member/template";
 
 /** The `nodetool` commands that change nothing and that a run repeats often. */
 export type Query = "status" | "describecluster" | "netstats" | "statusgossip";
@@ -31,7 +31,7 @@ const jvmOptions = [
 /** Returns a script that runs the installed `nodetool` classes in one JVM until its input ends. */
 const sharedJvmScript = (): string =>
   sh`folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
-printf %s ${render(__dirname, "Queries.java", word, { seconds })} >"$folder/Queries.java"
+printf %s ${renderTemplate(__dirname, "Queries.java", requirePlainWord, { seconds })} >"$folder/Queries.java"
 java ${jvmOptions} "$folder/Queries.java"`;
 
 /**

@@ -1,14 +1,14 @@
 import { Refused } from "../../errors";
 import type { Guest } from "../../guest/guest";
-import { assignments, sh } from "../../guest/shell";
-import { isDown, stateOf } from "../../guest/unit";
-import { rackFile, rackOf, runningFile, settingsIn } from "./configuration";
-import type { Cassandra } from "./cql";
-import { mibOf } from "./options";
+import { parseKeyValues, sh } from "../../guest/shell";
+import { isUnitDown, readUnitState } from "../../guest/unit";
+import { rackFile, rackOf, runningOptionsFile, parseSettings } from "./configuration";
+import type { CassandraContext } from "./cql";
+import { heapSizeInMib } from "./options";
 import { unit } from "./unit";
 
 /** Refuses options that would prevent a server from starting at its next boot. Call it before writing them. */
-export async function refuseUnfitOptions(cluster: Cassandra, guest: Guest): Promise<void> {
+export async function refuseUnusableOptions(cluster: CassandraContext, guest: Guest): Promise<void> {
   await refuseLargeHeap(cluster, guest);
   await refusePlacementChange(cluster, guest);
 }
@@ -16,11 +16,11 @@ export async function refuseUnfitOptions(cluster: Cassandra, guest: Guest): Prom
 /**
  * Refuses a heap that does not fit in a member's memory. If a resize is pending, the preview checked the new flavor.
  */
-async function refuseLargeHeap(cluster: Cassandra, guest: Guest): Promise<void> {
+async function refuseLargeHeap(cluster: CassandraContext, guest: Guest): Promise<void> {
   const { heap } = cluster.spec.options;
   if (heap === undefined) return;
   const mib = Math.floor(Number(await guest.probe("awk '/^MemTotal:/ { print $2 }' /proc/meminfo")) / 1024);
-  if (mibOf(heap) < mib || (await cluster.pendingServerChanges?.())?.resize[guest.name] !== undefined) return;
+  if (heapSizeInMib(heap) < mib || (await cluster.pendingServerChanges?.())?.resize[guest.name] !== undefined) return;
   throw new Refused(
     "`heap` must be smaller than a member's memory",
     `heap is ${heap}, and ${guest.name} has ${mib} MiB`,
@@ -32,12 +32,16 @@ async function refuseLargeHeap(cluster: Cassandra, guest: Guest): Promise<void> 
  * Refuses to change the token count, data center or rack of a running server. The preview refuses this too, but after a
  * failed run the stored state does not show which values the servers received.
  */
-async function refusePlacementChange({ spec: { options } }: Cassandra, guest: Guest): Promise<void> {
-  if (isDown(await stateOf(guest, unit))) return;
+async function refusePlacementChange({ spec: { options } }: CassandraContext, guest: Guest): Promise<void> {
+  if (isUnitDown(await readUnitState(guest, unit))) return;
   const read = (file: string) => guest.probe(sh`cat ${file} 2>/dev/null || true`);
-  const { dc, rack } = assignments(await read(rackFile));
+  const { dc, rack } = parseKeyValues(await read(rackFile));
   const changed = [
-    { argument: "numTokens", has: settingsIn(await read(runningFile)).num_tokens, wanted: String(options.numTokens) },
+    {
+      argument: "numTokens",
+      has: parseSettings(await read(runningOptionsFile)).num_tokens,
+      wanted: String(options.numTokens),
+    },
     { argument: "dataCenter", has: dc, wanted: options.dataCenter },
     { argument: "availabilityZones", has: rack, wanted: rackOf(options, guest.name) },
   ].find(({ has, wanted }) => has !== undefined && has !== wanted);

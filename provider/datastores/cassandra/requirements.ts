@@ -1,6 +1,6 @@
-import type { Needs } from "../../guest/machine";
-import { memberPort, port, server } from "./configuration";
-import { mibOf, type Options } from "./options";
+import type { MachineRequirements } from "../../guest/machine";
+import { internodePort, clientPort, serverPackage } from "./configuration";
+import { heapSizeInMib, type Options } from "./options";
 import { unit } from "./unit";
 
 /** The memory needed in addition to the heap, for file buffers and the JVM itself. */
@@ -9,16 +9,16 @@ const offHeapMib = 512;
 const minHeapMib = 256;
 
 /** Returns a member's requirements for its host. */
-export function needs({ heap }: Pick<Options, "heap">): Needs {
-  const mib = heap === undefined ? minHeapMib : mibOf(heap);
+export function hostRequirements({ heap }: Pick<Options, "heap">): MachineRequirements {
+  const mib = heap === undefined ? minHeapMib : heapSizeInMib(heap);
   return {
     server: "Cassandra",
     release: "12",
     unit,
     processes: ["CassandraDaemon"],
-    packages: [server.name],
+    packages: [serverPackage.name],
     rivals: ["dse*", "scylla*"],
-    ports: { clients: [port], members: [memberPort, 7199] },
+    ports: { clients: [clientPort], members: [internodePort, 7199] },
     memory: {
       mib: mib + offHeapMib,
       by:

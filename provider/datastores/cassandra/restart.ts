@@ -1,8 +1,8 @@
 import { allMemberNames } from "../../member/runContext";
 import { fetchUpgrade } from "../../member/upgrade";
-import { configure, own, type ActionHandler } from "./prepare";
-import { gate, listening, serving } from "./gates";
-import { start, stop } from "./start";
+import { configure, serverSoftware, type ActionHandler } from "./prepare";
+import { waitForHealthyRing, findListeningMembers, findServingMembers } from "./gates";
+import { start, drainAndStop } from "./start";
 
 /**
  * Restarts a member once all other members are up. While it is stopped, it receives any pending resize or package
@@ -11,20 +11,20 @@ import { start, stop } from "./start";
 export const restart: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const isSilent = step.argument === "silent";
-  const available = await (isSilent ? listening(cluster) : serving(cluster));
+  const available = await (isSilent ? findListeningMembers(cluster) : findServingMembers(cluster));
   if (isSilent && available.includes(member.name)) return;
   const others = available.filter((name) => name !== member.name);
-  if (!isSilent) await gate(cluster, [...others, member.name], guest, { idle: true });
+  if (!isSilent) await waitForHealthyRing(cluster, [...others, member.name], guest, { idle: true });
   // Recovering an unresponsive server must not depend on a package repository, so its upgrade waits for a later
   // restart.
-  const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, own);
-  await stop(guest);
+  const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, serverSoftware);
+  await drainAndStop(guest);
   if (isSilent) await configure(cluster, member, step);
   const failure = await upgrade?.();
   if (step.do === "resize") await cluster.resize!(member);
   await start(cluster, member, step);
   const except = allMemberNames(cluster).filter((name) => ![...others, member.name].includes(name));
-  await gate(cluster, [...others, member.name], await cluster.guest(member.name), { except });
+  await waitForHealthyRing(cluster, [...others, member.name], await cluster.guest(member.name), { except });
   if (failure) throw failure;
 };
 
@@ -36,8 +36,8 @@ export const resize: ActionHandler = async (cluster, member, step) =>
 export const rebuild: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   if (step.argument !== "idle") {
-    await gate(cluster, await serving(cluster), guest, { idle: true });
-    await stop(guest);
+    await waitForHealthyRing(cluster, await findServingMembers(cluster), guest, { idle: true });
+    await drainAndStop(guest);
   }
   await cluster.rebuild!(member);
 };

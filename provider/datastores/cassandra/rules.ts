@@ -1,25 +1,25 @@
 import { Refused } from "../../errors";
 import {
-  allAreSeen,
+  checkAllMembersObserved,
   firstRefusal,
-  noDataVanished,
-  noVolumeIsForeign,
-  othersServe,
-  type Rule as RuleOf,
+  checkNoDataMissing,
+  checkNoForeignVolume,
+  checkOthersAreServing,
+  type SafetyRule as RuleOf,
 } from "../../member/rules";
-import { namesOf, namesWhere, sightsWhere, type Statuses as StatusesOf } from "../../member/status";
+import { namesOf, namesWhere, statusesWhere, type Statuses as StatusesOf } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
-import { madeAnew, type MajorUpgrade } from "../../planning/versions";
+import { recreateMemberAdvice, type MajorUpgrade } from "../../planning/versions";
 import {
-  copiesOf,
+  maxReplicationFactor,
   describeMembers,
-  hasPlace,
-  lettersIn,
-  serves,
-  standingsOf,
+  ownsTokens,
+  statusCodesOf,
+  isServing,
+  ringStatesOf,
   runningMembers,
   type Status,
-  type Standing,
+  type RingState,
   type RunningStatus,
 } from "./status";
 
@@ -33,9 +33,9 @@ type Rule = RuleOf<Membership>;
 /** Returns the refusal of the first safety rule that fails. The rules are in the order in which users must fix them. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
-    () => allAreSeen(membership, describeMembers, (status) => willBeRestarted(status, membership)),
-    () => noVolumeIsForeign(membership.counted, describeMembers),
-    () => noDataVanished(membership, describeMembers, namesInRingState(membership.counted, "serves", "returns")),
+    () => checkAllMembersObserved(membership, describeMembers, (status) => willBeRestarted(status, membership)),
+    () => checkNoForeignVolume(membership.counted, describeMembers),
+    () => checkNoDataMissing(membership, describeMembers, namesInRingState(membership.counted, "serves", "returns")),
     checkSingleRing,
     checkNoUnknownDeadNodes,
     checkForgottenAreDown,
@@ -57,8 +57,8 @@ const willBeRestarted = (status: Status, { staying }: Membership): boolean =>
   "withdrawn" in status && staying.some(([, each]) => each === status);
 
 /** Returns the names of the members that are in one of these ring states. */
-function namesInRingState(statuses: StatusesOf<Status>, ...states: Standing[]): string[] {
-  const ringStates = standingsOf(statuses);
+function namesInRingState(statuses: StatusesOf<Status>, ...states: RingState[]): string[] {
+  const ringStates = ringStatesOf(statuses);
   return namesOf(statuses).filter((name) => states.includes(ringStates.get(name)!));
 }
 
@@ -69,11 +69,11 @@ function namesInRingState(statuses: StatusesOf<Status>, ...states: Standing[]): 
 const findMissingOwners = ({ counted, forgotten }: Membership): string[] =>
   namesInRingState(counted, "returns").length > 0
     ? []
-    : [...namesInRingState(counted, "lost"), ...forgotten.filter((name) => hasPlace(counted, name))];
+    : [...namesInRingState(counted, "lost"), ...forgotten.filter((name) => ownsTokens(counted, name))];
 
 /** Refuses if the ring has a live unmanaged node, or if the serving members are in different rings. */
 const checkSingleRing: Rule = ({ counted, forgotten }) => {
-  const serving = runningMembers(counted).filter(([, view]) => serves(view));
+  const serving = runningMembers(counted).filter(([, view]) => isServing(view));
   const known = [...namesOf(counted), ...forgotten];
   const mismatched = serving.filter(
     ([, { ring }]) =>
@@ -92,7 +92,7 @@ const checkSingleRing: Rule = ({ counted, forgotten }) => {
 const checkNoUnknownDeadNodes: Rule = ({ counted, forgotten }) => {
   const known = [...namesOf(counted), ...forgotten];
   const observers = runningMembers(counted).filter(
-    ([, view]) => serves(view) && Object.keys(view.ring).some((name) => !known.includes(name)),
+    ([, view]) => isServing(view) && Object.keys(view.ring).some((name) => !known.includes(name)),
   );
   const [observer] = observers;
   if (!observer) return undefined;
@@ -110,7 +110,7 @@ const removeNodeInstructions = (states: string[], on: string): string =>
 
 /** Refuses to forget a member that other members see as up, because it is still accepting writes. */
 const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
-  const alive = forgotten.filter((name) => lettersIn(counted, name).some((letters) => !letters.startsWith("D")));
+  const alive = forgotten.filter((name) => statusCodesOf(counted, name).some((letters) => !letters.startsWith("D")));
   return (
     alive.length > 0 &&
     new Refused(
@@ -129,7 +129,7 @@ const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
   if (namesInRingState(counted, "serves", "returns").length > 0) return undefined;
   const isDownAndEmpty = (status: Status) => status.is === "down" && !status.data;
   const [first] = staying;
-  const holders = sightsWhere(counted, (status) => !isDownAndEmpty(status));
+  const holders = statusesWhere(counted, (status) => !isDownAndEmpty(status));
   // A member that was still joining is not marked yet either.
   const isUnmarked = (status: Status) => "hasHadData" in status && !status.hasHadData;
   const isInterruptedBootstrap =
@@ -153,7 +153,7 @@ const checkReplicaQuorumSurvives: Rule = (membership) => {
   // volume was marked.
   const mayHaveData = (status: Status) => status.is !== "down" || status.data;
   const isRestoreInProgress = lost.length === 1 && namesWhere(counted, mayHaveData).includes(lost[0]!);
-  const serving = runningMembers(counted).filter(([, status]) => serves(status));
+  const serving = runningMembers(counted).filter(([, status]) => isServing(status));
   const copies = Math.min(...serving.map(([, { fewest = Infinity, own }]) => Math.min(fewest, own)));
   if (lost.length === 0 || isRestoreInProgress || lost.length <= Math.floor(copies / 2)) return undefined;
   const replicaCount = copies === 1 ? "one replica" : `${copies} replicas`;
@@ -185,7 +185,7 @@ const checkRepairReachesAll: Rule = (membership) => {
   const { counted } = membership;
   const lost = findMissingOwners(membership);
   const isSeenAsDown = (status: Status, name: string) =>
-    serves(status) && lettersIn(counted, name).some((letters) => !letters.startsWith("U"));
+    isServing(status) && statusCodesOf(counted, name).some((letters) => !letters.startsWith("U"));
   const seenAsDown = namesWhere(counted, isSeenAsDown);
   if (lost.length === 0 || seenAsDown.length === 0) return undefined;
   return new Refused(
@@ -202,13 +202,13 @@ const checkRepairReachesAll: Rule = (membership) => {
  */
 const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   const left = namesInRingState(counted, "left");
-  const orphans = sightsWhere(staying, (status, name) => left.includes(name) && status.is === "down" && !status.left);
+  const orphans = statusesWhere(staying, (status, name) => left.includes(name) && status.is === "down" && !status.left);
   if (orphans.length < 2) return undefined;
   const [running] = namesInRingState(counted, "serves");
   return new Refused(
     "cannot add several members that have data but are unknown to the running ring",
     `${describeMembers(counted)}; the ring of ${running} does not include ${namesOf(orphans).join(", ")}`,
-    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${madeAnew}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on the running members and move /var/lib/datastore/cassandra aside there`,
+    `decide which data is correct; \`sudo nodetool status\` on ${running} shows the running ring. To keep the running ring, do this for each stopped member, one at a time: ${recreateMemberAdvice}. To keep the stopped members' data, run \`sudo systemctl stop cassandra\` on the running members and move /var/lib/datastore/cassandra aside there`,
   );
 };
 
@@ -224,8 +224,8 @@ const checkRingExistsToForget: Rule = ({ counted, forgotten }) =>
 
 /** Refuses to shrink the cluster below the highest replication factor. */
 const checkEnoughMembersForReplicas: Rule = ({ counted, staying, leaving }) => {
-  const copies = copiesOf(counted);
-  const isTokenOwner = (_: Status, name: string) => hasPlace(counted, name);
+  const copies = maxReplicationFactor(counted);
+  const isTokenOwner = (_: Status, name: string) => ownsTokens(counted, name);
   if (namesWhere(leaving, isTokenOwner).length === 0 || staying.length >= copies) return undefined;
   return new Refused(
     "cannot have fewer members than a keyspace's replication factor",
@@ -239,9 +239,9 @@ const checkEnoughMembersForReplicas: Rule = ({ counted, staying, leaving }) => {
  * own rack, if there are any, because Cassandra keeps a row's replicas in different racks.
  */
 const checkFreeSpaceForDecommission: Rule = ({ staying, leaving }) => {
-  const remaining = runningMembers(staying).filter(([, view]) => serves(view));
+  const remaining = runningMembers(staying).filter(([, view]) => isServing(view));
   const incomingBytes = new Map<string, number>();
-  for (const [, { rack, space }] of runningMembers(leaving).filter(([, view]) => serves(view))) {
+  for (const [, { rack, space }] of runningMembers(leaving).filter(([, view]) => isServing(view))) {
     const sameRack = remaining.filter(([, candidate]) => candidate.rack === rack);
     const receivers = sameRack.length > 0 ? sameRack : remaining;
     for (const [name] of receivers)
@@ -267,19 +267,19 @@ const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(1)} Gi
 
 /** Refuses to replace a server while another member is not serving, because some rows would lose their quorum. */
 const checkOthersServeBeforeReplace: Rule = ({ counted, staying, replaced }) => {
-  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
-  return replaced.length > 0 && othersServe(notServing, describeMembers(counted));
+  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
+  return replaced.length > 0 && checkOthersAreServing(notServing, describeMembers(counted));
 };
 
 /**
  * Refuses to stream data between different major versions, because the older one cannot read the newer SSTables.
  * `movers` are the members that would send or receive data.
  */
-export function noStreamBetweenMajors(
+export function checkStreamingVersions(
   { upgrades, counted }: { upgrades: Record<string, MajorUpgrade>; counted: StatusesOf<Status> },
   movers: string[],
 ): Refused | undefined {
-  const serving = runningMembers(counted).filter(([, status]) => serves(status));
+  const serving = runningMembers(counted).filter(([, status]) => isServing(status));
   const versions = new Set(serving.flatMap(([, { version }]) => version ?? []));
   const isMixed = versions.size > 1;
   const changes = namesOf(serving).flatMap((name) =>

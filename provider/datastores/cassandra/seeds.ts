@@ -3,26 +3,26 @@ import type { Step } from "../../planning/step";
 /** The maximum number of seeds. The first three members are in different racks, if there are that many racks. */
 const maxSeeds = 3;
 
-export const seedsAmong = <Member>(members: Member[]): Member[] => members.slice(0, maxSeeds);
+export const selectSeeds = <Member>(members: Member[]): Member[] => members.slice(0, maxSeeds);
 
 /**
  * Returns the seeds for one member. A member without data is never its own seed, because a seed joins without streaming
  * data and would then return empty results.
  */
-export const seedsOf = <Member extends { name: string }>(
+export const seedsForMember = <Member extends { name: string }>(
   members: Member[],
   { name }: Member,
   hasData: boolean,
-): Member[] => seedsAmong(members).filter((seed) => hasData || seed.name !== name);
+): Member[] => selectSeeds(members).filter((seed) => hasData || seed.name !== name);
 
 /** Returns the replication factor for the system keyspaces. With a lower one, losing a member would block logins. */
-export const ownCopies = (members: number): number => Math.min(3, members);
+export const authReplicas = (members: number): number => Math.min(3, members);
 
 /**
  * Returns the steps that change the replication factor of the accounts, by one at a time. The quorums before and after
  * such a step always overlap, so logins see every account and password change throughout.
  */
-export function spreadAccounts(from: number, to: number, on: string): Step<"secure">[] {
+export function planAuthReplicas(from: number, to: number, on: string): Step<"secure">[] {
   const direction = Math.sign(to - from);
   return Array.from({ length: Math.abs(to - from) }, (_, index) => {
     const copies = from + direction * (index + 1);

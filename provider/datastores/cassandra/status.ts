@@ -2,12 +2,12 @@ import {
   describeMarker,
   describeUncertainState,
   summarizeMembers,
-  type Prepared as PreparedMember,
-  type StatusOf,
+  type CommonHostStatus as PreparedMember,
+  type DatastoreStatus,
   type Statuses as StatusesOf,
 } from "../../member/status";
 
-export interface Prepared extends PreparedMember {
+export interface CommonStatus extends PreparedMember {
   held?: true;
   /** Set if the member needs `nodetool cleanup`, because other members have joined since its last cleanup. */
   surplus?: true;
@@ -18,7 +18,7 @@ export interface Prepared extends PreparedMember {
 }
 
 /** A running server's view of itself and of its ring. */
-export interface View {
+export interface RingView {
   /** Cassandra's host ID, which is stored with the member's data. */
   id: string;
   rack: string;
@@ -46,7 +46,7 @@ export interface View {
 }
 
 /** A member's observed status. Data without `hasHadData` comes from an incomplete join. */
-export type Status = StatusOf<Prepared, View>;
+export type Status = DatastoreStatus<CommonStatus, RingView>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = StatusesOf<Status>;
@@ -55,10 +55,10 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /** Checks whether a member is up and in the normal state, so that it owns data and serves clients. */
-export const serves = (status: Status): boolean => status.is === "up" && status.state === "normal";
+export const isServing = (status: Status): boolean => status.is === "up" && status.state === "normal";
 
 /** A member's relation to its ring. */
-export type Standing =
+export type RingState =
   /** The member owns its share of the data and serves clients. */
   | "serves"
   /** The member has its data, and only needs to start or to find the other members. */
@@ -75,26 +75,26 @@ export type Standing =
   | "hidden";
 
 /** Returns the status codes, such as `UN`, that the serving members report for one member. */
-export const lettersIn = (statuses: Statuses, name: string): string[] =>
+export const statusCodesOf = (statuses: Statuses, name: string): string[] =>
   runningMembers(statuses).flatMap(([, view]) =>
-    serves(view) && view.ring[name] !== undefined ? [view.ring[name]] : [],
+    isServing(view) && view.ring[name] !== undefined ? [view.ring[name]] : [],
   );
 
 /** Checks whether a member owns tokens: a serving member lists it in the ring, and not as joining. */
-export const hasPlace = (statuses: Statuses, name: string): boolean =>
-  lettersIn(statuses, name).some((letters) => !letters.endsWith("J"));
+export const ownsTokens = (statuses: Statuses, name: string): boolean =>
+  statusCodesOf(statuses, name).some((letters) => !letters.endsWith("J"));
 
 /** Returns each member's relation to the ring that the serving members form. */
-export function standingsOf(statuses: Statuses): Map<string, Standing> {
-  const isRunning = statuses.some(([, status]) => serves(status));
+export function ringStatesOf(statuses: Statuses): Map<string, RingState> {
+  const isRunning = statuses.some(([, status]) => isServing(status));
   return new Map(
-    statuses.map(([name, status]) => [name, ringStateOf(status, { isRunning, hasPlace: hasPlace(statuses, name) })]),
+    statuses.map(([name, status]) => [name, ringStateOf(status, { isRunning, hasPlace: ownsTokens(statuses, name) })]),
   );
 }
 
-function ringStateOf(status: Status, ring: { isRunning: boolean; hasPlace: boolean }): Standing {
+function ringStateOf(status: Status, ring: { isRunning: boolean; hasPlace: boolean }): RingState {
   if (!("installed" in status) || status.is === "silent") return "hidden";
-  if (serves(status)) return "serves";
+  if (isServing(status)) return "serves";
   if (hasLeftRing(status, ring)) return status.is === "down" ? "left" : "leaves";
   if (status.is === "up" && status.state === "leaving") return "leaves";
   // A server that has just started responds before it appears in its own ring.
@@ -103,11 +103,11 @@ function ringStateOf(status: Status, ring: { isRunning: boolean; hasPlace: boole
 }
 
 /** Checks whether a member used to be in the ring and no longer is. */
-const hasLeftRing = ({ left, hasHadData }: Prepared, ring: { isRunning: boolean; hasPlace: boolean }): boolean =>
+const hasLeftRing = ({ left, hasHadData }: CommonStatus, ring: { isRunning: boolean; hasPlace: boolean }): boolean =>
   left || (hasHadData && ring.isRunning && !ring.hasPlace);
 
 /** Returns the highest replication factor that any running member reports. */
-export const copiesOf = (statuses: Statuses): number =>
+export const maxReplicationFactor = (statuses: Statuses): number =>
   Math.max(1, ...runningMembers(statuses).map(([, { copies }]) => copies));
 
 /** Summarises the members' statuses for a message. */
@@ -124,7 +124,7 @@ function describeDownMember({ data, hasHadData }: Extract<Status, { is: "down" }
   return hasHadData ? "down without data (data lost)" : "down without data";
 }
 
-function describeRunningMember({ state, ring }: View): string {
+function describeRunningMember({ state, ring }: RingView): string {
   const others = Object.entries(ring).filter(([, letters]) => letters !== "UN");
   const abnormal = others.map(([name, statusCode]) => `${name} as ${statusCode}`).join(", ");
   const suffix = abnormal === "" ? "" : `, seeing ${abnormal}`;

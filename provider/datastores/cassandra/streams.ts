@@ -1,34 +1,35 @@
 import { eventually, type Progress } from "../../eventually";
 import type { Guest } from "../../guest/guest";
-import { traffic } from "../../guest/traffic";
-import { stateOf } from "../../guest/unit";
-import { answerTo } from "./nodetool";
+import { measureVolumeIo } from "../../guest/traffic";
+import { readUnitState } from "../../guest/unit";
+import { queryOutput } from "./nodetool";
 import { unit } from "./unit";
 
 /** The seconds without progress after which a long operation, such as a join, times out. */
-export const stillSeconds = 1800;
+export const stallTimeoutSeconds = 1800;
 
-const netstats = (guest: Guest): Promise<string> => answerTo("netstats", guest);
+const netstats = (guest: Guest): Promise<string> => queryOutput("netstats", guest);
 
 /**
  * Returns a server's mode, such as `NORMAL`, `JOINING` or `DECOMMISSION_FAILED`. It is empty if there is no response.
  */
-export const modeOf = async (guest: Guest): Promise<string> => /^Mode: (\S+)/m.exec(await netstats(guest))?.[1] ?? "";
+export const readOperationMode = async (guest: Guest): Promise<string> =>
+  /^Mode: (\S+)/m.exec(await netstats(guest))?.[1] ?? "";
 
 /**
  * Checks whether a server is still joining, or has failed to join. `nodetool status` does not show this, because a
  * server that replaces a lost member lists itself as up and normal before it has any data.
  */
 export const isJoining = async (guest: Guest): Promise<boolean> =>
-  (await stateOf(guest, unit)) === "activating" && (await modeOf(guest)).startsWith("JOINING");
+  (await readUnitState(guest, unit)) === "activating" && (await readOperationMode(guest)).startsWith("JOINING");
 
 /** Returns a member's streaming progress and its disk activity, which shows the index builds that follow streaming. */
-export async function progressOn(guest: Guest): Promise<Progress> {
+export async function readStreamProgress(guest: Guest): Promise<Progress> {
   const streams = [...(await netstats(guest)).matchAll(/(\d+) bytes total\. Already .*, (\d+) bytes total/g)];
   const totalMib = (group: number) => Math.round(streams.reduce((sum, each) => sum + Number(each[group]), 0) / 2 ** 20);
   return {
     ...(streams.length > 0 && { "MiB streamed": totalMib(2), "MiB to stream in total": totalMib(1) }),
-    ...(await traffic(guest)),
+    ...(await measureVolumeIo(guest)),
   };
 }
 
@@ -36,7 +37,7 @@ export async function progressOn(guest: Guest): Promise<Progress> {
 export const waitForStreams = (guest: Guest): Promise<void> =>
   eventually(
     `the streams on ${guest.name} to finish`,
-    { seconds: stillSeconds, every: 5000, log: guest.log, progress: () => progressOn(guest) },
+    { seconds: stallTimeoutSeconds, every: 5000, log: guest.log, progress: () => readStreamProgress(guest) },
     async () => {
       const answer = await netstats(guest);
       if (answer === "")

@@ -1,18 +1,18 @@
-import { guardUnit } from "../../guest/guard";
+import { installStartGuard } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import type { Cassandra } from "./cql";
-import { dataDirectory, optionsFile, port, rackFile, runningFile, server } from "./configuration";
-import { mibOf } from "./options";
-import { installRetry } from "./retry";
+import type { CassandraContext } from "./cql";
+import { dataDirectory, optionsFile, clientPort, rackFile, runningOptionsFile, serverPackage } from "./configuration";
+import { heapSizeInMib } from "./options";
+import { installRetryService } from "./retryService";
 
-export const unit = `${server.name}.service`;
+export const unit = `${serverPackage.name}.service`;
 /** The file with JVM options for a single start. It is under /run, so a reboot removes it. */
-export const onceFile = "/run/datastores/once";
+export const oneTimeJvmOptionsFile = "/run/datastores/once";
 
 /** Returns the heap variables. Cassandra 4.1 also requires the young generation's size, which 5.0 ignores. */
 const heapSizes = (heap: string | undefined): string =>
-  heap === undefined ? "" : `MAX_HEAP_SIZE=${heap} HEAP_NEWSIZE=${Math.ceil(mibOf(heap) / 4)}M`;
+  heap === undefined ? "" : `MAX_HEAP_SIZE=${heap} HEAP_NEWSIZE=${Math.ceil(heapSizeInMib(heap) / 4)}M`;
 
 /**
  * A shell expression that makes Cassandra assume at least two processors. With one, it has a single response thread. A
@@ -40,9 +40,9 @@ LimitNPROC=32768
 LimitMEMLOCK=infinity
 LimitAS=infinity
 Environment=${heapSizes(heap)}
-EnvironmentFile=-${onceFile}
+EnvironmentFile=-${oneTimeJvmOptionsFile}
 ExecStart=/bin/sh -c 'exec /usr/sbin/cassandra -f -Dcassandra.config=file://${optionsFile} -Dcassandra-rackdc.properties=file://${rackFile} ${minProcessorsOption}'
-ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/${address}/${port}) 2>/dev/null && exit; sleep 1; done; exit 1'
+ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/${address}/${clientPort}) 2>/dev/null && exit; sleep 1; done; exit 1'
 SuccessExitStatus=143
 
 [Install]
@@ -52,16 +52,16 @@ WantedBy=multi-user.target
 /**
  * Installs the systemd unit, its start guard and the retry service. A running server is unaffected until it restarts.
  */
-export async function guarded(cluster: Cassandra, guest: Guest, address: string): Promise<void> {
+export async function installGuardedUnit(cluster: CassandraContext, guest: Guest, address: string): Promise<void> {
   await guest.write(`/etc/systemd/system/${unit}`, unitText(cluster.spec.options.heap, address));
-  const snapshotOptions = `mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}`;
-  await guardUnit(guest, unit, {
-    server: server.name,
+  const snapshotOptions = `mkdir -p /run/datastores; cp ${optionsFile} ${runningOptionsFile}`;
+  await installStartGuard(guest, unit, {
+    server: serverPackage.name,
     user: "cassandra",
     configured: optionsFile,
     data: `${dataDirectory}/data`,
     first: `/bin/sh -c "${snapshotOptions}"`,
   });
-  await installRetry(guest);
+  await installRetryService(guest);
   await guest.run(sh`systemctl daemon-reload`);
 }

@@ -1,11 +1,11 @@
-import { doubtsAbout, knownIn, type Doubt } from "../../member/known";
+import { checkSettingNames, readKnownSettings, type UnknownSetting } from "../../member/knownSettings";
 import type { Software } from "../../planning/versions";
 
 /** Returns the settings that the desired version may not know. Names must match exactly; legacy names are accepted. */
-export const unknownSettings = (settings: string[], { version }: Software): Doubt[] =>
-  doubtsAbout(
+export const unknownSettings = (settings: string[], { version }: Software): UnknownSetting[] =>
+  checkSettingNames(
     settings,
     { plain: (setting) => setting, isMeantBy: (setting) => (name) => name === setting },
-    knownIn(__dirname),
+    readKnownSettings(__dirname),
     { vendor: "cassandra", version },
   );

@@ -1,25 +1,25 @@
-import { withVersion } from "../../planning/versions";
-import { differing } from "../../document/unknowns";
-import type { Change } from "../datastore";
-import { needsRestart } from "./settings/live";
+import { withAssumedVersion } from "../../planning/versions";
+import { differingKeys } from "../../document/unknowns";
+import type { ArgumentChange } from "../datastore";
+import { needsRestart } from "./settings/dynamic";
 import type { Options } from "./options";
-import { apart } from "./settings/replication";
-import { normalized, optionOf, settingLine } from "./settings/spelling";
+import { splitProviderOptions } from "./settings/providerOptions";
+import { normalizeOptionLine, baseOptionName, settingLine } from "./settings/spelling";
 import type { Status } from "./status";
 
 /**
  * Returns the status that a member will have once a change of members, settings or passwords is pending. A change of
  * members affects every member, because each option file lists all of them.
  */
-export function withPendingChange(status: Status, { passwords, ...change }: Change<Options>): Status {
+export function withPendingChange(status: Status, { passwords, ...change }: ArgumentChange<Options>): Status {
   const updated = withPendingConfiguration(status, change);
   return passwords === undefined || updated.is !== "up" ? updated : { ...updated, secured: false, passwords };
 }
 
-function withPendingConfiguration(status: Status, { members, options }: Change<Options>): Status {
+function withPendingConfiguration(status: Status, { members, options }: ArgumentChange<Options>): Status {
   const changedKeys = options ? changedSettings(options.was, options.wanted) : [];
   if (!("configured" in status)) return status;
-  const updated = withVersion(status, options?.was);
+  const updated = withAssumedVersion(status, options?.was);
   if (!(members || changedKeys.length > 0)) return updated;
   const vendor = options?.wanted.vendor;
   const summary = changedKeys.map((key) => `${key} ${needsRestart(key, vendor) ? "at a restart" : "live"}`).join(", ");
@@ -35,14 +35,14 @@ function withPendingConfiguration(status: Status, { members, options }: Change<O
 
 /** Returns the normalized line of each setting, by option name, so that a different spelling is not a change. */
 function normalizedSettings({ configuration }: Options): Record<string, string> {
-  const { settings, parts } = apart(configuration);
+  const { settings, parts } = splitProviderOptions(configuration);
   return Object.fromEntries([
-    ...settings.map(([key, value]) => [optionOf(key), normalized(settingLine(key, value))]),
+    ...settings.map(([key, value]) => [baseOptionName(key), normalizeOptionLine(settingLine(key, value))]),
     ...parts,
   ]);
 }
 
 const changedSettings = (previous: Options, wanted: Options): string[] => [
-  ...differing(normalizedSettings(previous), normalizedSettings(wanted)).sort(),
+  ...differingKeys(normalizedSettings(previous), normalizedSettings(wanted)).sort(),
   ...(["gcacheSize", "restartTrigger", "upgradeTrigger"] as const).filter((key) => previous[key] !== wanted[key]),
 ];

@@ -4,21 +4,21 @@ import { withPendingChange } from "./change";
 import { unknownSettings } from "./settings/unknownSettings";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
-import type { Galera } from "./actions/gates";
-import { lasting } from "./settings/lasting";
-import { needs } from "./requirements";
+import type { GaleraContext } from "./actions/gates";
+import { checkConfigurationChange } from "./settings/initialization";
+import { hostRequirements } from "./requirements";
 import { model } from "./model";
 import { pauseRecovery } from "./recovery/pause";
 import { disruptionLimit, plan, type Action } from "./plan";
 import type { ActionHandler } from "./actions/prepare";
 import { report } from "./report/report";
 import type { Status } from "./status";
-import { command, reads } from "./sql";
+import { runCliStatement, loadDumpCommand } from "./sql";
 import { handlers } from "./actions/handlers";
 import { withVendor } from "./vendors/vendor";
 
 /** Returns a run context whose guests are tagged with the cluster's database vendor. */
-const withVendorGuests = (cluster: Galera): Galera => ({
+const withVendorGuests = (cluster: GaleraContext): GaleraContext => ({
   ...cluster,
   guest: async (name) => withVendor(await cluster.guest(name), cluster.spec.options.vendor),
 });
@@ -28,11 +28,11 @@ export const galera: Datastore<Options, Status, Action> = {
     schema: options,
     passwordArgument: "rootPassword",
     immutable: ["vendor"],
-    checkChange: lasting,
+    checkChange: checkConfigurationChange,
     unknownSettings,
     withPendingChange,
   },
-  requirements: needs,
+  requirements: hostRequirements,
   observe: (cluster, member) => observe(withVendorGuests(cluster), member),
   model,
   plan,
@@ -50,7 +50,7 @@ export const galera: Datastore<Options, Status, Action> = {
   cli: {
     report: (cluster, member) => report(withVendorGuests(cluster), member),
     command: (cluster, guest, statementWords) =>
-      command(cluster, withVendor(guest, cluster.spec.options.vendor), statementWords),
-    stdinCommand: (cluster, guest) => reads(cluster, withVendor(guest, cluster.spec.options.vendor)),
+      runCliStatement(cluster, withVendor(guest, cluster.spec.options.vendor), statementWords),
+    stdinCommand: (cluster, guest) => loadDumpCommand(cluster, withVendor(guest, cluster.spec.options.vendor)),
   },
 };

@@ -1,16 +1,31 @@
-import { fieldsOf, lastingOf, marksOnVolume, prepared, unprepared, type Model } from "../../member/model";
-import { sightsWhere } from "../../member/status";
-import { differingAccounts, historyOf, newerThanCluster, runs, type Data, type Status, type Statuses } from "./status";
+import {
+  pickFields,
+  pickPersistentFields,
+  hostStatusAfterReplacement,
+  readyHostStatus,
+  newHostStatus,
+  type StatusModel,
+} from "../../member/model";
+import { statusesWhere } from "../../member/status";
+import {
+  haveDivergentAccounts,
+  stateUuidOf,
+  membersAheadOfCluster,
+  isServing,
+  type DataDirectoryState,
+  type Status,
+  type Statuses,
+} from "./status";
 
-const newServerStatus: Status = { is: "down", data: { is: "none" }, ...unprepared };
+const newServerStatus: Status = { is: "down", data: { is: "none" }, ...newHostStatus };
 
 /** The preview model of Galera's members. */
-export const model: Model<Status> = {
+export const model: StatusModel<Status> = {
   newServer: newServerStatus,
   healthy: (_name, _members, last) => healthyStatus(last),
   stopped: stoppedStatus,
   afterServerReplaced: statusAfterReplacement,
-  isServing: runs,
+  isServing,
   // A member that is up outside the primary component has already had time to rejoin it.
   recoversByItself: (status) => status.is === "starting" || (status.is === "up" && status.primary),
   holdsData: (status) => status.is !== "down" || status.data.is !== "none" || status.hasHadData,
@@ -22,14 +37,14 @@ export const model: Model<Status> = {
 function alignClusterViews(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = statuses.map(([name]) => name);
   const observedServing = names.flatMap((name) =>
-    observed[name]?.is === "up" && runs(observed[name]) ? [observed[name]] : [],
+    observed[name]?.is === "up" && isServing(observed[name]) ? [observed[name]] : [],
   );
   // A size above the number of known members is not stale: an interrupted run added the extra members.
   const largestObservedSize = Math.max(0, ...observedServing.map(({ size }) => size));
-  const size = largestObservedSize > names.length ? largestObservedSize : sightsWhere(statuses, runs).length;
-  const uuid = observedServing.map(historyOf).find((stateUuid) => stateUuid !== undefined) ?? "known";
+  const size = largestObservedSize > names.length ? largestObservedSize : statusesWhere(statuses, isServing).length;
+  const uuid = observedServing.map(stateUuidOf).find((stateUuid) => stateUuid !== undefined) ?? "known";
   return Object.fromEntries(
-    statuses.map(([name, status]) => [name, runs(status) ? { ...status, size, uuid } : status]),
+    statuses.map(([name, status]) => [name, isServing(status) ? { ...status, size, uuid } : status]),
   );
 }
 
@@ -41,22 +56,22 @@ function healthyStatus(status: Status | undefined): Status {
     state: "Synced",
     size: 0,
     uuid: "known",
-    secured: !(upStatus && runs(upStatus) && !upStatus.secured),
-    ...(upStatus && fieldsOf(upStatus, ["accounts"])),
+    secured: !(upStatus && isServing(upStatus) && !upStatus.secured),
+    ...(upStatus && pickFields(upStatus, ["accounts"])),
     current: !(status && "current" in status && status.current === false),
-    ...(upStatus && fieldsOf(upStatus, ["committed"])),
-    ...prepared,
+    ...(upStatus && pickFields(upStatus, ["committed"])),
+    ...readyHostStatus,
     ...(status &&
       "installed" in status &&
-      lastingOf(status, ["remembers", "chosenOver", "olderDefaults", "tables", "recoveryOff"])),
+      pickPersistentFields(status, ["remembers", "chosenOver", "olderDefaults", "tables", "recoveryOff"])),
   };
 }
 
 /** Positions are stored only while they block a plan, and accounts only while the members disagree on them. */
 function volatileFields(_: Status, allStatuses: Statuses): string[] {
-  if (newerThanCluster(sightsWhere(allStatuses, runs), allStatuses).length > 0) return [];
+  if (membersAheadOfCluster(statusesWhere(allStatuses, isServing), allStatuses).length > 0) return [];
   const positions = ["committed", "written"];
-  return differingAccounts(allStatuses) ? positions : [...positions, "accounts"];
+  return haveDivergentAccounts(allStatuses) ? positions : [...positions, "accounts"];
 }
 
 /**
@@ -67,17 +82,17 @@ function statusAfterReplacement(status: Status): Status {
   if (!("installed" in status)) return status.is === "foreign" ? status : newServerStatus;
   const data = dataAfterReplacement(status);
   if (data === undefined) return newServerStatus;
-  return { is: "down", data, ...marksOnVolume(status), ...fieldsOf(status, ["tables"]) };
+  return { is: "down", data, ...hostStatusAfterReplacement(status), ...pickFields(status, ["tables"]) };
 }
 
-function dataAfterReplacement(status: Status): Data | undefined {
+function dataAfterReplacement(status: Status): DataDirectoryState | undefined {
   if (status.is === "down") return status.data;
-  const uuid = historyOf(status);
+  const uuid = stateUuidOf(status);
   return uuid === undefined ? undefined : { is: "whole", uuid, seqno: -1, safeToBootstrap: false };
 }
 
 /** Returns a member's status after a clean shutdown. Only the member that stopped last is safe to bootstrap from. */
 function stoppedStatus(name: string, members: string[]): Status {
-  const data: Data = { is: "whole", uuid: "known", seqno: 0, safeToBootstrap: name === members.at(-1) };
-  return { is: "down", data, ...prepared, held: true };
+  const data: DataDirectoryState = { is: "whole", uuid: "known", seqno: 0, safeToBootstrap: name === members.at(-1) };
+  return { is: "down", data, ...readyHostStatus, held: true };
 }

@@ -1,58 +1,70 @@
 import { TimedOut } from "../../errors";
 import { eventually, Interrupted } from "../../eventually";
 import type { Guest } from "../../guest/guest";
-import { majorOf, missingPackages } from "../../guest/packages";
-import { assignments, sh } from "../../guest/shell";
-import { traffic } from "../../guest/traffic";
-import { isDown } from "../../guest/unit";
+import { parseMajorVersion, missingPackages } from "../../guest/packages";
+import { parseKeyValues, sh } from "../../guest/shell";
+import { measureVolumeIo } from "../../guest/traffic";
+import { isUnitDown } from "../../guest/unit";
 import {
-  certificatesIn,
-  lookAtOwnVolume,
-  packagesIn,
-  tellCertificates,
-  tellInstalled,
-  tellUnheld,
+  parseCertificateStatus,
+  observeMemberVolume,
+  parsePackageStatus,
+  printCertificatesScript,
+  printServerVersionAndGuardScript,
+  printUnheldPackageScript,
 } from "../../member/observe";
-import { isUpgraded, tellUpgraded } from "../../member/upgrade";
+import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
-import { tellRecovery } from "./recovery/agent";
-import { hasOlderDefaults } from "./upgrade/alike";
-import { certificates, droppedFile, optionsText, positionFile, runningFile } from "./settings/configuration";
-import { askPosition, dataOf, lookAtData, positionUnit, type Files } from "./recovery/data";
-import type { Galera } from "./actions/gates";
-import { accountsOf } from "./accounts/secure";
-import { saysLockedOut } from "./accounts/logins";
-import { differing, fixedOf } from "./settings/settings";
-import { isKnown, tellsPosition, type Data, type Prepared, type Status } from "./status";
-import { ask, receives, unitState, type Wsrep } from "./sql";
+import { printRecoveryStatusScript } from "./recovery/agent";
+import { olderDefaultsCondition } from "./upgrade/versionDefaults";
+import {
+  certificateDirectory,
+  removedAuthoritiesFile,
+  renderOptionsFile,
+  recoveredPositionFile,
+  runningOptionsFile,
+} from "./settings/configuration";
+import {
+  recoverPositionScript,
+  classifyDataDirectory,
+  inspectDataScript,
+  positionRecoveryUnit,
+  type DataDirectoryFacts,
+} from "./recovery/data";
+import type { GaleraContext } from "./actions/gates";
+import { observeAccounts } from "./accounts/secure";
+import { isLockoutError } from "./accounts/logins";
+import { changedSettings, settingsNeedingRestart } from "./settings/settings";
+import { isKnownUuid, hasRecoverablePosition, type DataDirectoryState, type Prepared, type Status } from "./status";
+import { queryWsrepStatus, isReceivingStateTransfer, databaseUnitState, type WsrepStatus } from "./sql";
 import { vendorOf } from "./vendors/vendor";
 
 /** Seconds that members get to re-form the primary component by themselves, for example after a power loss. */
-export const reformSeconds = 60;
+export const quorumRecoverySeconds = 60;
 /** Seconds without progress allowed while InnoDB replays its log to recover the Galera position. */
 const positionTimeoutSeconds = 900;
 
 /** Observes a member's packages, volume, data and database server, without changing them. */
-export async function observe(cluster: Galera, member: Member): Promise<Status> {
+export async function observe(cluster: GaleraContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? observeServer(guest) : waitForSettledServer(guest));
-  const isServerDown = isDown(server.state);
-  const volume = await lookAtOwnVolume(guest, cluster, member, {
-    below: lookAtData,
+  const isServerDown = isUnitDown(server.state);
+  const volume = await observeMemberVolume(guest, cluster, member, {
+    below: inspectDataScript,
     ...(!isServerDown && { server: `${vendorOf(guest).title} is ${server.state}` }),
   });
   if ("is" in volume) return volume;
   const { running, wanted, upgraded, ...installed } = await observeSoftware(guest, cluster, member);
-  const files = assignments(volume.answer);
+  const files = parseKeyValues(volume.answer);
   const tables = systemTablesVersion(files, guest);
   const prepared: Prepared = { ...installed, ...volume.marks, ...(tables && { tables }) };
   if (isServerDown) {
-    const data = dataOf(files, prepared.hasHadData);
+    const data = classifyDataDirectory(files, prepared.hasHadData);
     return { is: "down", data: await withRecoveredPosition(guest, data, prepared, cluster.passive), ...prepared };
   }
   const options = { running: running ?? wanted, wanted, upgraded };
   if (!server.view) return unresponsiveStatus(vendorOf(guest).title, server, prepared, options);
-  const { secured, accounts, keptOut } = await accountsOf(guest, cluster.passwords);
+  const { secured, accounts, keptOut } = await observeAccounts(guest, cluster.passwords);
   if (keptOut !== undefined)
     return {
       is: "silent",
@@ -73,11 +85,11 @@ export async function observe(cluster: Galera, member: Member): Promise<Status> 
 }
 
 /** Returns the major version of a member's system tables, or undefined if the server upgrades them by itself. */
-const systemTablesVersion = ({ tables = "" }: Files, guest: Guest): string | undefined =>
-  vendorOf(guest).upgradesItself ? undefined : majorOf(tables);
+const systemTablesVersion = ({ tables = "" }: DataDirectoryFacts, guest: Guest): string | undefined =>
+  vendorOf(guest).upgradesItself ? undefined : parseMajorVersion(tables);
 
 /** Converts a server's wsrep status variables into the fields of a member status. */
-const clusterFieldsOf = (view: Wsrep): { primary: boolean; state: string; size: number; uuid: string } => ({
+const clusterFieldsOf = (view: WsrepStatus): { primary: boolean; state: string; size: number; uuid: string } => ({
   primary: view.cluster_status === "Primary",
   state: view.local_state_comment,
   size: Number(view.cluster_size),
@@ -103,9 +115,9 @@ function unresponsiveStatus(
   return {
     is: "silent",
     why: `${title} is ${state} and does not answer root on its socket: ${why}`,
-    ...(saysLockedOut(why) && { lockedOut: true as const }),
+    ...(isLockoutError(why) && { lockedOut: true as const }),
     ...prepared,
-    configured: prepared.configured && differing(running, wanted).length === 0,
+    configured: prepared.configured && changedSettings(running, wanted).length === 0,
   };
 }
 
@@ -118,22 +130,22 @@ async function checkPendingChanges(
   { running, wanted, upgraded }: SoftwareState,
   { configured }: Prepared,
 ): Promise<{ current: boolean; configured: boolean }> {
-  const changedOptions = differing(running, wanted);
-  const current = upgraded && (await fixedOf(guest, changedOptions)).length === 0;
+  const changedOptions = changedSettings(running, wanted);
+  const current = upgraded && (await settingsNeedingRestart(guest, changedOptions)).length === 0;
   return { current, configured: configured && (!current || changedOptions.length === 0) };
 }
 
 interface ServerState {
   state: string;
-  view?: Wsrep;
+  view?: WsrepStatus;
   /** The reason why `view` is missing. */
   why: string;
 }
 
 /** Returns the server's unit state and wsrep status, without waiting. */
 async function observeServer(guest: Guest): Promise<ServerState> {
-  const state = await unitState(guest);
-  return { state, ...(isDown(state) ? { why: "" } : await ask(guest)) };
+  const state = await databaseUnitState(guest);
+  return { state, ...(isUnitDown(state) ? { why: "" } : await queryWsrepStatus(guest)) };
 }
 
 /**
@@ -144,13 +156,13 @@ async function waitForSettledServer(guest: Guest): Promise<ServerState> {
   let lastObserved: ServerState = { state: "", why: "" };
   await eventually(
     `${vendorOf(guest).title} to join the cluster or stop`,
-    { seconds: reformSeconds, log: guest.log },
+    { seconds: quorumRecoverySeconds, log: guest.log },
     async () => {
       lastObserved = await observeServer(guest);
       const { state, view, why } = lastObserved;
-      if (isDown(state) || view?.cluster_status === "Primary" || saysLockedOut(lastObserved.why)) return true;
+      if (isUnitDown(state) || view?.cluster_status === "Primary" || isLockoutError(lastObserved.why)) return true;
       if (view) return `the server is up and its cluster status is ${view.cluster_status}`;
-      return (await receives(guest)) ? true : `the server is ${state}: ${why}`;
+      return (await isReceivingStateTransfer(guest)) ? true : `the server is ${state}: ${why}`;
     },
   ).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
@@ -165,14 +177,15 @@ async function waitForSettledServer(guest: Guest): Promise<ServerState> {
  */
 async function withRecoveredPosition(
   guest: Guest,
-  data: Data,
+  data: DataDirectoryState,
   { installed, mounted }: Prepared,
   passive = false,
-): Promise<Data> {
-  if (!tellsPosition(data) || data.seqno >= 0 || !installed || !mounted) return data;
-  if (!passive) await letTell(guest);
+): Promise<DataDirectoryState> {
+  if (!hasRecoverablePosition(data) || data.seqno >= 0 || !installed || !mounted) return data;
+  if (!passive) await recoverPosition(guest);
   const position = await readRecoveredPosition(guest);
-  if (position !== undefined && (position.uuid === data.uuid || !isKnown(data.uuid))) return { ...data, ...position };
+  if (position !== undefined && (position.uuid === data.uuid || !isKnownUuid(data.uuid)))
+    return { ...data, ...position };
   return passive ? { ...data, asked: false } : data;
 }
 
@@ -181,22 +194,24 @@ const recoveredPositionPattern = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-
 
 /** Reads the state UUID and sequence number that the database recovered. Returns undefined if there are none. */
 async function readRecoveredPosition(guest: Guest): Promise<{ uuid: string; seqno: number } | undefined> {
-  const output = await guest.probe(sh`cat ${positionFile} 2>/dev/null || true`);
+  const output = await guest.probe(sh`cat ${recoveredPositionFile} 2>/dev/null || true`);
   const [, uuid = "", seqno] = recoveredPositionPattern.exec(output) ?? [];
-  return isKnown(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
+  return isKnownUuid(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
 }
 
 /**
  * Makes the database write the position of its data to the position file, and waits until it has finished. The file
  * stays empty if the database cannot open the data.
  */
-export async function letTell(guest: Guest): Promise<void> {
-  await guest.probe(askPosition(vendorOf(guest)));
+export async function recoverPosition(guest: Guest): Promise<void> {
+  await guest.probe(recoverPositionScript(vendorOf(guest)));
   await eventually(
     `${vendorOf(guest).title} to recover its position`,
-    { seconds: positionTimeoutSeconds, log: guest.log, progress: () => traffic(guest) },
+    { seconds: positionTimeoutSeconds, log: guest.log, progress: () => measureVolumeIo(guest) },
     async () =>
-      ["active", "activating"].includes((await guest.probe(sh`systemctl is-active ${positionUnit} || true`)).trim())
+      ["active", "activating"].includes(
+        (await guest.probe(sh`systemctl is-active ${positionRecoveryUnit} || true`)).trim(),
+      )
         ? "InnoDB is replaying its log"
         : true,
   );
@@ -208,7 +223,7 @@ export async function letTell(guest: Guest): Promise<void> {
  */
 async function observeSoftware(
   guest: Guest,
-  cluster: Galera,
+  cluster: GaleraContext,
   member: Member,
 ): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & Omit<SoftwareState, "running"> & { running?: string }> {
   const { spec, authority } = cluster;
@@ -216,29 +231,29 @@ async function observeSoftware(
   const missing = await missingPackages(guest, vendor.packages);
   const output = await guest.probe(
     [
-      tellInstalled(vendor.server),
-      `! ${hasOlderDefaults} || echo older=yes`,
-      tellUnheld(vendor.families),
-      tellUpgraded,
-      tellRecovery(guest, spec, member),
+      printServerVersionAndGuardScript(vendor.server),
+      `! ${olderDefaultsCondition} || echo older=yes`,
+      printUnheldPackageScript(vendor.families),
+      printUpgradeMarkerScript,
+      printRecoveryStatusScript(guest, spec, member),
       `echo "options=$(base64 -w 0 ${vendor.optionsFile} 2>/dev/null)"`,
-      tellCertificates(certificates, vendor.optionsFile, "Certificates of the authority"),
-      `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${droppedFile})"`,
-      `[ ! -e ${runningFile} ] || { echo ---; cat ${runningFile}; }`,
+      printCertificatesScript(certificateDirectory, vendor.optionsFile, "Certificates of the authority"),
+      `echo "dropped=$(tr '\\n' ' ' 2>/dev/null <${removedAuthoritiesFile})"`,
+      `[ ! -e ${runningOptionsFile} ] || { echo ---; cat ${runningOptionsFile}; }`,
     ].join("\n"),
   );
   const [head = "", running] = output.split(/^---\n([^]*)/m);
-  const facts = assignments(head);
+  const facts = parseKeyValues(head);
   const currentOptions = Buffer.from(facts.options ?? "", "base64").toString();
-  const wanted = optionsText(spec, member, authority, currentOptions);
+  const wanted = renderOptionsFile(spec, member, authority, currentOptions);
   return {
     wanted,
     upgraded: isUpgraded(facts, cluster),
-    ...packagesIn(facts, missing, cluster),
+    ...parsePackageStatus(facts, missing, cluster),
     ...(facts.older === "yes" && { olderDefaults: true as const }),
     ...(facts.recovery === "off" && { recoveryOff: true as const }),
     configured: currentOptions === wanted && !facts.keyless,
     ...(running !== undefined && { running }),
-    ...certificatesIn(facts, cluster),
+    ...parseCertificateStatus(facts, cluster),
   };
 }

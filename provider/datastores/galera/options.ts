@@ -1,9 +1,9 @@
 import { z } from "zod";
-import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
-import { isDropped } from "./join/dropped";
-import { versionsOfPercona, wrongInPercona } from "./vendors/perconaOptions";
-import { container, wrongParts } from "./settings/replication";
-import { optionOf, unquoted } from "./settings/spelling";
+import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
+import { isRemovedOption } from "./settings/removedOptions";
+import { perconaVersions, validatePerconaSetting } from "./vendors/perconaOptions";
+import { providerOptionsSetting, validateProviderOptions } from "./settings/providerOptions";
+import { baseOptionName, unquoted } from "./settings/spelling";
 
 /** Settings reserved for this package, each with the reason why a different value would break the cluster. */
 const reservedSettings: [string, string][] = [
@@ -81,7 +81,7 @@ const reservedWsrepPatterns: [RegExp, string][] = [
  * Returns the reason why a setting is reserved for this package, or undefined if users may set it. Matches names as
  * MariaDB does: dashes equal underscores, prefixes such as `loose_` can be chained, and a name can be abbreviated.
  */
-export function whyOurs(key: string): string | undefined {
+export function reservedSettingReason(key: string): string | undefined {
   const normalizedName = key
     .toLowerCase()
     .replaceAll("-", "_")
@@ -93,7 +93,7 @@ export function whyOurs(key: string): string | undefined {
   );
 }
 
-export const isOurs = (key: string): boolean => whyOurs(key) !== undefined;
+export const isReservedSetting = (key: string): boolean => reservedSettingReason(key) !== undefined;
 
 const matchesNothing = /(?!)/;
 /**
@@ -134,15 +134,15 @@ const maxValueBytes = 4000;
  */
 const valueTerminators = /[\0\r\n]/;
 
-const sizeError = must('a string in Galera\'s size notation, such as "512M" or "2G"');
+const sizeError = mustBe('a string in Galera\'s size notation, such as "512M" or "2G"');
 
 export const options = z
   .strictObject({
     restartTrigger,
     upgradeTrigger,
-    packages,
-    vendor: z.enum(["mariadb", "percona"], must('"mariadb" or "percona"')),
-    version: majorVersion("10.11"),
+    packages: packageSourceSchema,
+    vendor: z.enum(["mariadb", "percona"], mustBe('"mariadb" or "percona"')),
+    version: majorVersionSchema("10.11"),
     gcacheSize: z
       .string(sizeError)
       .regex(/^[1-9]\d*[MG]$/, sizeError)
@@ -154,8 +154,8 @@ export const options = z
           .regex(/^[A-Za-z][\w-]{0,79}$/, {
             error: "must be the name of a server option as written in an option file, such as max_connections",
           })
-          .refine((key) => !isOurs(key), {
-            error: ({ input }) => `cannot be set, because ${whyOurs(String(input))}. Remove it`,
+          .refine((key) => !isReservedSetting(key), {
+            error: ({ input }) => `cannot be set, because ${reservedSettingReason(String(input))}. Remove it`,
           }),
         z.union(
           [
@@ -171,13 +171,15 @@ export const options = z
             z.number(),
             z.boolean(),
           ],
-          must("the option's value, as a string"),
+          mustBe("the option's value, as a string"),
         ),
-        must("an object whose keys are option names"),
+        mustBe("an object whose keys are option names"),
       )
       .superRefine((configuration, context) => {
-        for (const [key, value] of Object.entries(configuration).filter(([name]) => optionOf(name) === container))
-          for (const message of wrongParts(String(value)))
+        for (const [key, value] of Object.entries(configuration).filter(
+          ([name]) => baseOptionName(name) === providerOptionsSetting,
+        ))
+          for (const message of validateProviderOptions(String(value)))
             context.addIssue({
               code: "custom",
               path: [key],
@@ -186,7 +188,7 @@ export const options = z
         for (const [key, value] of Object.entries(configuration)) {
           // MariaDB accepts abbreviated option names.
           const [allowedValues, requirement] =
-            Object.entries(restrictedValues).find(([name]) => name.startsWith(optionOf(key)))?.[1] ?? [];
+            Object.entries(restrictedValues).find(([name]) => name.startsWith(baseOptionName(key)))?.[1] ?? [];
           if (allowedValues && !allowedValues.test(unquoted(String(value))))
             context.addIssue({ code: "custom", path: [key], message: `must be ${requirement}` });
         }
@@ -194,7 +196,7 @@ export const options = z
       .default({}),
   })
   .superRefine(({ version: desiredVersion, configuration }, context) => {
-    for (const key of Object.keys(configuration).filter((option) => isDropped(option, desiredVersion)))
+    for (const key of Object.keys(configuration).filter((option) => isRemovedOption(option, desiredVersion)))
       context.addIssue({
         code: "custom",
         path: ["configuration", key],
@@ -203,14 +205,14 @@ export const options = z
   })
   .superRefine(({ vendor, version, configuration }, context) => {
     if (vendor !== "percona") return;
-    if (version !== undefined && !versionsOfPercona.includes(version))
+    if (version !== undefined && !perconaVersions.includes(version))
       context.addIssue({
         code: "custom",
         path: ["version"],
-        message: `must be "${versionsOfPercona.join('" or "')}" with Percona, but is "${version}"`,
+        message: `must be "${perconaVersions.join('" or "')}" with Percona, but is "${version}"`,
       });
     for (const key of Object.keys(configuration)) {
-      const message = wrongInPercona(key, configuration, version);
+      const message = validatePerconaSetting(key, configuration, version);
       if (message !== undefined) context.addIssue({ code: "custom", path: ["configuration", key], message });
     }
   });

@@ -1,31 +1,39 @@
 import {
   planContextOf,
-  prepareMembers,
-  restartsOf,
-  waitsForImage,
+  planHostPreparation,
+  planRestartRounds,
+  isAwaitingRebuild,
   type PlanContext as CommonPlanContext,
 } from "../../member/planContext";
 import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { membershipOf, type Membership } from "../../member/membership";
-import { inBatches, mostAway, oneByOne, restartsOfSilent, together, noteFor, type Step } from "../../planning/step";
-import { planShutdown } from "../../planning/stopping";
-import type { Desired } from "../../planning/spec";
-import { drops, defaultAuthorities } from "../../security/authorities";
-import { isGivenUp } from "./recovery/decision";
-import { adopts, upgradePaths } from "./upgrade/upgradePaths";
-import { letIn } from "./accounts/lockout";
-import { model } from "./model";
-import { startAsDecided, startOf, startOver, type Start } from "./recovery/origin";
-import { noFullTransfer, checkSafety } from "./rules";
 import {
-  differingAccounts,
+  inBatches,
+  maxUnavailableForQuorum,
+  sequentialSteps,
+  restartUnresponsiveSteps,
+  parallelSteps,
+  pendingChangeNote,
+  type Step,
+} from "../../planning/step";
+import { planShutdown } from "../../planning/shutdown";
+import type { Desired } from "../../planning/spec";
+import { trustsUndesiredAuthority, defaultAuthorities } from "../../security/authorities";
+import { isDataAbandoned } from "./recovery/decision";
+import { planSwitchToNewDefaults, upgradePaths } from "./upgrade/upgradePaths";
+import { planLockoutRecovery } from "./accounts/lockout";
+import { model } from "./model";
+import { forcedClusterStart, chooseClusterStart, chooseStartAction, type ClusterStart } from "./recovery/origin";
+import { checkDonorVersion, checkSafety } from "./rules";
+import {
+  haveDivergentAccounts,
   describeMembers,
-  historyOf,
-  isAlive,
+  stateUuidOf,
+  isUpOrStarting,
   isLockedOut,
-  mayRun,
-  runs,
-  tellsPosition,
+  isRunningOrStartsAtBoot,
+  isServing,
+  hasRecoverablePosition,
   type Prepared,
   type Status,
   type Statuses,
@@ -58,7 +66,7 @@ interface PlanContext extends CommonPlanContext<Status> {
   /** The unresponsive members whose options are about to change. */
   unconfigured: string[];
   /** The way to start the cluster. Undefined if a cluster may be running, or if the choice cannot be made yet. */
-  start?: Start;
+  start?: ClusterStart;
   /** The member that the cluster starts from, or an empty list. */
   seed: string[];
   /** Desired members that have to join: all except the serving members, the unresponsive members and the seed. */
@@ -82,20 +90,25 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   if (refusal) throw refusal;
   const lockedOut = namesWhere(counted, isLockedOut);
   const { vendor = "mariadb" } = desired;
-  if (lockedOut.length > 0) return letIn(counted, lockedOut, vendor === "percona" ? "mysql" : "mariadb");
+  if (lockedOut.length > 0) return planLockoutRecovery(counted, lockedOut, vendor === "percona" ? "mysql" : "mariadb");
 
   const commonContext = planContextOf(desired, observed, membership, upgradePaths[vendor as keyof typeof upgradePaths]);
   const withoutQuorum = membersWithoutQuorum(membership);
   // These members had time to re-form the cluster and did not. Their data can be inspected only once they are stopped,
   // so the member to start from is chosen afterwards.
-  if (withoutQuorum.length > 0) return [{ do: "stop", on: withoutQuorum }, placeholderStep(startOver(counted))];
+  if (withoutQuorum.length > 0) return [{ do: "stop", on: withoutQuorum }, placeholderStep(chooseStartAction(counted))];
 
   const context = buildPlanContext(commonContext);
   const { guests, running } = context;
-  const preparation = prepareMembers(context, { guests, inTurn: running, mayRun, evidence: describeMembers });
+  const preparation = planHostPreparation(context, {
+    guests,
+    inTurn: running,
+    mayRun: isRunningOrStartsAtBoot,
+    evidence: describeMembers,
+  });
   const replanningSteps = stepsBeforeReplanning(context);
   if (replanningSteps.length > 0) return [...preparation, ...replanningSteps];
-  const donorRefusal = noFullTransfer(desired.version, running, context.joining, new Map(counted));
+  const donorRefusal = checkDonorVersion(desired.version, running, context.joining, new Map(counted));
   if (donorRefusal) throw donorRefusal;
 
   const steps = [
@@ -105,11 +118,11 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
     ...secureAccounts(context),
     ...cleanJoiningMembers(context),
     ...joinMembers(context),
-    ...restartsOfSilent(context.unconfigured),
+    ...restartUnresponsiveSteps(context.unconfigured),
     ...upgradeRunningMembers(context),
     ...restartMembers(context),
     ...removeLeavingMembers(context),
-    ...adopts(desired, observed, context.upgrades),
+    ...planSwitchToNewDefaults(desired, observed, context.upgrades),
   ];
   return [...steps, ...finalVerifyStep(steps, context)];
 }
@@ -133,7 +146,7 @@ const planOrderedShutdown = (members: string[], counted: Statuses, observed: Rec
     members,
     sights: counted,
     evidence: describeMembers(counted),
-    isIn: (status) => status.is === "up" && runs(status) && status.size === members.length,
+    isIn: (status) => status.is === "up" && isServing(status) && status.size === members.length,
     inOrder: (remaining) => shutdownBatches(remaining, observed),
   });
 
@@ -142,7 +155,7 @@ const planOrderedShutdown = (members: string[], counted: Statuses, observed: Rec
  * a time, so that the last one has every write and is marked safe to bootstrap.
  */
 function shutdownBatches(remaining: string[], observed: Record<string, Status>): string[][] {
-  const notServing = remaining.filter((name) => !runs(observed[name]!));
+  const notServing = remaining.filter((name) => !isServing(observed[name]!));
   const serving = remaining.filter((name) => !notServing.includes(name));
   return [notServing, ...serving.map((name) => [name])];
 }
@@ -154,19 +167,21 @@ const isSilent = ({ is }: Status): boolean => is === "silent";
  * unresponsive, because that member may be in a running cluster.
  */
 const membersWithoutQuorum = ({ counted, staying }: Membership<Status>): string[] =>
-  [...namesWhere(counted, runs), ...namesWhere(staying, isSilent)].length > 0 ? [] : namesWhere(counted, isAlive);
+  [...namesWhere(counted, isServing), ...namesWhere(staying, isSilent)].length > 0
+    ? []
+    : namesWhere(counted, isUpOrStarting);
 
 /** Extends the common planning context with the serving members and, if there are none, the way to start. */
 function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
-  const running = namesWhere(counted, runs);
+  const running = namesWhere(counted, isServing);
   const silent = namesWhere(staying, isSilent);
   const start = running.length + silent.length > 0 ? undefined : chooseStart(desired, counted);
   const seed = start ? [start.on] : [];
   const needsPreparation = (status: Status, name: string) =>
     [...desired.members, ...seed].includes(name) ||
     // The seed can be chosen only after every member with a recoverable position is prepared to report it.
-    (running.length === 0 && !start && status.is === "down" && tellsPosition(status.data));
+    (running.length === 0 && !start && status.is === "down" && hasRecoverablePosition(status.data));
   return {
     ...context,
     running,
@@ -181,8 +196,8 @@ function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
   };
 }
 
-const chooseStart = ({ recovery }: Desired, counted: Statuses): Start | undefined =>
-  recovery ? startAsDecided(recovery, counted) : startOf(counted);
+const chooseStart = ({ recovery }: Desired, counted: Statuses): ClusterStart | undefined =>
+  recovery ? forcedClusterStart(recovery, counted) : chooseClusterStart(counted);
 
 /**
  * Returns the steps that follow the preparation when the members must be observed again before the rest can be planned.
@@ -192,9 +207,9 @@ function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }
   // Either no member reports whether a cluster is running, or an unresponsive member is about to get a larger volume.
   // Planning continues once these members respond.
   if ((running.length === 0 && silent.length > 0) || unconfigured.length < silent.length)
-    return [...restartsOfSilent(unconfigured), placeholderStep("verify")];
+    return [...restartUnresponsiveSteps(unconfigured), placeholderStep("verify")];
   // Servers were replaced, and the position of their data can be recovered only after the database is installed.
-  return running.length === 0 && !start ? [placeholderStep(startOver(counted))] : [];
+  return running.length === 0 && !start ? [placeholderStep(chooseStartAction(counted))] : [];
 }
 
 /**
@@ -202,22 +217,22 @@ function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }
  * reconnect, and do not count towards any quorum.
  */
 const stopNonPrimaryMembers = ({ staying }: PlanContext): Step<"stop">[] =>
-  together(
+  parallelSteps(
     "stop",
     namesWhere(staying, (status) => status.is === "up" && !status.primary),
   );
 
 const startCluster = ({ start, seed }: PlanContext): Step<"bootstrap" | "recover">[] =>
-  together(start?.do ?? "bootstrap", seed).map((step) => ({
+  parallelSteps(start?.do ?? "bootstrap", seed).map((step) => ({
     ...step,
     ...(start?.over && { argument: JSON.stringify(start.over) }),
   }));
 
 const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"secure">[] =>
-  together("secure", start?.do === "bootstrap" ? seed : chooseMemberToSecure(counted, running)).map((step) => ({
+  parallelSteps("secure", start?.do === "bootstrap" ? seed : chooseMemberToSecure(counted, running)).map((step) => ({
     ...step,
-    ...(differingAccounts(counted) && { note: "synchronizes accounts that differ between members" }),
-    ...noteFor("passwords", counted),
+    ...(haveDivergentAccounts(counted) && { note: "synchronizes accounts that differ between members" }),
+    ...pendingChangeNote("passwords", counted),
   }));
 
 /**
@@ -226,23 +241,23 @@ const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"s
  */
 function chooseMemberToSecure(statuses: Statuses, running: string[]): string[] {
   const unsecured = namesWhere(statuses, (status) => status.is === "up" && !status.secured);
-  if (unsecured.length === 0) return differingAccounts(statuses) ? running.slice(0, 1) : [];
+  if (unsecured.length === 0) return haveDivergentAccounts(statuses) ? running.slice(0, 1) : [];
   return [...unsecured.filter((name) => running.includes(name)), ...running].slice(0, 1);
 }
 
 /** Moves aside the data of joining members that is from a different cluster, or that a forced recovery abandoned. */
 function cleanJoiningMembers({ observed, counted, running, seed, start, joining }: PlanContext): Step<"clean">[] {
-  const clusterUuid = historyOf(observed[running[0] ?? seed[0]!]!);
+  const clusterUuid = stateUuidOf(observed[running[0] ?? seed[0]!]!);
   const origin = counted.filter(([name]) => [...running, ...seed].includes(name));
   const abandoned = joining.filter((name) =>
-    start?.over ? name in start.over : isGivenUp(origin, name, observed[name]!),
+    start?.over ? name in start.over : isDataAbandoned(origin, name, observed[name]!),
   );
   const fromOtherCluster = joining.filter(
     (name) => !abandoned.includes(name) && leftWithDifferentUuid(clusterUuid, observed[name]!),
   );
   return [
-    ...together("clean", fromOtherCluster),
-    ...together("clean", abandoned).map((step) => ({
+    ...parallelSteps("clean", fromOtherCluster),
+    ...parallelSteps("clean", abandoned).map((step) => ({
       ...step,
       argument: "given-up",
       note: "moves its abandoned data aside",
@@ -255,11 +270,14 @@ const leftWithDifferentUuid = (clusterUuid: string | undefined, status: Status):
   status.is === "down" &&
   status.left &&
   status.data.is !== "none" &&
-  historyOf(status) !== undefined &&
-  historyOf(status) !== clusterUuid;
+  stateUuidOf(status) !== undefined &&
+  stateUuidOf(status) !== clusterUuid;
 
 const joinMembers = (context: PlanContext): Step<"join" | "upgrade">[] =>
-  context.joining.flatMap((name) => [...together("join", [name]), ...upgradeTablesUnlessRebuilding(context, name)]);
+  context.joining.flatMap((name) => [
+    ...parallelSteps("join", [name]),
+    ...upgradeTablesUnlessRebuilding(context, name),
+  ]);
 
 const upgradeRunningMembers = (context: PlanContext): Step<"upgrade">[] =>
   [...context.running, ...context.seed]
@@ -267,7 +285,7 @@ const upgradeRunningMembers = (context: PlanContext): Step<"upgrade">[] =>
     .flatMap((name) => upgradeTablesUnlessRebuilding(context, name));
 
 const upgradeTablesUnlessRebuilding = (context: PlanContext, name: string): Step<"upgrade">[] =>
-  waitsForImage(context, name) ? [] : upgradeTables(context, name);
+  isAwaitingRebuild(context, name) ? [] : upgradeTables(context, name);
 
 /**
  * Upgrades a member's system tables if it is getting a new major version, or if they do not match its installed
@@ -300,7 +318,7 @@ function restartMembers(context: PlanContext): Step<Action>[] {
   const start = members.length === 1 ? "recover" : "join";
   const rejoinSteps = (name: string): Step<Action>[] => [{ do: start, on: [name] }, ...upgradeTables(context, name)];
   return inBatches(
-    restartsOf(sortByBytesWritten(outdated), context, rejoinSteps).map((round) => [round]),
+    planRestartRounds(sortByBytesWritten(outdated), context, rejoinSteps).map((round) => [round]),
     Math.min(maxUnavailable, disruptionLimit(members).most),
     ["join", "upgrade"],
   );
@@ -311,7 +329,7 @@ function restartMembers(context: PlanContext): Step<Action>[] {
  * one only when it restarts. A member that was never verified does not need this restart.
  */
 const trustsRemovedAuthority = (authorities: string[], status: Prepared): boolean =>
-  status.hasHadData && (status.remembers === true || drops(authorities, status));
+  status.hasHadData && (status.remembers === true || trustsUndesiredAuthority(authorities, status));
 
 /** Returns the names sorted by bytes written. The member that clients write to is last, so they fail over once. */
 const sortByBytesWritten = (statuses: Statuses): string[] =>
@@ -321,9 +339,12 @@ const sortByBytesWritten = (statuses: Statuses): string[] =>
     .map(({ name }) => name);
 
 const removeLeavingMembers = ({ desired, counted, seed }: PlanContext): Step<"leave">[] =>
-  oneByOne(
+  sequentialSteps(
     "leave",
-    namesWhere(counted, (status, name) => !desired.members.includes(name) && (mayRun(status) || seed.includes(name))),
+    namesWhere(
+      counted,
+      (status, name) => !desired.members.includes(name) && (isRunningOrStartsAtBoot(status) || seed.includes(name)),
+    ),
   );
 
 /** Checks whether any member's volume marker differs from that of a verified, running cluster. */
@@ -333,4 +354,5 @@ const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   );
 
 /** Returns the number of members that may be unavailable at the same time, and the reason for that limit. */
-export const disruptionLimit = (members: string[]): { most: number; because: string } => mostAway(members.length);
+export const disruptionLimit = (members: string[]): { most: number; because: string } =>
+  maxUnavailableForQuorum(members.length);

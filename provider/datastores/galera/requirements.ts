@@ -1,7 +1,7 @@
-import type { Needs } from "../../guest/machine";
+import type { MachineRequirements } from "../../guest/machine";
 import type { Options } from "./options";
-import { optionOf, unquoted } from "./settings/spelling";
-import { mostFiles } from "./join/transfer";
+import { baseOptionName, unquoted } from "./settings/spelling";
+import { maxOpenFiles } from "./join/transfer";
 import { vendors } from "./vendors/vendor";
 
 /**
@@ -11,7 +11,7 @@ import { vendors } from "./vendors/vendor";
 const diskSpaceMib = 700;
 
 /** The TCP port on which the members' recovery agents report to each other. */
-export const agentPort = 4570;
+export const recoveryAgentPort = 4570;
 
 /** Server packages that conflict with the cluster's server: apt would remove them to install it. */
 const conflictingPackages = [
@@ -23,12 +23,12 @@ const conflictingPackages = [
 ];
 
 /** Returns the requirements that a member's host must meet. */
-export function needs({ vendor: name, version, configuration }: Options): Needs {
+export function hostRequirements({ vendor: name, version, configuration }: Options): MachineRequirements {
   const vendor = vendors[name];
   const settings = new Map(
-    Object.entries(configuration).map(([key, value]) => [optionOf(key), unquoted(String(value))]),
+    Object.entries(configuration).map(([key, value]) => [baseOptionName(key), unquoted(String(value))]),
   );
-  const numericSetting = (option: string, fallback: number) => bytesOf(settings.get(option)) ?? fallback;
+  const numericSetting = (option: string, fallback: number) => parseByteSize(settings.get(option)) ?? fallback;
   const bufferPoolSize = settings.get("innodb_buffer_pool_size") ?? "128M";
   const connections = numericSetting("max_connections", 151);
   return {
@@ -38,9 +38,9 @@ export function needs({ vendor: name, version, configuration }: Options): Needs 
     processes: ["mariadbd", "mysqld"],
     packages: vendor.families,
     rivals: conflictingPackages.filter((pattern) => !pattern.startsWith(vendor.server)),
-    ports: { clients: [3306], members: [4444, 4567, 4568, agentPort] },
+    ports: { clients: [3306], members: [4444, 4567, 4568, recoveryAgentPort] },
     memory: {
-      mib: Math.ceil((bytesOf(bufferPoolSize) ?? 0) / 2 ** 20) + vendor.memory,
+      mib: Math.ceil((parseByteSize(bufferPoolSize) ?? 0) / 2 ** 20) + vendor.memory,
       by: `innodb_buffer_pool_size = ${bufferPoolSize} and ${vendor.memory} MiB of overhead`,
     },
     // The same formula as MariaDB's (see Server System Variables: open_files_limit).
@@ -51,14 +51,14 @@ export function needs({ vendor: name, version, configuration }: Options): Needs 
         10 + connections + 2 * numericSetting("table_open_cache", 2000),
       ),
       by: "max_connections, table_open_cache and open_files_limit",
-      packaged: mostFiles,
+      packaged: maxOpenFiles,
     },
     space: diskSpaceMib,
   };
 }
 
 /** Parses a size in MariaDB's notation, such as `128M`, into bytes. Returns undefined if it is not a size. */
-export function bytesOf(value: string | undefined): number | undefined {
+export function parseByteSize(value: string | undefined): number | undefined {
   const [, digits, suffix = ""] = /^(\d+)([KMGTPE]?)$/i.exec(value?.trim() ?? "") ?? [];
   return digits === undefined ? undefined : Number(digits) * 1024 ** ["", ..."KMGTPE"].indexOf(suffix.toUpperCase());
 }

@@ -1,26 +1,32 @@
 import { Refused } from "../../errors";
-import { madeAnew } from "../../planning/versions";
+import { recreateMemberAdvice } from "../../planning/versions";
 import type { Recovery } from "../../planning/spec";
-import { isGivenUp, orDecide } from "./recovery/decision";
-import { allAreSeen, firstRefusal, noVolumeIsForeign, othersServe, type Rule as RuleOf } from "../../member/rules";
-import { namesOf, namesWhere, sightsWhere } from "../../member/status";
+import { isDataAbandoned, overridableRefusal } from "./recovery/decision";
+import {
+  checkAllMembersObserved,
+  firstRefusal,
+  checkNoForeignVolume,
+  checkOthersAreServing,
+  type SafetyRule as RuleOf,
+} from "../../member/rules";
+import { namesOf, namesWhere, statusesWhere } from "../../member/status";
 import type { Membership as MembershipOf } from "../../member/membership";
 import {
   describeMembers,
-  historiesOf,
-  isAlive,
+  stateUuidsOf,
+  isUpOrStarting,
   isLockedOut,
-  mayRun,
-  newerThanCluster,
-  runs,
+  isRunningOrStartsAtBoot,
+  membersAheadOfCluster,
+  isServing,
   type Prepared,
   type Status,
   type Statuses,
 } from "./status";
 
-export const markerFile = "/var/lib/datastore/.datastore.json";
+export const volumeMarkerFile = "/var/lib/datastore/.datastore.json";
 /** Instructions for the operator to move a member's data aside, so that the member can start empty. */
-export const setAside = `stop the database, run \`mv /var/lib/datastore/mysql /var/lib/datastore/mysql.aside\`, and set hasHadData to false in ${markerFile}`;
+export const moveDataAsideInstructions = `stop the database, run \`mv /var/lib/datastore/mysql /var/lib/datastore/mysql.aside\`, and set hasHadData to false in ${volumeMarkerFile}`;
 
 interface Membership extends MembershipOf<Status> {
   /** Members whose server is about to be replaced. */
@@ -34,7 +40,7 @@ type Rule = RuleOf<Membership>;
 
 /** Checks the safety rules in the order in which the operator should fix them, and returns the first refusal. */
 export function checkSafety(observed: Omit<Membership, "running">): Refused | undefined {
-  const membership = { ...observed, running: sightsWhere(observed.counted, runs) };
+  const membership = { ...observed, running: statusesWhere(observed.counted, isServing) };
   const rules = membership.running.length > 0 ? runningClusterRules : stoppedClusterRules;
   return firstRefusal([...commonRules, ...rules, ...replacementRules], membership);
 }
@@ -45,7 +51,7 @@ const membersWithRelevantData = ({ running, counted, staying }: Membership): Sta
 
 /** Filters out the members whose data a forced recovery abandoned. Their data no longer blocks a plan. */
 const withoutAbandonedMembers = (statuses: Statuses, running: Statuses): Statuses =>
-  statuses.filter(([name, status]) => !isGivenUp(running, name, status));
+  statuses.filter(([name, status]) => !isDataAbandoned(running, name, status));
 
 /**
  * Refuses while a member that once had data has none. If all members are down, `recovery` overrides this, because only
@@ -54,7 +60,7 @@ const withoutAbandonedMembers = (statuses: Statuses, running: Statuses): Statuse
 const checkNoDataVanished: Rule = (membership) => {
   const { counted, running, recovery } = membership;
   if (recovery !== undefined && counted.every(([, { is }]) => is === "down")) return undefined;
-  const emptied = sightsWhere(
+  const emptied = statusesWhere(
     withoutAbandonedMembers(membersWithRelevantData(membership), running),
     (status) => status.is === "down" && status.hasHadData && status.data.is === "none",
   );
@@ -64,7 +70,7 @@ const checkNoDataVanished: Rule = (membership) => {
     "attach the volume that has the member's data. If that volume is lost and other members have the data, delete the member's server and volume, then run `pulumi refresh` and `pulumi up`";
   return running.length > 0
     ? new Refused(rule, describeMembers(counted), wayForward)
-    : orDecide(rule, counted, wayForward);
+    : overridableRefusal(rule, counted, wayForward);
 };
 
 /**
@@ -72,7 +78,7 @@ const checkNoDataVanished: Rule = (membership) => {
  * may be accepting writes.
  */
 const checkNoPrimaryComponent: Rule = ({ counted: statuses }) =>
-  sightsWhere(statuses, (status) => status.is === "up" && status.primary).length > 0 &&
+  statusesWhere(statuses, (status) => status.is === "up" && status.primary).length > 0 &&
   new Refused(
     "cannot bootstrap a cluster while a member is already in a primary component",
     describeMembers(statuses),
@@ -96,30 +102,30 @@ const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
  * below can be overridden, because choosing other data would stop a cluster that is accepting writes.
  */
 const checkSingleStateUuid: Rule = ({ counted: statuses, running }) =>
-  historiesOf(
-    sightsWhere(withoutAbandonedMembers(statuses, running), (status) => !(status.is === "down" && status.left)),
+  stateUuidsOf(
+    statusesWhere(withoutAbandonedMembers(statuses, running), (status) => !(status.is === "down" && status.left)),
   ).size > 1 &&
   new Refused(
     "cannot join a member with a different cluster state UUID, because joining would erase its data",
     describeMembers(statuses),
-    `the members belong to two clusters, so decide which one to keep. On each member of the other cluster, ${setAside}`,
+    `the members belong to two clusters, so decide which one to keep. On each member of the other cluster, ${moveDataAsideInstructions}`,
   );
 
 /** Refuses a member that has newer writes than the running cluster, because joining would erase them. */
-export function nobodyIsNewer({
+export function checkNoMemberIsAhead({
   sights: statuses,
   running,
 }: {
   sights: Statuses;
   running: Statuses;
 }): Refused | undefined {
-  const newer = newerThanCluster(running, withoutAbandonedMembers(statuses, running));
+  const newer = membersAheadOfCluster(running, withoutAbandonedMembers(statuses, running));
   if (newer.length === 0) return undefined;
   const names = namesOf(newer).join(", ");
   return new Refused(
     "cannot join a member that has newer writes than the running cluster, because joining would erase them",
     describeMembers(statuses),
-    `the running members may still be applying writes, so wait a minute and run \`pulumi up\` again. If the error persists, the cluster was bootstrapped without ${names} and the data has diverged. To keep the data of ${names}, do this on the running members: ${setAside}. To keep the running cluster's data, do the same on ${names} instead. Then run \`pulumi refresh\` and \`pulumi up\``,
+    `the running members may still be applying writes, so wait a minute and run \`pulumi up\` again. If the error persists, the cluster was bootstrapped without ${names} and the data has diverged. To keep the data of ${names}, do this on the running members: ${moveDataAsideInstructions}. To keep the running cluster's data, do the same on ${names} instead. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 }
 
@@ -127,7 +133,7 @@ export function nobodyIsNewer({
  * Refuses a full state transfer (SST) when no donor has the joiner's major version, because the data files differ
  * between versions. A joiner that has its own data is not affected: it receives only the writes that it missed.
  */
-export function noFullTransfer(
+export function checkDonorVersion(
   desiredVersion: string | undefined,
   running: string[],
   joining: string[],
@@ -150,7 +156,7 @@ export function noFullTransfer(
     "cannot join a member without data unless a donor runs the same major version",
     `${emptyJoiners.join(", ")} would run ${desiredVersion}, but ${versions}`,
     wasOpenedByNewVersion
-      ? `${wayForward}. Version ${desiredVersion} has already opened the member's data, so after reverting both arguments, ${madeAnew}`
+      ? `${wayForward}. Version ${desiredVersion} has already opened the member's data, so after reverting both arguments, ${recreateMemberAdvice}`
       : wayForward,
   );
 }
@@ -161,8 +167,8 @@ const checkSingleCluster: Rule = ({ counted, staying, running, forgotten }) => {
   const [size = 0] = sizes;
   // An unreachable member can be forgotten only after the cluster has stopped counting it.
   const mayBeCounted = (status: Status, name: string) =>
-    forgotten.length > 0 ? isAlive(status) : namesOf(staying).includes(name) || mayRun(status);
-  const maxSize = sightsWhere(counted, mayBeCounted).length;
+    forgotten.length > 0 ? isUpOrStarting(status) : namesOf(staying).includes(name) || isRunningOrStartsAtBoot(status);
+  const maxSize = statusesWhere(counted, mayBeCounted).length;
   if (forgotten.length === 0 && size > maxSize)
     return new Refused(
       "cannot change a cluster that includes unknown members",
@@ -191,21 +197,21 @@ const checkQuorumDuringReplacement: Rule = ({ counted, staying, replaced }) =>
 
 /** Refuses to replace a server while another member is not serving. */
 const checkOtherMembersServe: Rule = ({ counted, staying, replaced }) => {
-  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !runs(status));
-  return replaced.length > 0 && othersServe(notServing, describeMembers(counted));
+  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
+  return replaced.length > 0 && checkOthersAreServing(notServing, describeMembers(counted));
 };
 
 const commonRules: Rule[] = [
   // An unresponsive member does not block the plan if the plan repairs it. A locked-out member gets its accounts back.
   // A member whose options change is started as at boot, which neither bootstraps a cluster nor discards any data.
-  (membership) => allAreSeen(membership, describeMembers, isLockedOut),
-  (membership) => noVolumeIsForeign(membersWithRelevantData(membership), describeMembers),
+  (membership) => checkAllMembersObserved(membership, describeMembers, isLockedOut),
+  (membership) => checkNoForeignVolume(membersWithRelevantData(membership), describeMembers),
   checkNoDataVanished,
 ];
 const stoppedClusterRules: Rule[] = [checkNoPrimaryComponent, checkNoMemberIsForgotten];
 const runningClusterRules: Rule[] = [
   checkSingleStateUuid,
-  ({ counted, running }) => nobodyIsNewer({ sights: counted, running }),
+  ({ counted, running }) => checkNoMemberIsAhead({ sights: counted, running }),
   checkSingleCluster,
 ];
 const replacementRules: Rule[] = [checkQuorumDuringReplacement, checkOtherMembersServe];

@@ -1,12 +1,12 @@
 import type { Guest } from "../../guest/guest";
-import { assignments, sh } from "../../guest/shell";
-import { stateOf } from "../../guest/unit";
+import { parseKeyValues, sh } from "../../guest/shell";
+import { readUnitState } from "../../guest/unit";
 import { dataPath } from "./settings/configuration";
 import type { RunContext } from "../../member/runContext";
 import { vendorOf } from "./vendors/vendor";
 
 /** A member's view of the cluster: its `wsrep_*` status variables, without the prefix. */
-export interface Wsrep {
+export interface WsrepStatus {
   cluster_status: string;
   cluster_size: string;
   cluster_state_uuid: string;
@@ -24,44 +24,48 @@ export interface Wsrep {
 }
 
 /** Returns the command line of the SQL client for root. It uses UTF-8, so names work in any locale of the guest. */
-export function clientOn(guest: Guest): string {
+export function rootClientCommand(guest: Guest): string {
   const { client, sessionStart } = vendorOf(guest);
   return sh`${client} --batch --skip-column-names --default-character-set=utf8mb4 --init-command=${sessionStart}`;
 }
 
 /** Quotes a string as an SQL literal. */
-export const quote = (text: string): string => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
+export const quoteSqlString = (text: string): string => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
 
 /** Runs statements as root through the local socket, where no password is needed. */
 export const execute = (guest: Guest, statements: string): Promise<string> =>
-  guest.run(`${clientOn(guest)} --connect-timeout=5`, statements);
+  guest.run(`${rootClientCommand(guest)} --connect-timeout=5`, statements);
 
 /** Runs a statement from the CLI as root, and returns the result formatted as a table. */
-export const command = async (_: RunContext<unknown>, guest: Guest, statementWords: string[]): Promise<string> =>
+export const runCliStatement = async (
+  _: RunContext<unknown>,
+  guest: Guest,
+  statementWords: string[],
+): Promise<string> =>
   (await guest.run(`${vendorOf(guest).client} --table --connect-timeout=5`, statementWords.join(" "))).trimEnd();
 
 /**
  * Returns the command that loads an SQL dump from standard input. It allows the largest packets that a server can
  * accept, and stops at the first statement that fails.
  */
-export const reads = async (_: RunContext<unknown>, guest: Guest) => ({
+export const loadDumpCommand = async (_: RunContext<unknown>, guest: Guest) => ({
   command: `${vendorOf(guest).client} --max-allowed-packet=1G --connect-timeout=5`,
 });
 
 /** Runs read-only statements as root, and returns the rows with tab-separated columns. */
 export const query = (guest: Guest, statements: string): Promise<string> =>
-  guest.probe(`${clientOn(guest)} --connect-timeout=5`, statements);
+  guest.probe(`${rootClientCommand(guest)} --connect-timeout=5`, statements);
 
 /** Returns a member's wsrep status, or the reason why its server did not report it. */
-export async function ask(guest: Guest): Promise<{ view?: Wsrep; why: string }> {
+export async function queryWsrepStatus(guest: Guest): Promise<{ view?: WsrepStatus; why: string }> {
   const rows = await guest.probe(
-    `${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>&1 || true`,
+    `${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>&1 || true`,
   );
-  return viewIn(rows);
+  return parseWsrepStatus(rows);
 }
 
 /** Parses the output of `SHOW GLOBAL STATUS`. If it has no wsrep status, returns the client's error as `why`. */
-export function viewIn<View extends Wsrep>(rows: string): { view?: View; why: string } {
+export function parseWsrepStatus<View extends WsrepStatus>(rows: string): { view?: View; why: string } {
   const status = Object.fromEntries(rows.split("\n").map((row) => row.replace(/^wsrep_/, "").split("\t")));
   return status.cluster_status === undefined
     ? { why: rows.trim() || "it says nothing" }
@@ -69,18 +73,19 @@ export function viewIn<View extends Wsrep>(rows: string): { view?: View; why: st
 }
 
 /** Returns a member's wsrep status, or undefined if its server does not respond. */
-export const wsrep = async (guest: Guest): Promise<Wsrep | undefined> => (await ask(guest)).view;
+export const wsrepStatusOf = async (guest: Guest): Promise<WsrepStatus | undefined> =>
+  (await queryWsrepStatus(guest)).view;
 
 /**
  * Returns the systemd state of the database's unit. The state is `activating` throughout a state transfer, and also
  * while a start job is queued.
  */
-export const unitState = (guest: Guest): Promise<string> => stateOf(guest, vendorOf(guest).unit);
+export const databaseUnitState = (guest: Guest): Promise<string> => readUnitState(guest, vendorOf(guest).unit);
 
 /** Checks whether the database's unit has become active since its latest start began. */
-export async function hasStarted(guest: Guest): Promise<boolean> {
+export async function hasDatabaseStarted(guest: Guest): Promise<boolean> {
   const { ActiveEnterTimestampMonotonic: activeSince = 0, InactiveExitTimestampMonotonic: startBeganAt = 0 } =
-    assignments(
+    parseKeyValues(
       await guest.probe(
         `systemctl show -p ActiveEnterTimestampMonotonic -p InactiveExitTimestampMonotonic ${vendorOf(guest).unit}`,
       ),
@@ -89,5 +94,5 @@ export async function hasStarted(guest: Guest): Promise<boolean> {
 }
 
 /** Checks whether a member is receiving a state transfer. If so, it has found the cluster, but may need hours. */
-export const receives = async (guest: Guest): Promise<boolean> =>
+export const isReceivingStateTransfer = async (guest: Guest): Promise<boolean> =>
   (await guest.probe(`[ ! -e ${dataPath}/sst_in_progress ] || echo yes`)) !== "";

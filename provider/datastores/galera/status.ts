@@ -2,9 +2,9 @@ import {
   describeMarker,
   describeUncertainState,
   summarizeMembers,
-  sightsWhere,
+  statusesWhere,
   type UnknownStatus,
-  type Prepared as PreparedMember,
+  type CommonHostStatus as PreparedMember,
   type Statuses as StatusesOf,
 } from "../../member/status";
 
@@ -19,7 +19,7 @@ import {
  *
  * `seqno` is -1 if the position is unknown. `asked` is false if a passive observation skipped recovering the position.
  */
-export type Data =
+export type DataDirectoryState =
   | { is: "none" }
   | { is: "whole" | "torn" | "partial"; uuid: string; seqno: number; safeToBootstrap: boolean; asked?: false };
 
@@ -46,7 +46,7 @@ export interface Prepared extends PreparedMember {
  */
 export type Status =
   | UnknownStatus
-  | ({ is: "down"; data: Data } & Prepared)
+  | ({ is: "down"; data: DataDirectoryState } & Prepared)
   | ({ is: "starting" } & Prepared)
   | ({ is: "silent"; why: string; lockedOut?: true } & Prepared)
   | ({
@@ -65,46 +65,48 @@ export type Status =
 export type Statuses = StatusesOf<Status>;
 
 /** Checks whether a wsrep state counts as serving. This includes a donor, while it sends data to a joiner or backup. */
-export const inCluster = (primary: boolean, state = ""): boolean =>
+export const isServingState = (primary: boolean, state = ""): boolean =>
   primary && ["Synced", "Donor/Desynced"].includes(state);
 
-export const runs = (status: Status) => status.is === "up" && inCluster(status.primary, status.state);
+export const isServing = (status: Status) => status.is === "up" && isServingState(status.primary, status.state);
 /** Checks whether a member's server is running but no longer accepts root as its administrator. */
 export const isLockedOut = (status: Status): boolean => status.is === "silent" && status.lockedOut === true;
-export const isAlive = ({ is }: Status) => is === "up" || is === "starting";
+export const isUpOrStarting = ({ is }: Status) => is === "up" || is === "starting";
 /** Checks whether a member's server is running, or would start at the next boot. */
-export const mayRun = (status: Status) =>
-  isAlive(status) || status.is === "silent" || (status.is === "down" && status.data.is !== "none" && !status.left);
+export const isRunningOrStartsAtBoot = (status: Status) =>
+  isUpOrStarting(status) ||
+  status.is === "silent" ||
+  (status.is === "down" && status.data.is !== "none" && !status.left);
 
 export const isPrepared = ({ installed, mounted, configured }: Prepared): boolean => installed && mounted && configured;
 
 /** Checks whether a cluster can be started from this data. */
-export const mayStart = (data: Data): data is Exclude<Data, { is: "none" }> =>
+export const canBootstrapFrom = (data: DataDirectoryState): data is Exclude<DataDirectoryState, { is: "none" }> =>
   data.is === "whole" || data.is === "torn";
 
 /** Checks whether the position of this data is known, or can be recovered by the database. */
-export const tellsPosition = (data: Data): data is Exclude<Data, { is: "none" }> =>
-  data.is !== "none" && (data.is !== "partial" || isKnown(data.uuid));
+export const hasRecoverablePosition = (data: DataDirectoryState): data is Exclude<DataDirectoryState, { is: "none" }> =>
+  data.is !== "none" && (data.is !== "partial" || isKnownUuid(data.uuid));
 
-export const isKnown = (uuid: string): boolean => !/^[0-]*$/.test(uuid);
+export const isKnownUuid = (uuid: string): boolean => !/^[0-]*$/.test(uuid);
 
 /** Returns the cluster state UUID of a running member or of a stopped member's data, if it is known. */
-export function historyOf(status: Status): string | undefined {
-  const data = status.is === "down" && mayStart(status.data) ? status.data : undefined;
+export function stateUuidOf(status: Status): string | undefined {
+  const data = status.is === "down" && canBootstrapFrom(status.data) ? status.data : undefined;
   const uuid = status.is === "up" ? status.uuid : data?.uuid;
-  return uuid !== undefined && isKnown(uuid) ? uuid : undefined;
+  return uuid !== undefined && isKnownUuid(uuid) ? uuid : undefined;
 }
 
-export const historiesOf = (statuses: Statuses) =>
-  new Set(statuses.map(([, status]) => historyOf(status)).filter(Boolean));
+export const stateUuidsOf = (statuses: Statuses) =>
+  new Set(statuses.map(([, status]) => stateUuidOf(status)).filter(Boolean));
 
 /**
  * Checks whether the serving members have the same version but different accounts. This happens after a dump is
  * restored, because that fills the account tables of only one member.
  */
-export function differingAccounts(statuses: Statuses): boolean {
+export function haveDivergentAccounts(statuses: Statuses): boolean {
   const withAccounts = statuses.flatMap(([, status]) =>
-    status.is === "up" && runs(status) && status.accounts !== undefined ? [status] : [],
+    status.is === "up" && isServing(status) && status.accounts !== undefined ? [status] : [],
   );
   return (
     new Set(withAccounts.map(({ version }) => version)).size === 1 &&
@@ -119,10 +121,10 @@ const lastCommittedOf = (status: Status): number | undefined => (status.is === "
  * member that is still receiving data from the cluster is excluded: it can appear to be ahead only because it was
  * observed a moment later, after a client wrote more.
  */
-export function newerThanCluster(running: Statuses, statuses: Statuses): Statuses {
+export function membersAheadOfCluster(running: Statuses, statuses: Statuses): Statuses {
   if (running.length === 0) return [];
   const newestCommitted = Math.max(...running.map(([, status]) => lastCommittedOf(status) ?? Infinity));
-  const clusterUuid = historyOf(running[0]![1]);
+  const clusterUuid = stateUuidOf(running[0]![1]);
   const isClusterMember = (status: Status) =>
     status.is === "up" &&
     status.primary &&
@@ -136,7 +138,7 @@ export function newerThanCluster(running: Statuses, statuses: Statuses): Statuse
       status.data.seqno > newestCommitted
     );
   };
-  return sightsWhere(statuses, (status) => !isClusterMember(status) && isNewer(status));
+  return statusesWhere(statuses, (status) => !isClusterMember(status) && isNewer(status));
 }
 
 /** Summarizes the members' states for a message. */
@@ -152,9 +154,9 @@ function describeMember(status: Status): string {
   return `down ${describeData(status.data, status.hasHadData)}${describeMarker(status)}`;
 }
 
-function describeData(data: Data, hasHadData: boolean): string {
+function describeData(data: DataDirectoryState, hasHadData: boolean): string {
   if (data.is === "none") return hasHadData ? "without data (data lost)" : "without data";
-  const position = isKnown(data.uuid) ? ` ${data.uuid}:${data.seqno}` : "";
+  const position = isKnownUuid(data.uuid) ? ` ${data.uuid}:${data.seqno}` : "";
   const flag = data.safeToBootstrap ? " (safe to bootstrap)" : "";
   return `with ${data.is} data${position}${flag}`;
 }

@@ -1,9 +1,15 @@
-import { commonRules, disruptive, irreversible, unrestricted, type ApprovalRules } from "../../planning/approval";
+import {
+  commonApprovalRules,
+  disruptive,
+  irreversible,
+  unrestricted,
+  type ApprovalRules,
+} from "../../planning/approval";
 import type { Action } from "./plan";
 
 /** The approval rule for each action: whether a run may perform it only if the preview listed it. */
 export const approval: ApprovalRules<Action> = {
-  ...commonRules,
+  ...commonApprovalRules,
   // The member starts with its existing data, exactly as it does after a reboot.
   start: unrestricted,
   // The planner initiates a shard only if the cluster does not have it yet.

@@ -1,5 +1,5 @@
-import { find, type Command, type Found } from "./shell";
-import type { Sharding } from "./status";
+import { findCommand, type Command, type CursorReply } from "./mongosh";
+import type { ShardingState } from "./status";
 
 /** A document in the `config.shards` collection. */
 export interface ShardEntry {
@@ -8,32 +8,36 @@ export interface ShardEntry {
 }
 
 /** The document in the `admin` database which records that a run paused the balancer and must resume it. */
-export const pauseNote = { collection: "datastores", document: { _id: "balancer paused" } };
+export const balancerPauseMarker = { collection: "datastores", document: { _id: "balancer paused" } };
 
 /** The queries that read the shard list and the balancer state from a config server. */
-export const aboutCluster: Command[] = [
-  find("config.shards"),
-  find("config.settings", { _id: "balancer" }),
-  find(`admin.${pauseNote.collection}`, pauseNote.document),
+export const catalogQueries: Command[] = [
+  findCommand("config.shards"),
+  findCommand("config.settings", { _id: "balancer" }),
+  findCommand(`admin.${balancerPauseMarker.collection}`, balancerPauseMarker.document),
 ];
 
-export type Catalog = [Found<ShardEntry>, Found<{ stopped?: boolean; mode?: string }>, Found<object>];
+export type CatalogReplies = [
+  CursorReply<ShardEntry>,
+  CursorReply<{ stopped?: boolean; mode?: string }>,
+  CursorReply<object>,
+];
 
-export const shardsIn = ({ cursor }: Found<ShardEntry>): Sharding["shards"] =>
+export const parseShards = ({ cursor }: CursorReply<ShardEntry>): ShardingState["shards"] =>
   Object.fromEntries(cursor!.firstBatch.map(({ _id, draining }) => [_id, draining ? "drains" : "serves"]));
 
 /**
  * Parses the replies to `catalogQueries`. Throws if a query failed, because a missing reply must not be mistaken for a
  * cluster without shards.
  */
-export function shardingIn(replies: Catalog): Sharding {
+export function parseShardingState(replies: CatalogReplies): ShardingState {
   const failed = replies.find(({ cursor }) => !cursor);
   if (failed) throw new Error(`cannot read the list of shards from the config server: ${failed.errmsg}`);
   const [shards, settings, pauseMarkers] = replies;
   const isOff = settings.cursor!.firstBatch.some(({ stopped, mode }) => stopped === true || mode === "off");
   const stateIfNotPaused = isOff ? "off" : "on";
   return {
-    shards: shardsIn(shards),
+    shards: parseShards(shards),
     balancer: pauseMarkers.cursor!.firstBatch.length > 0 ? "paused" : stateIfNotPaused,
   };
 }

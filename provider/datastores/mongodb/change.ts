@@ -1,6 +1,6 @@
-import { differing } from "../../document/unknowns";
-import { withVersion } from "../../planning/versions";
-import type { Change } from "../datastore";
+import { differingKeys } from "../../document/unknowns";
+import { withAssumedVersion } from "../../planning/versions";
+import type { ArgumentChange } from "../datastore";
 import type { Options } from "./options";
 import type { Role } from "./roles";
 import type { Status, RunningStatus } from "./status";
@@ -8,14 +8,14 @@ import type { Status, RunningStatus } from "./status";
 const roles: Role[] = ["config", "shard", "router"];
 
 /** Returns the status that a member would report while it has not yet received new settings or a new password. */
-export function withPendingChange(status: Status, { members, options, passwords }: Change<Options>): Status {
+export function withPendingChange(status: Status, { members, options, passwords }: ArgumentChange<Options>): Status {
   if (!("configured" in status)) return status;
   const affectedRoles = status.is === "up" ? [roleFromStatus(status)] : roles;
   const settings = options
     ? affectedRoles.flatMap((role) => describeChangedSettings(role, options.was, options.wanted))
     : [];
   return {
-    ...withVersion(status, options?.was),
+    ...withAssumedVersion(status, options?.was),
     ...afterMemberChange(status, members),
     ...(settings.length > 0 && { configured: false, settings: [...new Set(settings)].join(", ") }),
     ...(status.is === "up" && settings.length > 0 && { current: false }),
@@ -36,7 +36,7 @@ function roleFromStatus({ state, sharding }: RunningStatus): Role {
 
 /** Returns a description of each setting of a role that has changed. */
 const describeChangedSettings = (role: Role, previous: Options, desired: Options): string[] => [
-  ...differing(previous.configuration[role], desired.configuration[role])
+  ...differingKeys(previous.configuration[role], desired.configuration[role])
     .sort()
     .map((key) => `${role}.${key} at a restart`),
   ...(["restartTrigger", "upgradeTrigger"] as const)

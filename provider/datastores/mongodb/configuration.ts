@@ -3,52 +3,56 @@ import type { Authority } from "../../document/inputs";
 import { mountPoint } from "../../guest/volume";
 import type { RunContext } from "../../member/runContext";
 import type { Member, ClusterSpec } from "../../planning/spec";
-import { bundle } from "../../security/bundle";
+import { trustBundleOf } from "../../security/bundle";
 import { ports } from "./requirements";
 import type { Options } from "./options";
 import { groupOf, roleOf } from "./roles";
 
-export type MongoDb = RunContext<Options>;
+export type MongoDbContext = RunContext<Options>;
 
 /** The name of the data directory, which is in the volume's root next to the marker file. */
 export const dataDirectory = "mongodb";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
-export const folder = "/etc/datastores/mongodb";
-export const optionsFile = `${folder}/server.conf`;
-export const authorityFile = `${folder}/ca.pem`;
+export const configDirectory = "/etc/datastores/mongodb";
+export const optionsFile = `${configDirectory}/server.conf`;
+export const authorityFile = `${configDirectory}/ca.pem`;
 /** The file with the member's private key and certificate. MongoDB requires both in one file. */
-export const identityFile = `${folder}/identity.pem`;
+export const identityFile = `${configDirectory}/identity.pem`;
 /** The file with the shared secret that members use to authenticate to each other. */
-export const keyFile = `${folder}/keyfile`;
+export const keyFile = `${configDirectory}/keyfile`;
 /** A copy of the options file, made when the server started. */
-export const runningFile = "/run/datastores/options";
+export const runningOptionsFile = "/run/datastores/options";
 /** The file that keeps a router stopped across reboots. Other members record this in their volume's marker. */
-export const heldFile = `${folder}/held`;
+export const routerHoldFile = `${configDirectory}/held`;
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /** Returns a member's `address:port`, which is how MongoDB identifies it. */
-export const hostOf = ({ name, address }: Pick<Member, "name" | "address">): string =>
+export const hostAndPortOf = ({ name, address }: Pick<Member, "name" | "address">): string =>
   `${address}:${ports[roleOf(name)]}`;
 
 /** Returns the name of the member at `address:port`, or the host string itself if it belongs to no member. */
-export const nameOf = ({ spec, leaving }: MongoDb, host: string): string =>
-  [...spec.members, ...leaving].find((member) => hostOf(member) === host)?.name ?? host;
+export const memberNameOfHost = ({ spec, leaving }: MongoDbContext, host: string): string =>
+  [...spec.members, ...leaving].find((member) => hostAndPortOf(member) === host)?.name ?? host;
 
 /** Returns a replica set's seed list in the format that MongoDB's commands and settings expect: `name/host,host`. */
-export const seedListOf = (members: Member[]): string => `${groupOf(members[0]!.name)}/${members.map(hostOf).join()}`;
+export const seedListOf = (members: Member[]): string =>
+  `${groupOf(members[0]!.name)}/${members.map(hostAndPortOf).join()}`;
 
 /**
  * Returns the first line of the options file, which holds a hash of the settings. A server that was started with a
  * different first line needs a restart.
  */
-export function header({ configuration, restartTrigger = "", upgradeTrigger = "" }: Options, member: string): string {
+export function settingsHashHeader(
+  { configuration, restartTrigger = "", upgradeTrigger = "" }: Options,
+  member: string,
+): string {
   const settings = Object.entries(configuration[roleOf(member)]).sort();
   return `# settings ${sha256(JSON.stringify([settings, restartTrigger, upgradeTrigger]))}`;
 }
 
 /** Renders a member's options file. The body is JSON, which is also valid YAML. */
-export function optionsText(
+export function renderOptionsFile(
   { members, options }: ClusterSpec<Options>,
   self: Member,
   authority: Pick<Authority, "certificate" | "trusted">,
@@ -74,8 +78,8 @@ export function optionsText(
         }),
     ...options.configuration[role],
   };
-  return `${header(options, self.name)}
-# Certificates of the authority ${sha256(bundle(authority))}
+  return `${settingsHashHeader(options, self.name)}
+# Certificates of the authority ${sha256(trustBundleOf(authority))}
 ${JSON.stringify(expandDottedKeys(settings), undefined, 2)}
 `;
 }

@@ -1,16 +1,16 @@
 import { Refused } from "../../errors";
 import { eventually, type Progress } from "../../eventually";
 import type { Guest } from "../../guest/guest";
-import { traffic } from "../../guest/traffic";
-import { mark } from "../../guest/volume";
-import { once } from "../../member/runContext";
-import { names } from "../../planning/spec";
-import type { MongoDb } from "./configuration";
-import { routerOf, stillSeconds } from "./gates";
+import { measureVolumeIo } from "../../guest/traffic";
+import { writeMarker } from "../../guest/volume";
+import { oncePerStep } from "../../member/runContext";
+import { memberNamesOf } from "../../planning/spec";
+import type { MongoDbContext } from "./configuration";
+import { findRunningRouter, stallTimeoutSeconds } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
 import { groupOf, roleOf } from "./roles";
-import { goOnWith, shardsOn } from "./sharding";
-import { ask, attempt, succeeded, type Reply } from "./shell";
+import { pollLongCommand, listShards } from "./sharding";
+import { runReadCommands, tryCommand, requireSuccess, type Reply } from "./mongosh";
 
 /** The reply to `removeShard`. */
 interface RemoveShardReply extends Reply {
@@ -26,22 +26,22 @@ interface RemoveShardReply extends Reply {
  * Moves all data of a shard to the other shards, then removes it from the cluster. The balancer keeps moving the data
  * if the run is interrupted.
  */
-export const drain: ActionHandler = once(async (cluster, members, { argument: shard = "" }) => {
-  const router = await routerOf(cluster);
+export const drain: ActionHandler = oncePerStep(async (cluster, members, { argument: shard = "" }) => {
+  const router = await findRunningRouter(cluster);
   await refuseJumboChunks(router, shard);
   for (const member of members)
-    await mark(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
+    await writeMarker(await cluster.guest(member.name), cluster.spec.owner, member, { hasHadData: true, left: true });
   const sourceMember = await cluster.guest(members[0]!.name);
   const chunks = { most: 0, left: 0 };
   const progress = async (): Promise<Progress> => ({
     "chunks moved": chunks.most - chunks.left,
-    ...(await traffic(sourceMember)),
+    ...(await measureVolumeIo(sourceMember)),
   });
-  const waitOptions = { seconds: stillSeconds, every: 5000, log: router.log, progress };
+  const waitOptions = { seconds: stallTimeoutSeconds, every: 5000, log: router.log, progress };
   await eventually(`the data of ${shard} to move`, waitOptions, async () => {
     const command = { removeShard: shard };
-    const reply = await attempt<RemoveShardReply>(router, command);
-    if (reply.codeName === "ShardNotFound" || succeeded(router, command, reply).state === "completed") return true;
+    const reply = await tryCommand<RemoveShardReply>(router, command);
+    if (reply.codeName === "ShardNotFound" || requireSuccess(router, command, reply).state === "completed") return true;
     if (!reply.remaining) return "the balancer is starting to drain the shard";
     chunks.left = reply.remaining.chunks;
     chunks.most = Math.max(chunks.most, chunks.left);
@@ -54,7 +54,7 @@ export const drain: ActionHandler = once(async (cluster, members, { argument: sh
 /** Throws if a shard has chunks that are too large for the balancer to move, because its removal would never finish. */
 async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
   const command = { count: "chunks", $db: "config", query: { shard, jumbo: true } };
-  const { n } = succeeded(router, command, (await ask<[Reply & { n: number }]>(router, command))[0]);
+  const { n } = requireSuccess(router, command, (await runReadCommands<[Reply & { n: number }]>(router, command))[0]);
   if (n === 0) return;
   throw new Refused(
     "cannot remove a shard that has chunks too large for the balancer to move",
@@ -67,25 +67,28 @@ async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
  * Moves one database or unsharded collection off the draining shard, which the balancer does not do, and returns a
  * progress message. Databases go first, because their collections move with them.
  */
-async function moveUnshardedData(cluster: MongoDb, router: Guest, removal: RemoveShardReply): Promise<string> {
+async function moveUnshardedData(cluster: MongoDbContext, router: Guest, removal: RemoveShardReply): Promise<string> {
   const { dbsToMove: [database] = [], collectionsToMove: [collection] = [] } = removal;
   if (database === undefined && collection === undefined) return "the shard is deleting the data that has moved";
   const to = await emptiestShard(cluster, router);
   const command = database === undefined ? { moveCollection: collection, toShard: to } : { movePrimary: database, to };
-  const outcome = await goOnWith(router, command);
+  const outcome = await pollLongCommand(router, command);
   return outcome === true ? `${database ?? collection} has moved to ${to}` : outcome;
 }
 
 /** Returns the remaining shard that holds the least data. */
-async function emptiestShard(cluster: MongoDb, router: Guest): Promise<string> {
-  const shards = await shardsOn(router);
-  const staying = names(cluster.spec)
+async function emptiestShard(cluster: MongoDbContext, router: Guest): Promise<string> {
+  const shards = await listShards(router);
+  const staying = memberNamesOf(cluster.spec)
     .filter((name) => roleOf(name) === "shard")
     .map(groupOf)
     .filter((shard) => shards[shard] === "serves");
-  const [{ databases = [] }] = await ask<[Reply & { databases?: { shards: Record<string, number> }[] }]>(router, {
-    listDatabases: 1,
-  });
+  const [{ databases = [] }] = await runReadCommands<[Reply & { databases?: { shards: Record<string, number> }[] }]>(
+    router,
+    {
+      listDatabases: 1,
+    },
+  );
   const bytesOn = (shard: string) => databases.reduce((sum, database) => sum + (database.shards[shard] ?? 0), 0);
   return staying.sort((a, b) => bytesOn(a) - bytesOn(b))[0]!;
 }

@@ -1,39 +1,39 @@
 import { eventually } from "../../eventually";
 import { sh } from "../../guest/shell";
-import { setAside } from "../../member/data";
-import { mount } from "../../member/prepare";
+import { moveOldDataAside } from "../../member/dataDirectory";
+import { mountDataVolume } from "../../member/prepare";
 import { secure } from "./accounts";
-import { dataPath, heldFile } from "./configuration";
+import { dataPath, routerHoldFile } from "./configuration";
 import { drain } from "./drain";
-import { gate, gateSeconds } from "./gates";
+import { waitForHealthyReplicaSet, gateTimeoutSeconds } from "./healthChecks";
 import { initiate, join, markAsMember } from "./join";
 import { leave, remove } from "./leave";
 import type { Action } from "./plan";
 import { configure, install, type ActionHandler } from "./prepare";
 import { recover } from "./recover";
-import { setOf } from "./replication";
+import { replicaSetMembersOf } from "./replication";
 import { rebuild, resize, restart } from "./restart";
 import { hasVolume } from "./roles";
-import { add, commit, pause, resume } from "./sharding";
-import { ask } from "./shell";
-import { hold, start } from "./start";
+import { addShard, commitFeatureVersion, pauseBalancer, resumeBalancer } from "./sharding";
+import { runReadCommands } from "./mongosh";
+import { stopAndHold, start } from "./start";
 
 /** Waits until a router reaches all shards, or until a replica set is healthy. Then updates the members' markers. */
 const verify: ActionHandler = async (cluster, member, { on }) => {
   const guest = await cluster.guest(member.name);
   if (!hasVolume(member.name)) {
-    await eventually(`${guest.name} to reach all shards`, { seconds: gateSeconds, log: guest.log }, async () => {
+    await eventually(`${guest.name} to reach all shards`, { seconds: gateTimeoutSeconds, log: guest.log }, async () => {
       // Without the invalidation, a router caches the previous password for 30 seconds.
-      const replies = await ask(guest, { invalidateUserCache: 1 }, { listDatabases: 1, maxTimeMS: 30_000 });
+      const replies = await runReadCommands(guest, { invalidateUserCache: 1 }, { listDatabases: 1, maxTimeMS: 30_000 });
       return replies.find(({ ok }) => ok !== 1)?.errmsg ?? true;
     });
-    await guest.run(sh`rm -f ${heldFile}`);
+    await guest.run(sh`rm -f ${routerHoldFile}`);
     return;
   }
-  const setMembers = setOf(cluster, member.name).filter((name) => on.includes(name));
+  const setMembers = replicaSetMembersOf(cluster, member.name).filter((name) => on.includes(name));
   // One health check covers the whole replica set, so only its first member runs it.
   if (member.name !== setMembers[0]) return;
-  await gate(cluster, member.name);
+  await waitForHealthyReplicaSet(cluster, member.name);
   for (const each of cluster.spec.members.filter(({ name }) => setMembers.includes(name)))
     await markAsMember(cluster, each);
 };
@@ -41,25 +41,25 @@ const verify: ActionHandler = async (cluster, member, { on }) => {
 /** The handler for each action in a plan. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
-  mount,
+  mount: mountDataVolume,
   configure,
   start,
   secure,
-  clean: (cluster, member) => setAside(cluster, member, dataPath),
+  clean: (cluster, member) => moveOldDataAside(cluster, member, dataPath),
   bootstrap: initiate,
   initiate,
   recover,
   remove,
   join,
-  add,
-  pause,
+  add: addShard,
+  pause: pauseBalancer,
   restart,
   resize,
   rebuild,
-  resume,
+  resume: resumeBalancer,
   drain,
   leave,
-  commit,
-  hold,
+  commit: commitFeatureVersion,
+  hold: stopAndHold,
   verify,
 };

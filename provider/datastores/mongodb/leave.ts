@@ -1,13 +1,13 @@
 import { sh } from "../../guest/shell";
-import { mark } from "../../guest/volume";
-import { hostOf } from "./configuration";
-import { gate, primaryOf, routerOf } from "./gates";
+import { writeMarker } from "../../guest/volume";
+import { hostAndPortOf } from "./configuration";
+import { waitForHealthyReplicaSet, waitForPrimary, findRunningRouter } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
 import { groupOf, hasVolume } from "./roles";
-import { shardsOn } from "./sharding";
-import { stop } from "./start";
-import { unitOf } from "./vendor";
-import { seat, stepDown } from "./votes";
+import { listShards } from "./sharding";
+import { stopServer } from "./start";
+import { systemdUnitOf } from "./vendor";
+import { setVotingStatus, stepDown } from "./votes";
 
 /**
  * Removes a member from its replica set, then stops and disables its server. When a whole shard is removed, its replica
@@ -17,27 +17,27 @@ export const leave: ActionHandler = async (cluster, member, { argument }) => {
   const guest = await cluster.guest(member.name);
   if (argument === "shard") {
     const shard = groupOf(member.name);
-    if (shard in (await shardsOn(await routerOf(cluster))))
+    if (shard in (await listShards(await findRunningRouter(cluster))))
       throw new Error(
         `cannot stop ${member.name}, because shard ${shard} is still part of the cluster. Run \`pulumi up\` again to drain the shard`,
       );
   } else if (hasVolume(member.name)) {
-    await gate(cluster, member.name);
+    await waitForHealthyReplicaSet(cluster, member.name);
     await stepDown(cluster, member);
-    await seat(cluster, member, "none");
+    await setVotingStatus(cluster, member, "none");
   }
-  if (hasVolume(member.name)) await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
-  await guest.run(sh`systemctl disable --quiet ${unitOf(member.name)}`);
-  await stop(guest);
+  if (hasVolume(member.name)) await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
+  await guest.run(sh`systemctl disable --quiet ${systemdUnitOf(member.name)}`);
+  await stopServer(guest);
 };
 
 /** Removes a permanently lost member from its replica set's configuration. */
 export const remove: ActionHandler = async (cluster, { name }, { argument }) => {
   const lostMember = cluster.leaving.find((member) => member.name === argument)!;
-  const { guest, told: replication } = await primaryOf(cluster, name);
-  if (replication.status.members!.some((each) => each.name === hostOf(lostMember) && each.health === 1))
+  const { guest, replication } = await waitForPrimary(cluster, name);
+  if (replication.status.members!.some((each) => each.name === hostAndPortOf(lostMember) && each.health === 1))
     throw new Error(
       `cannot remove ${argument} as a lost member, because the primary ${guest.name} can still reach it. Run \`pulumi up\` again`,
     );
-  await seat(cluster, lostMember, "none", name);
+  await setVotingStatus(cluster, lostMember, "none", name);
 };

@@ -1,14 +1,14 @@
 import { namesOf, namesWhere } from "../../member/status";
-import { inBatches, oneByOne, together, type Step } from "../../planning/step";
+import { inBatches, sequentialSteps, parallelSteps, type Step } from "../../planning/step";
 import { groupOf } from "./roles";
-import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
-import { runningMembers, type Sharding, type Statuses } from "./status";
+import { configuredMembersOf, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
+import { runningMembers, type ShardingState, type Statuses } from "./status";
 
 /** The replica sets and shards of the cluster, and its members grouped by whether they stay or leave. */
 interface Membership {
   sets: ReplicaSet[];
   /** Undefined until the config servers are running. */
-  sharding?: Sharding;
+  sharding?: ShardingState;
   staying: Statuses;
   leaving: Statuses;
 }
@@ -20,21 +20,21 @@ type FillAction = "bootstrap" | "initiate" | "remove" | "join";
  * Returns the steps that move aside the old data of members that left and are now being added again. The members of a
  * removed shard are stopped first.
  */
-export function cleanReturned(membership: Membership): Step<"leave" | "clean">[] {
+export function planCleanupOfReturningMembers(membership: Membership): Step<"leave" | "clean">[] {
   const { sets, sharding, staying } = membership;
-  const retired = sets.filter((set) => isRetired(set, sharding)).flatMap((set) => set.staying);
+  const retired = sets.filter((set) => isRemovedShard(set, sharding)).flatMap((set) => set.staying);
   const running = namesWhere(staying, ({ is }, name) => retired.includes(name) && is === "up");
   const former = formerMembers(membership);
   const stopping = namesOf(runningMembers(former));
   const left = namesWhere([...staying, ...former], (status) => status.is === "down" && status.left);
   return [
-    ...together("leave", stopping).map((step) => ({ ...step, argument: "shard" })),
-    ...together("leave", running).map((step) => ({
+    ...parallelSteps("leave", stopping).map((step) => ({ ...step, argument: "shard" })),
+    ...parallelSteps("leave", running).map((step) => ({
       ...step,
       argument: "shard",
       note: "they will rejoin without their old data",
     })),
-    ...together("clean", [...running, ...stopping, ...left]),
+    ...parallelSteps("clean", [...running, ...stopping, ...left]),
   ];
 }
 
@@ -45,7 +45,7 @@ export function cleanReturned(membership: Membership): Step<"leave" | "clean">[]
 function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
   const isRemoved = (set: ReplicaSet) => set.isShard && sharding !== undefined && !(set.name in sharding.shards);
   const returning = sets
-    .filter((set) => set.staying.length > 0 && isRemoved(set) && (isRetired(set, sharding) || !set.primary))
+    .filter((set) => set.staying.length > 0 && isRemoved(set) && (isRemovedShard(set, sharding) || !set.primary))
     .map(({ name }) => name);
   return leaving.filter(([name]) => returning.includes(groupOf(name)));
 }
@@ -54,23 +54,24 @@ function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
  * Returns the steps that add all desired members to their replica sets, config servers first. Each set adds one member
  * at a time, because MongoDB changes only one vote at a time and two initial syncs would double the load on the source.
  */
-export function fillSets({ sets, sharding }: Membership): Step<FillAction>[] {
-  const queueOf = (set: ReplicaSet) => planFillRounds(isRetired(set, sharding) ? { ...set, primary: undefined } : set);
+export function planReplicaSetJoins({ sets, sharding }: Membership): Step<FillAction>[] {
+  const queueOf = (set: ReplicaSet) =>
+    planFillRounds(isRemovedShard(set, sharding) ? { ...set, primary: undefined } : set);
   const [config, shards] = [false, true].map((isShard) => sets.filter((set) => set.isShard === isShard).map(queueOf));
   return [config!, shards!].flatMap((queues) => inBatches(queues, Infinity, []));
 }
 
 /** Returns the rounds of steps that initiate or repair one replica set and add its missing members. */
 function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
-  const { isShard, primary, sights: statuses, staying } = set;
-  const voters = votersIn(set);
-  const configuredMembers = entriesIn(set);
+  const { isShard, primary, statuses, staying } = set;
+  const voters = syncedVotersOf(set);
+  const configuredMembers = configuredMembersOf(set);
   const missing = staying.filter((name) => !voters.includes(name));
   if (!primary) {
     const [first, ...others] = missing;
     return [
-      ...together<FillAction>(isShard ? "initiate" : "bootstrap", first ? [first] : []),
-      ...oneByOne<FillAction>("join", others),
+      ...parallelSteps<FillAction>(isShard ? "initiate" : "bootstrap", first ? [first] : []),
+      ...sequentialSteps<FillAction>("join", others),
     ].map((step) => [step]);
   }
   const alive = namesWhere(statuses, ({ is }) => is === "up");
@@ -83,8 +84,8 @@ function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
       argument: name,
       note: `${name} is permanently lost`,
     })),
-    ...oneByOne("join", lost).map((step) => ({ ...step, note: "resyncs all data from the other members" })),
-    ...oneByOne(
+    ...sequentialSteps("join", lost).map((step) => ({ ...step, note: "resyncs all data from the other members" })),
+    ...sequentialSteps(
       "join",
       missing.filter((name) => !lost.includes(name)),
     ),
@@ -95,7 +96,7 @@ function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
  * Returns the steps that add new shards to the cluster, and that cancel the removal of draining shards that are wanted
  * again. These steps also clear `left` in the members' volume markers.
  */
-export const addShards = ({ sets, sharding }: Membership): Step<"add">[] =>
+export const planShardAdditions = ({ sets, sharding }: Membership): Step<"add">[] =>
   sets
     .filter(({ name, isShard, staying }) => isShard && staying.length > 0 && sharding?.shards[name] !== "serves")
     .map(({ name, staying }) => ({
@@ -109,7 +110,7 @@ export const addShards = ({ sets, sharding }: Membership): Step<"add">[] =>
  * Returns the steps that remove unwanted members. Members of a remaining replica set leave one at a time, the primary
  * last. A whole shard leaves after its data has moved to the other shards.
  */
-export function letLeave(membership: Membership): Step<"drain" | "leave">[] {
+export function planMemberRemovals(membership: Membership): Step<"drain" | "leave">[] {
   const { sets, sharding, leaving } = membership;
   const stopped = namesOf(formerMembers(membership));
   const running = namesWhere(leaving, ({ is }, name) => is === "up" && !stopped.includes(name));
@@ -118,20 +119,20 @@ export function letLeave(membership: Membership): Step<"drain" | "leave">[] {
   const isInRemainingSet = (name: string) => !leavingShards.some((set) => set.name === groupOf(name));
   const leavingIndividually = running.filter(isInRemainingSet);
   return [
-    ...oneByOne("leave", [
+    ...sequentialSteps("leave", [
       ...leavingIndividually.filter((name) => !primaries.includes(name)),
       ...leavingIndividually.filter((name) => primaries.includes(name)),
     ]),
-    ...leavingShards.flatMap(({ name, sights: statuses }) => {
+    ...leavingShards.flatMap(({ name, statuses }) => {
       const on = namesOf(runningMembers(statuses));
       const needsDrain = sharding !== undefined && name in sharding.shards;
       return [
-        ...together("drain", needsDrain ? on : []).map((step) => ({
+        ...parallelSteps("drain", needsDrain ? on : []).map((step) => ({
           ...step,
           argument: name,
           note: "moves their data to the other shards",
         })),
-        ...together("leave", on).map((step) => ({ ...step, argument: "shard" })),
+        ...parallelSteps("leave", on).map((step) => ({ ...step, argument: "shard" })),
       ];
     }),
   ];

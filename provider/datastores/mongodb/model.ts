@@ -1,17 +1,17 @@
-import { defaultModel, lastingOf, prepared, type Model } from "../../member/model";
+import { defaultModel, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
 import { namesOf } from "../../member/status";
 import { groupOf, hasVolume, roleOf } from "./roles";
-import { setsOf, type ReplicaSet } from "./sets";
-import { serves, runningMembers, type Status, type Statuses, type RunningStatus, type View } from "./status";
+import { groupIntoReplicaSets, type ReplicaSet } from "./sets";
+import { isServing, runningMembers, type Status, type Statuses, type RunningStatus, type ServerView } from "./status";
 
 /** The preview model of MongoDB's members. */
-export const model: Model<Status> = {
+export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
     ...healthyStatus(members, name),
-    ...(last && "installed" in last && lastingOf(last, ["left"])),
+    ...(last && "installed" in last && pickPersistentFields(last, ["left"])),
   }),
-  isServing: serves,
+  isServing,
   // Without a primary the optime does not advance, and the user may need it to choose a member to recover from.
   volatileFields: (status) =>
     status.is === "up" && status.hasNoPrimary ? ["away", "space"] : ["away", "optime", "space"],
@@ -21,7 +21,7 @@ export const model: Model<Status> = {
 
 /** Returns the status of a healthy member in a cluster with these members. */
 function healthyStatus(names: string[], name: string): RunningStatus {
-  const view = { is: "up" as const, others: [], secured: true, current: true, ...prepared };
+  const view = { is: "up" as const, others: [], secured: true, current: true, ...readyHostStatus };
   if (!hasVolume(name)) return { ...view, state: "routes", voters: [] };
   const group = groupOf(name);
   const shards = names.filter((each) => roleOf(each) === "shard").map(groupOf);
@@ -38,21 +38,21 @@ function healthyStatus(names: string[], name: string): RunningStatus {
 
 /** Returns the expected statuses once each replica set has agreed on its primary and on its unreachable members. */
 function afterElections(statuses: Statuses): Record<string, Status> {
-  const sets = new Map(setsOf([], statuses).map((set) => [set.name, set]));
+  const sets = new Map(groupIntoReplicaSets([], statuses).map((set) => [set.name, set]));
   return Object.fromEntries(
     statuses.map(([name, status]) => {
       const set = sets.get(groupOf(name));
       return [
         name,
-        set && status.is === "up" && serves(status) ? { ...status, ...expectedReplicaSetView(set, name) } : status,
+        set && status.is === "up" && isServing(status) ? { ...status, ...expectedReplicaSetView(set, name) } : status,
       ];
     }),
   );
 }
 
 /** Returns a serving member's expected view of its replica set. A set without a majority has no primary. */
-function expectedReplicaSetView({ primary, sights: statuses }: ReplicaSet, name: string): Partial<View> {
-  const serving = runningMembers(statuses).filter(([, status]) => serves(status));
+function expectedReplicaSetView({ primary, statuses }: ReplicaSet, name: string): Partial<ServerView> {
+  const serving = runningMembers(statuses).filter(([, status]) => isServing(status));
   // Prefer a member that was really observed over one that is only assumed to be healthy.
   const [leader, referenceView] = primary ?? serving.find(([, { set }]) => !set?.startsWith("known-")) ?? serving[0]!;
   const voters = [

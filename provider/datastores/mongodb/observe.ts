@@ -2,67 +2,67 @@ import { TimedOut } from "../../errors";
 import { eventually, Interrupted } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { missingPackages } from "../../guest/packages";
-import { assignments, sh } from "../../guest/shell";
-import { isDown, stateOf } from "../../guest/unit";
-import { spaceOn } from "../../member/data";
+import { parseKeyValues, sh } from "../../guest/shell";
+import { isUnitDown, readUnitState } from "../../guest/unit";
+import { measureDiskUsage } from "../../member/dataDirectory";
 import {
-  certificatesIn,
-  lookAtOwnVolume,
-  packagesIn,
-  tellCertificates,
-  tellInstalled,
-  tellUnheld,
-  type OwnVolume,
-  type Unseen,
+  parseCertificateStatus,
+  observeMemberVolume,
+  parsePackageStatus,
+  printCertificatesScript,
+  printServerVersionAndGuardScript,
+  printUnheldPackageScript,
+  type ObservedVolume,
+  type UnusableVolumeStatus,
 } from "../../member/observe";
-import { isUpgraded, tellUpgraded } from "../../member/upgrade";
+import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
-import { isSecured } from "./accounts";
-import { aboutCluster, shardingIn, type Catalog } from "./catalog";
+import { hasDesiredPasswords } from "./accounts";
+import { catalogQueries, parseShardingState, type CatalogReplies } from "./catalog";
 import {
   dataDirectory,
   dataPath,
-  folder,
-  header,
-  heldFile,
+  configDirectory,
+  settingsHashHeader,
+  routerHoldFile,
   keyFile,
-  nameOf,
+  memberNameOfHost,
   optionsFile,
-  optionsText,
-  runningFile,
-  type MongoDb,
+  renderOptionsFile,
+  runningOptionsFile,
+  type MongoDbContext,
 } from "./configuration";
 import {
-  aboutSet,
+  replicaSetQueries,
   hasAllData,
-  optimeIn,
-  primaryHostIn,
-  toldBy,
-  type Configured,
+  lastAppliedOptime,
+  reportedPrimaryHost,
+  parseReplicationInfo,
+  type ReplSetConfigReply,
   type ReplSetStatus,
-  type Told,
+  type ReplicationInfo,
 } from "./replication";
 import { hasVolume, roleOf } from "./roles";
-import { ask, knock, type Reply } from "./shell";
-import type { Prepared, Status, View } from "./status";
-import { softwareOf, unitOf } from "./vendor";
+import { runReadCommands, pingWithoutLogin, type Reply } from "./mongosh";
+import type { HostStatus, Status, ServerView } from "./status";
+import { softwareOf, systemdUnitOf } from "./vendor";
 
 /** A shell snippet that prints "data" if the data directory below `$root` is not empty. */
-export const lookAtData = `[ -z "$(ls -A "$root/${dataDirectory}" 2>/dev/null)" ] || echo data`;
+export const detectDataScript = `[ -z "$(ls -A "$root/${dataDirectory}" 2>/dev/null)" ] || echo data`;
 
 /** The time that a starting server gets to find its primary before its status is reported. */
 const settleSeconds = 45;
 
 /** Returns a member's current status, covering its packages, volume, data and server. Changes nothing. */
-export async function observe(cluster: MongoDb, member: Member): Promise<Status> {
+export async function observe(cluster: MongoDbContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
-  const server = await (cluster.passive ? serverOf(guest) : queryServerOnceSettled(guest));
+  const server = await (cluster.passive ? queryServerState(guest) : queryServerOnceSettled(guest));
   const { unit, told: replication } = server;
   const volume = await observeVolume(guest, cluster, member, unit);
   if ("is" in volume) return volume;
   const { current, ...software } = await observeInstallation(guest, cluster, member);
-  const prepared: Prepared = { ...software, ...volume.marks };
-  if (isDown(unit)) return { is: "down", data: volume.answer !== "", ...prepared };
+  const prepared: HostStatus = { ...software, ...volume.marks };
+  if (isUnitDown(unit)) return { is: "down", data: volume.answer !== "", ...prepared };
   if (!replication) return { is: "starting", ...prepared };
   if (replication.state === undefined)
     return { is: "silent", why: `MongoDB runs: ${replication.status.errmsg}`, ...prepared };
@@ -71,45 +71,50 @@ export async function observe(cluster: MongoDb, member: Member): Promise<Status>
 
 async function observeVolume(
   guest: Guest,
-  cluster: MongoDb,
+  cluster: MongoDbContext,
   member: Member,
   unit: string,
-): Promise<OwnVolume | Unseen> {
+): Promise<ObservedVolume | UnusableVolumeStatus> {
   if (hasVolume(member.name))
-    return lookAtOwnVolume(guest, cluster, member, {
-      below: lookAtData,
-      ...(!isDown(unit) && { server: `MongoDB is ${unit}` }),
+    return observeMemberVolume(guest, cluster, member, {
+      below: detectDataScript,
+      ...(!isUnitDown(unit) && { server: `MongoDB is ${unit}` }),
     });
-  const isHeld = (await guest.probe(sh`[ ! -e ${heldFile} ] || echo held`)) !== "";
+  const isHeld = (await guest.probe(sh`[ ! -e ${routerHoldFile} ] || echo held`)) !== "";
   return { marks: { mounted: false, hasHadData: false, left: false, ...(isHeld && { held: true }) }, answer: "" };
 }
 
 /** The state of a member's systemd unit, and the server's replies if the unit is active. */
-export interface Server {
+export interface ServerState {
   unit: string;
   /** The replication state that the server reports. */
-  told?: Told;
+  told?: ReplicationInfo;
   /** The feature compatibility version. */
   features?: string;
   /** The shard list and balancer state. Set only for a config server. */
-  catalog?: Catalog;
+  catalog?: CatalogReplies;
 }
 
 type FeatureVersionReply = Reply & { featureCompatibilityVersion?: { version: string } };
 
-export async function serverOf(guest: Guest): Promise<Server> {
-  const unit = await stateOf(guest, unitOf(guest.name));
+export async function queryServerState(guest: Guest): Promise<ServerState> {
+  const unit = await readUnitState(guest, systemdUnitOf(guest.name));
   if (unit !== "active") return { unit };
   if (!hasVolume(guest.name)) {
     // Ping without authenticating, because a login on a router depends on the config servers.
-    const status = await knock(guest);
+    const status = await pingWithoutLogin(guest);
     return { unit, told: { status, state: status.ok === 1 ? "routes" : undefined } };
   }
   const isConfig = roleOf(guest.name) === "config";
-  const [status, config, features, ...catalog] = await ask<
-    [ReplSetStatus, Configured, FeatureVersionReply, ...Catalog]
-  >(guest, ...aboutSet, { getParameter: 1, featureCompatibilityVersion: 1 }, ...(isConfig ? aboutCluster : []));
-  const replication = toldBy(status, config);
+  const [status, config, features, ...catalog] = await runReadCommands<
+    [ReplSetStatus, ReplSetConfigReply, FeatureVersionReply, ...CatalogReplies]
+  >(
+    guest,
+    ...replicaSetQueries,
+    { getParameter: 1, featureCompatibilityVersion: 1 },
+    ...(isConfig ? catalogQueries : []),
+  );
+  const replication = parseReplicationInfo(status, config);
   if (!hasAllData(replication)) return { unit, told: replication };
   return {
     unit,
@@ -120,14 +125,16 @@ export async function serverOf(guest: Guest): Promise<Server> {
 }
 
 /** Queries the server, first waiting up to `settleSeconds` if it is starting or its replica set has no primary. */
-async function queryServerOnceSettled(guest: Guest): Promise<Server> {
-  let last!: Server;
+async function queryServerOnceSettled(guest: Guest): Promise<ServerState> {
+  let last!: ServerState;
   const waitOptions = { seconds: settleSeconds, every: 2000, log: guest.log };
   await eventually("MongoDB to be either ready or stopped", waitOptions, async () => {
-    last = await serverOf(guest);
-    if (!last.told) return isDown(last.unit) || `its unit is ${last.unit}`;
+    last = await queryServerState(guest);
+    if (!last.told) return isUnitDown(last.unit) || `its unit is ${last.unit}`;
     return (
-      last.told.state !== "secondary" || primaryHostIn(last.told) !== undefined || "its replica set has no primary"
+      last.told.state !== "secondary" ||
+      reportedPrimaryHost(last.told) !== undefined ||
+      "its replica set has no primary"
     );
   }).catch((error) => {
     if (!(error instanceof TimedOut || error instanceof Interrupted)) throw error;
@@ -138,64 +145,66 @@ async function queryServerOnceSettled(guest: Guest): Promise<Server> {
 /** Returns a member's view of itself and its replica set, with hosts translated to member names. */
 async function observeView(
   guest: Guest,
-  cluster: MongoDb,
-  server: Server & { told: Told },
-): Promise<Omit<View, "current">> {
+  cluster: MongoDbContext,
+  server: ServerState & { told: ReplicationInfo },
+): Promise<Omit<ServerView, "current">> {
   const { told: replication, features, catalog } = server;
   return {
     state: replication.state!,
     ...replicaSetView(cluster, replication),
-    ...(catalog && { sharding: shardingIn(catalog) }),
+    ...(catalog && { sharding: parseShardingState(catalog) }),
     ...(features && { features }),
     // Only the primary is checked, because secondaries replicate its accounts.
-    secured: replication.state !== "primary" || (await isSecured(cluster, guest)),
-    ...(hasVolume(guest.name) && { space: await spaceOn(guest, dataPath, ["journal", "diagnostic.data"]) }),
+    secured: replication.state !== "primary" || (await hasDesiredPasswords(cluster, guest)),
+    ...(hasVolume(guest.name) && { space: await measureDiskUsage(guest, dataPath, ["journal", "diagnostic.data"]) }),
   };
 }
 
 /** Returns the members of a server's replica set, and the server's last applied optime. */
 function replicaSetView(
-  cluster: MongoDb,
-  replication: Told,
-): Pick<View, "voters" | "others" | "set" | "optime" | "away" | "hasNoPrimary"> {
+  cluster: MongoDbContext,
+  replication: ReplicationInfo,
+): Pick<ServerView, "voters" | "others" | "set" | "optime" | "away" | "hasNoPrimary"> {
   const { state, status, config } = replication;
   if (!config) return { voters: [], others: [] };
   const namesByVote = (hasVote: boolean) =>
-    config.members.filter(({ votes }) => votes > 0 === hasVote).map(({ host }) => nameOf(cluster, host));
-  const away = (status.members ?? []).filter(({ health }) => health === 0).map(({ name }) => nameOf(cluster, name));
+    config.members.filter(({ votes }) => votes > 0 === hasVote).map(({ host }) => memberNameOfHost(cluster, host));
+  const away = (status.members ?? [])
+    .filter(({ health }) => health === 0)
+    .map(({ name }) => memberNameOfHost(cluster, name));
   return {
     voters: namesByVote(true).sort(),
     others: namesByVote(false).sort(),
     set: config.settings?.replicaSetId?.$oid,
-    optime: optimeIn(replication),
+    optime: lastAppliedOptime(replication),
     ...(state === "primary" && away.length > 0 && { away }),
-    ...(state === "secondary" && primaryHostIn(replication) === undefined && { hasNoPrimary: true }),
+    ...(state === "secondary" && reportedPrimaryHost(replication) === undefined && { hasNoPrimary: true }),
   };
 }
 
 /** Returns the state of a member's packages, settings and certificates. */
-async function observeInstallation(guest: Guest, cluster: MongoDb, member: Member) {
+async function observeInstallation(guest: Guest, cluster: MongoDbContext, member: Member) {
   const { spec, authority } = cluster;
   const { server, families, packages } = softwareOf(spec.options, member.name);
   const missing = await missingPackages(guest, packages);
-  const answers = assignments(
+  const answers = parseKeyValues(
     await guest.probe(
       [
-        tellInstalled(server.name),
-        tellUnheld(families),
-        tellUpgraded,
+        printServerVersionAndGuardScript(server.name),
+        printUnheldPackageScript(families),
+        printUpgradeMarkerScript,
         `echo "options=$(base64 -w 0 ${optionsFile} 2>/dev/null)"`,
-        `echo "running=$(head -n 1 ${runningFile} 2>/dev/null)"`,
+        `echo "running=$(head -n 1 ${runningOptionsFile} 2>/dev/null)"`,
         `[ -s ${keyFile} ] || echo keyless=yes`,
-        tellCertificates(folder, optionsFile, "Certificates of the authority"),
+        printCertificatesScript(configDirectory, optionsFile, "Certificates of the authority"),
       ].join("\n"),
     ),
   );
   const options = Buffer.from(answers.options ?? "", "base64").toString();
   return {
-    ...packagesIn(answers, missing, cluster),
-    configured: !answers.keyless && options === optionsText(spec, member, authority),
-    current: answers.running === header(spec.options, member.name) && isUpgraded(answers, cluster),
-    ...certificatesIn(answers, cluster),
+    ...parsePackageStatus(answers, missing, cluster),
+    configured: !answers.keyless && options === renderOptionsFile(spec, member, authority),
+    current: answers.running === settingsHashHeader(spec.options, member.name) && isUpgraded(answers, cluster),
+    ...parseCertificateStatus(answers, cluster),
   };
 }

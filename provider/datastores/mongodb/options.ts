@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
+import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
 
 /** The mongod.conf settings that this package manages, each with the reason why users cannot set it. */
 const managedSettings: [RegExp, string][] = [
@@ -22,7 +22,8 @@ const managedSettings: [RegExp, string][] = [
 ];
 
 /** Returns the reason why this package manages a setting, or undefined if users may set it. */
-export const whyOurs = (key: string): string | undefined => managedSettings.find(([pattern]) => pattern.test(key))?.[1];
+export const managedSettingReason = (key: string): string | undefined =>
+  managedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
 /** The schema of one role's settings. Keys are dotted mongod.conf names, such as `net.maxIncomingConnections`. */
 const settings = z
@@ -32,24 +33,24 @@ const settings = z
       .regex(/^[a-z][A-Za-z0-9]*(\.[A-Za-z][A-Za-z0-9]*)+$/, {
         error: "must be a dotted mongod.conf setting name, such as net.maxIncomingConnections",
       })
-      .refine((key) => whyOurs(key) === undefined, {
-        error: ({ input }) => `cannot be set, because ${whyOurs(String(input))}. Remove it`,
+      .refine((key) => managedSettingReason(key) === undefined, {
+        error: ({ input }) => `cannot be set, because ${managedSettingReason(String(input))}. Remove it`,
       }),
-    z.union([z.string(), z.number(), z.boolean()], must("a string, a number or a boolean")),
-    must("an object whose keys are setting names"),
+    z.union([z.string(), z.number(), z.boolean()], mustBe("a string, a number or a boolean")),
+    mustBe("an object whose keys are setting names"),
   )
   .default({});
 
 export const options = z.strictObject({
   restartTrigger,
   upgradeTrigger,
-  vendor: z.enum(["mongodb", "percona"], must('"mongodb" or "percona"')).default("mongodb"),
-  version: majorVersion("8.0"),
-  packages,
+  vendor: z.enum(["mongodb", "percona"], mustBe('"mongodb" or "percona"')).default("mongodb"),
+  version: majorVersionSchema("8.0"),
+  packages: packageSourceSchema,
   configuration: z
     .strictObject(
       { config: settings, shard: settings, router: settings },
-      must("an object with the keys config, shard and router"),
+      mustBe("an object with the keys config, shard and router"),
     )
     .default({ config: {}, shard: {}, router: {} }),
 });

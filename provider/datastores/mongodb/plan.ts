@@ -1,24 +1,35 @@
-import { planContextOf, prepareMembers, type PlanContext as BasePlanContext } from "../../member/planContext";
+import { planContextOf, planHostPreparation, type PlanContext as BasePlanContext } from "../../member/planContext";
 import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { membershipOf, type Membership } from "../../member/membership";
-import { announced, restartsOfSilent, together, noteFor, type Step } from "../../planning/step";
-import { planShutdown } from "../../planning/stopping";
+import {
+  stepsWithoutMembers,
+  restartUnresponsiveSteps,
+  parallelSteps,
+  pendingChangeNote,
+  type Step,
+} from "../../planning/step";
+import { planShutdown } from "../../planning/shutdown";
 import type { Desired } from "../../planning/spec";
-import { chosenBy, hasLostMajority, ledBy } from "./decision";
+import { chosenRecoveryMember, hasLostMajority, statusesAfterRecovery } from "./decision";
 import { upgradePaths } from "./upgradePaths";
-import { addShards, cleanReturned, fillSets, letLeave } from "./membership";
+import {
+  planShardAdditions,
+  planCleanupOfReturningMembers,
+  planReplicaSetJoins,
+  planMemberRemovals,
+} from "./membership";
 import { model } from "./model";
-import { balance, changeInTurn } from "./restarts";
+import { balancerSteps, planRollingRestart } from "./restarts";
 import { groupOf, hasVolume, roleOf, type Role } from "./roles";
-import { checkSafety, unsound } from "./rules";
-import { entriesIn, setsOf, shardingOf, type ReplicaSet } from "./sets";
+import { checkSafety, checkRunningCluster } from "./rules";
+import { configuredMembersOf, groupIntoReplicaSets, shardingStateOf, type ReplicaSet } from "./sets";
 import {
   describeMembers,
-  returns,
-  serves,
+  isStartingOrStartable,
+  isServing,
   runningMembers,
-  type Prepared,
-  type Sharding,
+  type HostStatus,
+  type ShardingState,
   type Status,
   type Statuses,
   type RunningStatus,
@@ -75,9 +86,9 @@ export type Action =
 interface PlanContext extends BasePlanContext<Status> {
   sets: ReplicaSet[];
   /** Undefined until the config servers are running. */
-  sharding?: Sharding;
+  sharding?: ShardingState;
   /** The members whose hosts this plan installs and configures. */
-  guests: StatusesOf<Prepared>;
+  guests: StatusesOf<HostStatus>;
 }
 
 /**
@@ -93,37 +104,37 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
 
   const context = withReplicaSets(planContextOf(desired, observed, membership, upgradePaths));
   const { guests } = context;
-  const servingMembers = namesWhere(counted, serves);
-  const preparation = prepareMembers(context, {
+  const servingMembers = namesWhere(counted, isServing);
+  const preparation = planHostPreparation(context, {
     guests,
     inTurn: servingMembers,
     mayRun: ({ is }) => is !== "down",
     evidence: describeMembers,
   });
-  const returning = [...namesWhere(counted, returns), ...stoppedDrainingMembers(context)];
+  const returning = [...namesWhere(counted, isStartingOrStartable), ...stoppedDrainingMembers(context)];
   const silent = namesWhere(staying, ({ is }) => is === "silent");
   // Only running members report a replica set's configuration and primary, so the rest is planned after they start.
   if (returning.length > 0 || silent.length > 0)
     return [
       ...preparation,
       ...startInOrder([...returning, ...startableRouters(context)]),
-      ...restartsOfSilent(silent),
+      ...restartUnresponsiveSteps(silent),
       ...placeholderSteps(context),
     ];
-  const chosen = chosenBy(desired.recovery, context.sets);
+  const chosen = chosenRecoveryMember(desired.recovery, context.sets);
   if (chosen !== undefined) return planRecovery(chosen, context);
-  const clusterRefusal = unsound(context);
+  const clusterRefusal = checkRunningCluster(context);
   if (clusterRefusal) throw clusterRefusal;
 
   const steps = [
     ...preparation,
     ...planPasswordUpdates(context),
-    ...cleanReturned(context),
-    ...fillSets(context),
+    ...planCleanupOfReturningMembers(context),
+    ...planReplicaSetJoins(context),
     ...startInOrder(downRouters(context)),
-    ...addShards(context),
-    ...changeInTurn(context, disruptionLimit(desired.members).most),
-    ...letLeave(context),
+    ...planShardAdditions(context),
+    ...planRollingRestart(context, disruptionLimit(desired.members).most),
+    ...planMemberRemovals(context),
     ...planFeatureVersionCommit(context),
   ];
   return steps.length > 0 || hasStaleMarkers(context) ? [...steps, { do: "verify", on: desired.members }] : [];
@@ -133,7 +144,9 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
 function planRecovery(chosen: string, context: PlanContext): Step<Action>[] {
   const { desired, observed, sets } = context;
   const isLastRecovery = sets.filter(hasLostMajority).length === 1;
-  const laterSteps = isLastRecovery ? plan(desired, ledBy(chosen, observed)) : placeholderSteps(context);
+  const laterSteps = isLastRecovery
+    ? plan(desired, statusesAfterRecovery(chosen, observed))
+    : placeholderSteps(context);
   return [{ do: "recover", on: [chosen], note: "discards writes that only the other members had" }, ...laterSteps];
 }
 
@@ -151,13 +164,15 @@ function withRoutersAsMounted(membership: Membership<Status>): Membership<Status
 
 function withReplicaSets(context: BasePlanContext<Status>): PlanContext {
   const { desired, counted } = context;
-  const sets = setsOf(desired.members, counted);
+  const sets = groupIntoReplicaSets(desired.members, counted);
   return {
     ...context,
     sets,
-    sharding: shardingOf(sets),
-    guests: counted.flatMap(([name, status]): StatusesOf<Prepared> =>
-      "installed" in status && (desired.members.includes(name) || returns(status)) ? [[name, status]] : [],
+    sharding: shardingStateOf(sets),
+    guests: counted.flatMap(([name, status]): StatusesOf<HostStatus> =>
+      "installed" in status && (desired.members.includes(name) || isStartingOrStartable(status))
+        ? [[name, status]]
+        : [],
     ),
   };
 }
@@ -171,9 +186,12 @@ const stoppedDrainingMembers = ({ sets, sharding }: PlanContext): string[] =>
     .filter(({ name }) => sharding !== undefined && name in sharding.shards)
     .flatMap((set) =>
       namesWhere(
-        set.sights,
+        set.statuses,
         (status, name) =>
-          status.is === "down" && status.data && status.left && (!set.primary || entriesIn(set).includes(name)),
+          status.is === "down" &&
+          status.data &&
+          status.left &&
+          (!set.primary || configuredMembersOf(set).includes(name)),
       ),
     );
 
@@ -184,7 +202,7 @@ const startOrder: Role[] = ["config", "shard", "router"];
  */
 const startInOrder = (names: string[]): Step<"start">[] =>
   startOrder.flatMap((role) =>
-    together(
+    parallelSteps(
       "start",
       names.filter((name) => roleOf(name) === role),
     ),
@@ -201,7 +219,8 @@ const downRouters = ({ staying }: PlanContext): string[] =>
  */
 const startableRouters = (context: PlanContext): string[] =>
   context.staying.every(
-    ([name, status]) => roleOf(name) !== "config" || serves(status) || (returns(status) && hadData(status)),
+    ([name, status]) =>
+      roleOf(name) !== "config" || isServing(status) || (isStartingOrStartable(status) && hadData(status)),
   )
     ? downRouters(context)
     : [];
@@ -211,16 +230,19 @@ const startableRouters = (context: PlanContext): string[] =>
  * and no client is writing when the shards stop.
  */
 function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold">[] {
-  const sets = setsOf(members, counted);
+  const sets = groupIntoReplicaSets(members, counted);
   const holds = planShutdown({
     members,
     sights: counted,
     evidence: describeMembers(counted),
-    isIn: serves,
+    isIn: isServing,
     inOrder: (running) => [...startOrder].reverse().map((role) => running.filter((name) => roleOf(name) === role)),
   });
   const runningRouters = namesWhere(counted, ({ is }, name) => is === "up" && !hasVolume(name));
-  return [...balance("pause", runningRouters, holds.length > 0 && shardingOf(sets)?.balancer === "on"), ...holds];
+  return [
+    ...balancerSteps("pause", runningRouters, holds.length > 0 && shardingStateOf(sets)?.balancer === "on"),
+    ...holds,
+  ];
 }
 
 /** Returns placeholders for the steps that may follow once the cluster has been observed again. */
@@ -232,14 +254,16 @@ function placeholderSteps(context: PlanContext): Step<Action>[] {
   const mayBeNeeded = (name: string, status: Status) =>
     needed.includes(name) || (sharding === undefined && status.is === "down" && status.data);
   const isInitialized = [...staying, ...leaving].some(([, status]) => hadData(status));
-  return announced({
+  return stepsWithoutMembers({
     verify: true,
     bootstrap: !isInitialized,
     clean: anyStaying((status) => "left" in status && status.left),
     restart: anyStaying((status) => status.is === "up" && !status.current),
     resize: anyStaying(({ is }, name) => is !== "down" && name in pending.resize),
     rebuild: anyStaying(({ is }, name) => is !== "down" && name in pending.rebuild),
-    leave: leaving.some(([name, status]) => status.is !== "down" || returns(status) || mayBeNeeded(name, status)),
+    leave: leaving.some(
+      ([name, status]) => status.is !== "down" || isStartingOrStartable(status) || mayBeNeeded(name, status),
+    ),
     commit:
       Object.keys(upgrades).length > 0 ||
       anyStaying((status, name) => status.is === "up" && hasOldFeatureVersion(name, status)),
@@ -250,12 +274,12 @@ const isUnsecured = ([, { secured }]: [string, RunningStatus]): boolean => !secu
 
 /** Returns the step that updates the administrator passwords. It runs on each primary, which replicates the change. */
 const planPasswordUpdates = ({ sets, counted }: PlanContext): Step<"secure">[] =>
-  together(
+  parallelSteps(
     "secure",
-    sets.flatMap(({ primary, sights: statuses }) =>
+    sets.flatMap(({ primary, statuses }) =>
       primary && runningMembers(statuses).some(isUnsecured) ? [primary[0]] : [],
     ),
-  ).map((step) => ({ ...step, ...noteFor("passwords", counted) }));
+  ).map((step) => ({ ...step, ...pendingChangeNote("passwords", counted) }));
 
 /**
  * Returns whether a config server's feature compatibility version differs from its server version. Shards are ignored,

@@ -1,25 +1,28 @@
 import { Refused } from "../../errors";
-import { hostOf, nameOf } from "./configuration";
-import { primaryOf, summarizeReplication, toldByAll } from "./gates";
+import { hostAndPortOf, memberNameOfHost } from "./configuration";
+import { waitForPrimary, summarizeReplication, queryReplicationOfMembers } from "./healthChecks";
 import type { ActionHandler } from "./prepare";
-import { hasAllData, optimeIn, setOf } from "./replication";
+import { hasAllData, lastAppliedOptime, replicaSetMembersOf } from "./replication";
 import { compareOptimes } from "./sets";
-import { tell } from "./shell";
+import { runCommand } from "./mongosh";
 
 /**
  * Forces a reconfiguration that makes a member the only voter of its replica set. The other members regain their votes
  * as they rejoin. If they kept their votes, two outdated members could elect one of themselves.
  */
 export const recover: ActionHandler = async (cluster, member) => {
-  const replicationByMember = await toldByAll(cluster, setOf(cluster, member.name));
+  const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member.name));
   const self = replicationByMember.get(member.name)!;
-  const voters = (self.config?.members ?? []).filter(({ votes }) => votes > 0).map(({ host }) => nameOf(cluster, host));
+  const voters = (self.config?.members ?? [])
+    .filter(({ votes }) => votes > 0)
+    .map(({ host }) => memberNameOfHost(cluster, host));
   if (voters.join() !== member.name) {
     const availableVoters = [...replicationByMember].filter(
       ([name, replication]) => voters.includes(name) && hasAllData(replication),
     );
     const hasPrimaryOrNewerMember = [...replicationByMember.values()].some(
-      (replication) => replication.state === "primary" || compareOptimes(optimeIn(replication), optimeIn(self)) > 0,
+      (replication) =>
+        replication.state === "primary" || compareOptimes(lastAppliedOptime(replication), lastAppliedOptime(self)) > 0,
     );
     if (!hasAllData(self) || availableVoters.length > voters.length / 2 || hasPrimaryOrNewerMember)
       throw new Refused(
@@ -29,10 +32,10 @@ export const recover: ActionHandler = async (cluster, member) => {
       );
     const { term: _, ...config } = self.config!;
     const members = config.members.map((entry) => {
-      const votes = entry.host === hostOf(member) ? 1 : 0;
+      const votes = entry.host === hostAndPortOf(member) ? 1 : 0;
       return { ...entry, votes, priority: votes };
     });
-    await tell(await cluster.guest(member.name), { replSetReconfig: { ...config, members }, force: true });
+    await runCommand(await cluster.guest(member.name), { replSetReconfig: { ...config, members }, force: true });
   }
-  await primaryOf(cluster, member.name);
+  await waitForPrimary(cluster, member.name);
 };

@@ -1,4 +1,4 @@
-import type { Needs } from "../../guest/machine";
+import type { MachineRequirements } from "../../guest/machine";
 import type { Options } from "./options";
 import { roleOf, type Role } from "./roles";
 
@@ -6,7 +6,7 @@ import { roleOf, type Role } from "./roles";
 export const ports: Record<Role, number> = { config: 27019, shard: 27018, router: 27017 };
 
 /** Returns a member's requirements for its host. A router stores no data, so it needs less memory. */
-export function needs({ vendor }: Pick<Options, "vendor">, member: string): Needs {
+export function hostRequirements({ vendor }: Pick<Options, "vendor">, member: string): MachineRequirements {
   const role = roleOf(member);
   const program = role === "router" ? "mongos" : "mongod";
   const packageName = vendor === "percona" ? "percona-server-mongodb" : "mongodb-org";

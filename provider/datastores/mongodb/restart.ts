@@ -1,22 +1,22 @@
-import { stateOf } from "../../guest/unit";
+import { readUnitState } from "../../guest/unit";
 import { fetchUpgrade } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
-import type { MongoDb } from "./configuration";
-import { gate } from "./gates";
+import type { MongoDbContext } from "./configuration";
+import { waitForHealthyReplicaSet } from "./healthChecks";
 import { configure, type ActionHandler } from "./prepare";
 import { hasVolume } from "./roles";
-import { knock } from "./shell";
-import { start, stop } from "./start";
+import { pingWithoutLogin } from "./mongosh";
+import { start, stopServer } from "./start";
 import { softwareOf } from "./vendor";
 import { stepDown } from "./votes";
 
 /** Stops a member after its replica set is healthy and, if it was the primary, another member has taken over. */
-async function stopSafely(cluster: MongoDb, member: Member): Promise<void> {
+async function stopSafely(cluster: MongoDbContext, member: Member): Promise<void> {
   if (hasVolume(member.name)) {
-    await gate(cluster, member.name);
+    await waitForHealthyReplicaSet(cluster, member.name);
     await stepDown(cluster, member);
   }
-  await stop(await cluster.guest(member.name));
+  await stopServer(await cluster.guest(member.name));
 }
 
 /** Restarts a member to apply its new settings, its new flavor or a package upgrade. */
@@ -27,16 +27,16 @@ export const restart: ActionHandler = async (cluster, member, step) => {
   const failure = await upgrade();
   if (step.do === "resize") await cluster.resize!(member);
   await start(cluster, member, step);
-  if (hasVolume(member.name)) await gate(cluster, member.name);
+  if (hasVolume(member.name)) await waitForHealthyReplicaSet(cluster, member.name);
   if (failure) throw failure;
 };
 
 /** Restarts a server with the desired settings if it is still unresponsive. Does not wait for other members. */
 const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  const isRunning = (await stateOf(guest, softwareOf(cluster.spec.options, member.name).unit)) === "active";
-  if (isRunning && (await knock(guest)).ok === 1) return;
-  await stop(guest);
+  const isRunning = (await readUnitState(guest, softwareOf(cluster.spec.options, member.name).unit)) === "active";
+  if (isRunning && (await pingWithoutLogin(guest)).ok === 1) return;
+  await stopServer(guest);
   await configure(cluster, member, step);
   await start(cluster, member, step);
 };

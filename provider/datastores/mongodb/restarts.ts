@@ -1,25 +1,25 @@
-import { restartsOf, type PlanContext } from "../../member/planContext";
+import { planRestartRounds, type PlanContext } from "../../member/planContext";
 import { namesWhere } from "../../member/status";
-import { inBatches, together, type Step } from "../../planning/step";
+import { inBatches, parallelSteps, type Step } from "../../planning/step";
 import { hasVolume } from "./roles";
 import type { ReplicaSet } from "./sets";
-import type { Sharding, Status } from "./status";
+import type { ShardingState, Status } from "./status";
 
 type RestartAction =
   "pause" | "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "start" | "resume";
 
 interface RestartContext extends Pick<PlanContext<Status>, "desired" | "staying" | "upgrades" | "pending"> {
   sets: ReplicaSet[];
-  sharding?: Sharding;
+  sharding?: ShardingState;
 }
 
 /** Returns the step that pauses or resumes the balancer on the first router, or no step if it is not needed. */
-export const balance = <Action extends "pause" | "resume">(
+export const balancerSteps = <Action extends "pause" | "resume">(
   action: Action,
   members: string[],
   isNeeded: boolean,
 ): Step<Action>[] =>
-  together(action, isNeeded ? members.filter((name) => !hasVolume(name)).slice(0, 1) : []).map((step) => ({
+  parallelSteps(action, isNeeded ? members.filter((name) => !hasVolume(name)).slice(0, 1) : []).map((step) => ({
     ...step,
     note: "the balancer",
   }));
@@ -28,7 +28,7 @@ export const balance = <Action extends "pause" | "resume">(
  * Plans a rolling restart of the members with a pending restart, resize or rebuild: first the config servers, then the
  * shards (up to `maxParallelShards` at once), then the routers. The balancer is paused in the meantime.
  */
-export function changeInTurn(cluster: RestartContext, maxParallelShards: number): Step<RestartAction>[] {
+export function planRollingRestart(cluster: RestartContext, maxParallelShards: number): Step<RestartAction>[] {
   const { desired, staying, pending, sets, sharding } = cluster;
   const waiting = namesWhere(
     staying,
@@ -43,14 +43,14 @@ export function changeInTurn(cluster: RestartContext, maxParallelShards: number)
   const steps = [
     ...inBatches(queuesOf(false), 1, []),
     ...inBatches(queuesOf(true), Math.min(desired.maxUnavailable ?? 1, maxParallelShards), []),
-    ...restartsOf(routers, cluster, startSteps).flatMap((round) => round.filter((step) => step.do !== "mount")),
+    ...planRestartRounds(routers, cluster, startSteps).flatMap((round) => round.filter((step) => step.do !== "mount")),
   ];
   const balancer = sharding?.balancer ?? "on";
   const isPaused = steps.length > 0 && balancer === "on";
   return [
-    ...balance("pause", desired.members, isPaused),
+    ...balancerSteps("pause", desired.members, isPaused),
     ...steps,
-    ...balance("resume", desired.members, isPaused || balancer === "paused"),
+    ...balancerSteps("resume", desired.members, isPaused || balancer === "paused"),
   ];
 }
 
@@ -66,7 +66,7 @@ function restartRounds(
   const restartOrder = staying
     .filter((name) => waiting.includes(name))
     .sort((a, b) => Number(isPrimary(a)) - Number(isPrimary(b)));
-  return restartsOf(restartOrder, cluster, startSteps).map((round) =>
+  return planRestartRounds(restartOrder, cluster, startSteps).map((round) =>
     round.map((step) =>
       step.do === "restart" && staying.length > 1 && step.on.some(isPrimary)
         ? { ...step, note: "steps down as primary first" }

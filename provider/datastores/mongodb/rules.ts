@@ -1,11 +1,16 @@
 import { Refused } from "../../errors";
 import type { PlanContext } from "../../member/planContext";
-import { allAreSeen, noDataVanished, noVolumeIsForeign, othersServe } from "../../member/rules";
+import {
+  checkAllMembersObserved,
+  checkNoDataMissing,
+  checkNoForeignVolume,
+  checkOthersAreServing,
+} from "../../member/rules";
 import { namesOf, namesWhere, summarizeMembers } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
-import { hasLostMajority, votesWithoutPrimary, waysOn } from "./decision";
-import { entriesIn, isRetired, votersIn, type ReplicaSet } from "./sets";
-import { describeMembers, serves, runningMembers, type Sharding, type Status, type Statuses } from "./status";
+import { hasLostMajority, votesWithoutPrimary, recoveryAdvice } from "./decision";
+import { configuredMembersOf, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
+import { describeMembers, isServing, runningMembers, type ShardingState, type Status, type Statuses } from "./status";
 
 interface Membership extends BaseMembership<Status> {
   /** The members whose servers are about to be replaced. */
@@ -15,12 +20,12 @@ interface Membership extends BaseMembership<Status> {
 /** Returns the first refusal that forbids changing any member, if there is one. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const { counted, staying, replaced } = membership;
-  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !serves(status));
+  const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
   return (
-    allAreSeen(membership, describeMembers) ??
-    noVolumeIsForeign(counted, describeMembers) ??
-    noDataVanished(membership, describeMembers, namesWhere(counted, serves)) ??
-    (replaced.length > 0 ? othersServe(notServing, describeMembers(counted)) : undefined)
+    checkAllMembersObserved(membership, describeMembers) ??
+    checkNoForeignVolume(counted, describeMembers) ??
+    checkNoDataMissing(membership, describeMembers, namesWhere(counted, isServing)) ??
+    (replaced.length > 0 ? checkOthersAreServing(notServing, describeMembers(counted)) : undefined)
   );
 }
 
@@ -28,14 +33,14 @@ export function checkSafety(membership: Membership): Refused | undefined {
 interface RunningCluster extends Pick<PlanContext<Status>, "counted" | "forgotten" | "upgrades"> {
   sets: ReplicaSet[];
   /** Undefined until the config servers are running. */
-  sharding?: Sharding;
+  sharding?: ShardingState;
 }
 
 /** Returns the first refusal that forbids changing a running cluster. The most urgent problems are checked first. */
-export function unsound(cluster: RunningCluster): Refused | undefined {
+export function checkRunningCluster(cluster: RunningCluster): Refused | undefined {
   const { sets, sharding } = cluster;
   // A shard that has been removed from the cluster does not need a majority.
-  const needed = sets.filter((set) => !isRetired(set, sharding));
+  const needed = sets.filter((set) => !isRemovedShard(set, sharding));
   const rules = [
     ...sets.map((set) => () => checkSingleReplicaSet(set, cluster)),
     ...needed.map((set) => () => checkHasPrimary(set)),
@@ -57,18 +62,18 @@ export function unsound(cluster: RunningCluster): Refused | undefined {
 /** Refuses if a replica set contains an unmanaged host, or if its members report different replica set IDs. */
 function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningCluster): Refused | undefined {
   const known = [...namesOf(counted), ...forgotten];
-  const unmanagedHosts = entriesIn(set).filter((name) => !known.includes(name));
-  const ids = new Set(runningMembers(set.sights).flatMap(([, view]) => view.set ?? []));
+  const unmanagedHosts = configuredMembersOf(set).filter((name) => !known.includes(name));
+  const ids = new Set(runningMembers(set.statuses).flatMap(([, view]) => view.set ?? []));
   if (ids.size > 1)
     return new Refused(
       "cannot change a replica set whose members have different replica set IDs",
-      `${describeMembers(set.sights)}; the IDs are ${[...ids].join(" and ")}`,
+      `${describeMembers(set.statuses)}; the IDs are ${[...ids].join(" and ")}`,
       "decide which members have the correct data. On the others, stop MongoDB and move the data aside",
     );
   if (unmanagedHosts.length === 0) return undefined;
   return new Refused(
     "cannot change a replica set that contains unmanaged hosts",
-    describeMembers(set.sights),
+    describeMembers(set.statuses),
     `an interrupted run may have added ${unmanagedHosts.join(", ")}. If so, restore that run's arguments and let \`pulumi up\` finish before you change them again. Otherwise, remove each unmanaged host with \`rs.remove\` on ${set.primary![0]}`,
   );
 }
@@ -78,7 +83,7 @@ function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningC
  * itself, because only the user may decide to discard the writes that only the lost members had.
  */
 function checkHasPrimary(set: ReplicaSet): Refused | undefined {
-  const { name, sights: statuses } = set;
+  const { name, statuses } = set;
   const votes = votesWithoutPrimary(set);
   if (!votes) return undefined;
   if (!hasLostMajority(set))
@@ -89,19 +94,19 @@ function checkHasPrimary(set: ReplicaSet): Refused | undefined {
     );
   return new Refused(
     "cannot automatically recover a replica set that has lost its majority",
-    `${votes.there.length} of ${votes.voters.length} voters of ${name} are available; ${describeMembers(statuses)}`,
-    waysOn(set),
+    `${votes.available.length} of ${votes.voters.length} voters of ${name} are available; ${describeMembers(statuses)}`,
+    recoveryAdvice(set),
   );
 }
 
 /** Refuses to initiate a replica set that existed before, because an empty set would replace its data. */
 function checkNeverHadData(
-  { name, isShard, primary, sights: statuses }: ReplicaSet,
+  { name, isShard, primary, statuses }: ReplicaSet,
   { sets, sharding }: RunningCluster,
 ): Refused | undefined {
   // Shards are initiated after the config servers, so an initiated shard proves that the config servers existed.
   const others = sets.filter(
-    (set) => set.isShard && runningMembers(set.sights).some(([, view]) => view.set !== undefined),
+    (set) => set.isShard && runningMembers(set.statuses).some(([, view]) => view.set !== undefined),
   );
   const hadData = isShard ? sharding !== undefined && name in sharding.shards : others.length > 0;
   if (primary || !hadData) return undefined;
@@ -117,7 +122,7 @@ function checkNeverHadData(
 /** Refuses to forget a member that its primary can still reach, because it still votes and may accept writes. */
 function checkForgottenAreUnreachable(set: ReplicaSet, { forgotten }: RunningCluster): Refused | undefined {
   const away = set.primary?.[1].away ?? [];
-  const alive = entriesIn(set).filter((name) => forgotten.includes(name) && !away.includes(name));
+  const alive = configuredMembersOf(set).filter((name) => forgotten.includes(name) && !away.includes(name));
   if (alive.length === 0) return undefined;
   return new Refused(
     "cannot forget a member that its replica set can still reach",
@@ -128,7 +133,7 @@ function checkForgottenAreUnreachable(set: ReplicaSet, { forgotten }: RunningClu
 
 /** Refuses to exceed MongoDB's limit of seven voters. Leaving members count, because new members join first. */
 function checkVoterLimit(set: ReplicaSet): Refused | undefined {
-  const all = new Set([...votersIn(set), ...set.staying]);
+  const all = new Set([...syncedVotersOf(set), ...set.staying]);
   if (all.size <= 7) return undefined;
   return new Refused(
     "cannot have more than seven voting members in a replica set, even while members are being added and removed",
@@ -166,7 +171,7 @@ function checkNoMemberChangeDuringUpgrade({ counted, sets, upgrades }: RunningCl
   const versions = new Set(runningMembers(counted).flatMap(([, { version }]) => version ?? []));
   // A member that lost its data is still in the configuration, so its resync is not a membership change.
   const addedOrRemoved = sets.flatMap((set) => {
-    const known = entriesIn(set);
+    const known = configuredMembersOf(set);
     return [...set.staying, ...known].filter((name) => !set.staying.includes(name) || !known.includes(name));
   });
   if (addedOrRemoved.length === 0 || (Object.keys(upgrades).length === 0 && versions.size < 2)) return undefined;
@@ -206,11 +211,11 @@ function checkShardsCanDrain(cluster: RunningCluster): Refused | undefined {
 function checkSpaceForDrain(cluster: RunningCluster): Refused | undefined {
   const spacesOf = (statuses: Statuses) => runningMembers(statuses).flatMap(([, { space }]) => space ?? []);
   const remainingShards = cluster.sets.filter(({ isShard, staying }) => isShard && staying.length > 0);
-  const leaving = leavingShards(cluster).map(({ sights: statuses }) =>
+  const leaving = leavingShards(cluster).map(({ statuses }) =>
     Math.max(0, ...spacesOf(statuses).map(({ held }) => held)),
   );
   const share = leaving.reduce((sum, held) => sum + held, 0) / remainingShards.length;
-  const full = remainingShards.flatMap(({ name, sights: statuses }) => {
+  const full = remainingShards.flatMap(({ name, statuses }) => {
     const free = Math.min(...spacesOf(statuses).map((space) => space.free));
     return free < share
       ? [`${name} would receive about ${formatGib(share)}, but has only ${formatGib(free)} free`]

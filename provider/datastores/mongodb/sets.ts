@@ -1,6 +1,6 @@
 import { namesOf, namesWhere } from "../../member/status";
 import { groupOf, hasVolume, roleOf } from "./roles";
-import { serves, runningMembers, type Sharding, type Statuses, type RunningStatus } from "./status";
+import { isServing, runningMembers, type ShardingState, type Statuses, type RunningStatus } from "./status";
 
 /** A replica set: the config servers, or a shard. */
 export interface ReplicaSet {
@@ -8,7 +8,7 @@ export interface ReplicaSet {
   name: string;
   isShard: boolean;
   /** The statuses of its members, including leaving ones. */
-  sights: Statuses;
+  statuses: Statuses;
   /** The names of its desired members. Empty if the whole shard is being removed. */
   staying: string[];
   /** The primary, whose view of the replica set's membership is authoritative. */
@@ -16,7 +16,7 @@ export interface ReplicaSet {
 }
 
 /** Groups members into replica sets: the config servers first, then the shards in numeric order. */
-export function setsOf(desiredMembers: string[], statuses: Statuses): ReplicaSet[] {
+export function groupIntoReplicaSets(desiredMembers: string[], statuses: Statuses): ReplicaSet[] {
   const members = statuses.filter(([name]) => hasVolume(name));
   const isShard = (name: string) => roleOf(`${name}-1`) === "shard";
   const names = [...new Set(namesOf(members).map(groupOf))].sort(
@@ -27,15 +27,17 @@ export function setsOf(desiredMembers: string[], statuses: Statuses): ReplicaSet
     return {
       name,
       isShard: isShard(name),
-      sights: setMembers,
+      statuses: setMembers,
       staying: namesOf(setMembers).filter((member) => desiredMembers.includes(member)),
-      primary: newest(runningMembers(setMembers).filter(([, { state }]) => state === "primary")),
+      primary: memberWithNewestData(runningMembers(setMembers).filter(([, { state }]) => state === "primary")),
     };
   });
 }
 
 /** Returns the member with the newest data. A stale primary that has not stepped down yet has an older term. */
-export const newest = (views: [name: string, view: RunningStatus][]): [name: string, view: RunningStatus] | undefined =>
+export const memberWithNewestData = (
+  views: [name: string, view: RunningStatus][],
+): [name: string, view: RunningStatus] | undefined =>
   [...views].sort(([, a], [, b]) => compareOptimes(b.optime, a.optime))[0];
 
 /** Returns a positive number if `a` is later than `b`. A missing optime counts as the oldest. */
@@ -45,22 +47,25 @@ export function compareOptimes(a: number[] = [0, 0, 0], b: number[] = [0, 0, 0])
 }
 
 /** Returns the members of a replica set that have a vote and a full copy of the data. */
-export const votersIn = ({ primary, sights: statuses }: ReplicaSet): string[] =>
-  namesWhere(statuses, (status, name) => serves(status) && primary !== undefined && primary[1].voters.includes(name));
+export const syncedVotersOf = ({ primary, statuses }: ReplicaSet): string[] =>
+  namesWhere(
+    statuses,
+    (status, name) => isServing(status) && primary !== undefined && primary[1].voters.includes(name),
+  );
 
 /** Returns all members in the primary's replica set configuration, voting or not. */
-export const entriesIn = ({ primary }: ReplicaSet): string[] =>
+export const configuredMembersOf = ({ primary }: ReplicaSet): string[] =>
   primary ? [...primary[1].voters, ...primary[1].others] : [];
 
 /** Returns the shards and balancer state that the config servers report, or undefined if they have no primary. */
-export const shardingOf = (sets: ReplicaSet[]): Sharding | undefined =>
+export const shardingStateOf = (sets: ReplicaSet[]): ShardingState | undefined =>
   sets.find(({ isShard }) => !isShard)?.primary?.[1].sharding;
 
 /**
  * Returns whether a run has drained a shard and removed it from the cluster. Its remaining data is obsolete, and
  * MongoDB refuses to add the shard again with that data.
  */
-export const isRetired = ({ name, isShard, sights: statuses }: ReplicaSet, sharding: Sharding | undefined): boolean =>
+export const isRemovedShard = ({ name, isShard, statuses }: ReplicaSet, sharding: ShardingState | undefined): boolean =>
   isShard &&
   sharding !== undefined &&
   !(name in sharding.shards) &&

@@ -1,43 +1,57 @@
 import { TimedOut } from "../../errors";
 import { eventually } from "../../eventually";
-import { letStart } from "../../guest/guard";
+import { allowStartScript } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
-import { sh, startedAtBoots } from "../../guest/shell";
-import { traffic } from "../../guest/traffic";
-import { stateOf } from "../../guest/unit";
-import { hold as holdVolume, lookAtVolume, mark } from "../../guest/volume";
-import { once } from "../../member/runContext";
-import { refuseOtherThanOthers } from "../../member/versions";
+import { sh, enableUnitScript } from "../../guest/shell";
+import { measureVolumeIo } from "../../guest/traffic";
+import { readUnitState } from "../../guest/unit";
+import { markStopped, observeDataVolume, writeMarker } from "../../guest/volume";
+import { oncePerStep } from "../../member/runContext";
+import { refuseIfVersionDiffersFromCluster } from "../../member/versions";
 import type { Member } from "../../planning/spec";
-import { dataPath, heldFile, type MongoDb } from "./configuration";
-import { gateSeconds, refuseFailed, stillSeconds, toldByAll, wordsOf } from "./gates";
+import { dataPath, routerHoldFile, type MongoDbContext } from "./configuration";
+import {
+  gateTimeoutSeconds,
+  throwIfServerExited,
+  stallTimeoutSeconds,
+  queryReplicationOfMembers,
+  describeReplicationState,
+} from "./healthChecks";
 import type { ActionHandler } from "./prepare";
-import { hasAllData, optimeIn, primaryHostIn, states, toldOn } from "./replication";
+import {
+  hasAllData,
+  lastAppliedOptime,
+  reportedPrimaryHost,
+  memberStateCodes,
+  queryReplicationInfo,
+} from "./replication";
 import { groupOf, hasVolume } from "./roles";
-import { softwareOf, unitOf } from "./vendor";
+import { softwareOf, systemdUnitOf } from "./vendor";
 
 /** The time that a replica set gets to elect a primary when a majority of its voters is running. */
-export const electionSeconds = 60;
+export const electionTimeoutSeconds = 60;
 
 /** Starts a member's server, enables it at boot, and waits until it listens. */
-export async function startServer(cluster: MongoDb, member: Member): Promise<void> {
+export async function startServer(cluster: MongoDbContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   const { server, user, unit } = softwareOf(cluster.spec.options, member.name);
-  await refuseOtherThanOthers(cluster, member, server);
+  await refuseIfVersionDiffersFromCluster(cluster, member, server);
   const createDataDirectory = sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 750 ${dataPath}`;
   await guest.run(
     [
-      hasVolume(member.name) ? `${letStart}\n${createDataDirectory}` : sh`rm -f ${heldFile}`,
-      startedAtBoots(unit),
+      hasVolume(member.name) ? `${allowStartScript}\n${createDataDirectory}` : sh`rm -f ${routerHoldFile}`,
+      enableUnitScript(unit),
       sh`systemctl reset-failed ${unit} 2>/dev/null || true`,
       sh`systemctl start --no-block ${unit}`,
     ].join("\n"),
   );
-  const seconds = hasVolume(member.name) ? stillSeconds : gateSeconds;
-  const waitOptions = { seconds, every: 1000, log: guest.log, progress: () => traffic(guest) };
+  const seconds = hasVolume(member.name) ? stallTimeoutSeconds : gateTimeoutSeconds;
+  const waitOptions = { seconds, every: 1000, log: guest.log, progress: () => measureVolumeIo(guest) };
   await eventually(`MongoDB on ${guest.name} to start`, waitOptions, async () => {
-    await refuseFailed(guest);
-    return (await stateOf(guest, unit)) === "active" || "it is replaying its journal or waiting for the config servers";
+    await throwIfServerExited(guest);
+    return (
+      (await readUnitState(guest, unit)) === "active" || "it is replaying its journal or waiting for the config servers"
+    );
   });
 }
 
@@ -45,38 +59,42 @@ export async function startServer(cluster: MongoDb, member: Member): Promise<voi
 export const start: ActionHandler = async (cluster, member) => {
   if (!hasVolume(member.name)) return startServer(cluster, member);
   const guest = await cluster.guest(member.name);
-  const [{ hasHadData }] = await lookAtVolume(guest, cluster.spec.owner, member, ":");
-  await mark(guest, cluster.spec.owner, member, { hasHadData, left: false });
+  const [{ hasHadData }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");
+  await writeMarker(guest, cluster.spec.owner, member, { hasHadData, left: false });
   await startServer(cluster, member);
-  await eventually(`${guest.name} to find its primary`, { seconds: electionSeconds, log: guest.log }, async () => {
-    const replication = await toldOn(guest);
-    const needsNoPrimary =
-      replication.state === "new" ||
-      replication.state === "removed" ||
-      replication.status.myState === states.initialSync;
-    return (
-      needsNoPrimary ||
-      (hasAllData(replication) && primaryHostIn(replication) !== undefined) ||
-      wordsOf(guest.name, replication)
-    );
-  }).catch((error) => {
+  await eventually(
+    `${guest.name} to find its primary`,
+    { seconds: electionTimeoutSeconds, log: guest.log },
+    async () => {
+      const replication = await queryReplicationInfo(guest);
+      const needsNoPrimary =
+        replication.state === "new" ||
+        replication.state === "removed" ||
+        replication.status.myState === memberStateCodes.initialSync;
+      return (
+        needsNoPrimary ||
+        (hasAllData(replication) && reportedPrimaryHost(replication) !== undefined) ||
+        describeReplicationState(guest.name, replication)
+      );
+    },
+  ).catch((error) => {
     if (!(error instanceof TimedOut)) throw error;
   });
 };
 
 /** Stops a server. MongoDB first spends 15 seconds in quiesce mode, directing clients to other members. */
-export const stop = (guest: Guest): Promise<string> => guest.run(sh`systemctl stop ${unitOf(guest.name)}`);
+export const stopServer = (guest: Guest): Promise<string> => guest.run(sh`systemctl stop ${systemdUnitOf(guest.name)}`);
 
 /** Stops members and keeps them stopped. Each is marked before it stops, so that a reboot cannot start it again. */
-export const hold: ActionHandler = once(async (cluster, members) => {
+export const stopAndHold: ActionHandler = oncePerStep(async (cluster, members) => {
   const sets = new Set(members.filter(({ name }) => hasVolume(name)).map(({ name }) => groupOf(name)));
   const namesIn = (set: string) => members.map(({ name }) => name).filter((name) => groupOf(name) === set);
   await Promise.all([...sets].map((set) => waitForSecondaries(cluster, namesIn(set))));
   await Promise.all(
     members.map(async (member) => {
       const guest = await cluster.guest(member.name);
-      await (hasVolume(member.name) ? holdVolume(guest, cluster.spec.owner, member) : guest.write(heldFile, ""));
-      await stop(guest);
+      await (hasVolume(member.name) ? markStopped(guest, cluster.spec.owner, member) : guest.write(routerHoldFile, ""));
+      await stopServer(guest);
     }),
   );
 });
@@ -85,14 +103,16 @@ export const hold: ActionHandler = once(async (cluster, members) => {
  * Waits until the secondaries have all of the primary's current writes, because any of them may become primary after
  * the next start.
  */
-async function waitForSecondaries(cluster: MongoDb, set: string[]): Promise<void> {
-  const primary = [...(await toldByAll(cluster, set)).values()].find(({ state }) => state === "primary");
+async function waitForSecondaries(cluster: MongoDbContext, set: string[]): Promise<void> {
+  const primary = [...(await queryReplicationOfMembers(cluster, set)).values()].find(
+    ({ state }) => state === "primary",
+  );
   if (!primary) return;
-  const [, second, write] = optimeIn(primary)!;
+  const [, second, write] = lastAppliedOptime(primary)!;
   const { log } = await cluster.guest(set[0]!);
-  await eventually(`${set.join(", ")} to have the same writes`, { seconds: gateSeconds, log }, async () => {
-    const behind = [...(await toldByAll(cluster, set))].filter(([, replication]) => {
-      const [, memberSecond = 0, memberWrite = 0] = optimeIn(replication) ?? [];
+  await eventually(`${set.join(", ")} to have the same writes`, { seconds: gateTimeoutSeconds, log }, async () => {
+    const behind = [...(await queryReplicationOfMembers(cluster, set))].filter(([, replication]) => {
+      const [, memberSecond = 0, memberWrite = 0] = lastAppliedOptime(replication) ?? [];
       return replication.state === "secondary" && (memberSecond - second || memberWrite - write) < 0;
     });
     return behind.length === 0 || `writes are still missing on ${behind.map(([name]) => name).join(", ")}`;

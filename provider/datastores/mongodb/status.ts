@@ -2,17 +2,17 @@ import {
   describeMarker,
   describeUncertainState,
   summarizeMembers,
-  type Prepared as PreparedMember,
-  type StatusOf,
+  type CommonHostStatus as PreparedMember,
+  type DatastoreStatus,
   type Statuses as StatusesOf,
 } from "../../member/status";
 
-export interface Prepared extends PreparedMember {
+export interface HostStatus extends PreparedMember {
   held?: true;
 }
 
 /** The cluster-wide state that the config servers store. */
-export interface Sharding {
+export interface ShardingState {
   /** The cluster's shards, by replica set name. `drains` means that the shard is being removed. */
   shards: Record<string, "serves" | "drains">;
   /** The balancer's state. `paused` means that a run stopped it temporarily, and `off` that a user stopped it. */
@@ -20,7 +20,7 @@ export interface Sharding {
 }
 
 /** A server's view of itself and its replica set. Managed members are listed by name, and other hosts by address. */
-export interface View {
+export interface ServerView {
   /**
    * The server's replication state. `new`: it is not in a replica set yet. `syncing`: it does not have all data yet.
    * `removed`: it is no longer in its set's configuration. `routes`: it is a router, which belongs to no replica set.
@@ -39,7 +39,7 @@ export interface View {
   /** Set on a secondary that knows of no primary, so its data is not advancing. */
   hasNoPrimary?: true;
   /** The shards and the balancer state. Set only on a config server. */
-  sharding?: Sharding;
+  sharding?: ShardingState;
   /** The feature compatibility version: the major version whose features the data may use. */
   features?: string;
   /** Whether the administrator has the desired password. */
@@ -51,7 +51,7 @@ export interface View {
 }
 
 /** The observed status of a member. A router has no volume, so it never reports data. */
-export type Status = StatusOf<Prepared, View>;
+export type Status = DatastoreStatus<HostStatus, ServerView>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = StatusesOf<Status>;
@@ -60,13 +60,13 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /** Returns whether a member is serving clients, as a primary, a secondary or a router. */
-export const serves = (status: Status): boolean =>
+export const isServing = (status: Status): boolean =>
   status.is === "up" && ["primary", "secondary", "routes"].includes(status.state);
 
 /**
  * Returns whether a member is starting, or is stopped with data and only needs a start. Members that left are excluded.
  */
-export const returns = (status: Status): boolean =>
+export const isStartingOrStartable = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 
 /** Summarizes the members' statuses for a message. */
@@ -79,7 +79,7 @@ function describeMember(status: Status): string {
   return `down ${status.data ? "with" : "without"} data${lost}${describeMarker(status)}`;
 }
 
-const stateDescriptions: Record<View["state"], string> = {
+const stateDescriptions: Record<ServerView["state"], string> = {
   primary: "primary",
   secondary: "secondary",
   syncing: "still syncing",
@@ -88,7 +88,7 @@ const stateDescriptions: Record<View["state"], string> = {
   routes: "running",
 };
 
-function describeView({ state, optime, voters, others }: View): string {
+function describeView({ state, optime, voters, others }: ServerView): string {
   const last = optime ? ` with data up to ${describeOptime(optime)}` : "";
   const votes = voters.length > 0 ? `, in a set of ${[...voters, ...others].join(", ")}` : "";
   return `${stateDescriptions[state]}${last}${votes}`;

@@ -1,11 +1,11 @@
 import { dirname } from "node:path/posix";
-import { guard, guardUnit } from "../../guest/guard";
+import { startGuardPath, installStartGuard } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { dataDirectory, heldFile, optionsFile, runningFile, type MongoDb } from "./configuration";
+import { dataDirectory, routerHoldFile, optionsFile, runningOptionsFile, type MongoDbContext } from "./configuration";
 import { ports } from "./requirements";
 import { hasVolume, roleOf } from "./roles";
-import { programOf, softwareOf } from "./vendor";
+import { serverBinaryOf, softwareOf } from "./vendor";
 
 /**
  * Renders the systemd unit for a member's server. No package ships a unit for routers, and the packaged `mongod` units
@@ -27,7 +27,7 @@ LimitNOFILE=64000
 LimitNPROC=64000
 LimitMEMLOCK=infinity
 TasksMax=infinity
-ExecStart=/usr/bin/${programOf(member)} --config ${optionsFile}
+ExecStart=/usr/bin/${serverBinaryOf(member)} --config ${optionsFile}
 ExecStartPost=/bin/bash -c 'while kill -0 $MAINPID 2>/dev/null; do (exec 3<>/dev/tcp/127.0.0.1/${ports[roleOf(member)]}) 2>/dev/null && exit; sleep 0.5; done; exit 1'
 ${extraSettings.join("\n")}
 
@@ -35,11 +35,11 @@ ${extraSettings.join("\n")}
 WantedBy=multi-user.target
 `;
 
-const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningFile}"`;
+const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningOptionsFile}"`;
 
 /** Extra unit settings for a router. It has no volume to guard, so restarting it after a failure is safe. */
 const routerUnitSettings = [
-  `ExecCondition=+${guard}`,
+  `ExecCondition=+${startGuardPath}`,
   `ExecStartPre=+${copyOptionsCommand}`,
   "Restart=on-failure",
   "RestartSec=5",
@@ -49,13 +49,13 @@ const routerUnitSettings = [
 const routerGuardScript = `#!/bin/sh
 refuse() { echo "not started: $1"; exit 1; }
 [ -e ${optionsFile} ] || refuse "not configured yet"
-[ ! -e ${heldFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
+[ ! -e ${routerHoldFile} ] || refuse "its cluster was stopped: the pulumi up that starts it again does"
 `;
 
 /**
  * Writes the systemd unit and the guard that prevents unsafe starts. A running server is unaffected until it restarts.
  */
-export async function writeUnit({ spec }: MongoDb, guest: Guest): Promise<void> {
+export async function writeUnit({ spec }: MongoDbContext, guest: Guest): Promise<void> {
   const { name } = guest;
   const { server, user, unit } = softwareOf(spec.options, name);
   await guest.write(`/etc/systemd/system/${unit}`, renderUnit(name, user, hasVolume(name) ? [] : routerUnitSettings));
@@ -67,8 +67,8 @@ export async function writeUnit({ spec }: MongoDb, guest: Guest): Promise<void> 
       data: dataDirectory,
       first: copyOptionsCommand,
     };
-    return guardUnit(guest, unit, start);
+    return installStartGuard(guest, unit, start);
   }
-  await guest.run(sh`mkdir -p ${dirname(guard)}; systemctl daemon-reload`);
-  await guest.write(guard, routerGuardScript, { mode: "0755" });
+  await guest.run(sh`mkdir -p ${dirname(startGuardPath)}; systemctl daemon-reload`);
+  await guest.write(startGuardPath, routerGuardScript, { mode: "0755" });
 }

@@ -1,4 +1,4 @@
-import type { Source } from "../../guest/sources";
+import type { AptSource } from "../../guest/aptSources";
 import type { ServerPackages } from "../../member/upgrade";
 import type { Options } from "./options";
 import { hasVolume } from "./roles";
@@ -14,7 +14,7 @@ interface Vendor {
   /** The system user that the vendor's packages create. */
   user: string;
   /** Returns the vendor's apt repository for Debian 12. */
-  repository(version: string): Source;
+  repository(version: string): AptSource;
 }
 
 export const vendors: Record<Options["vendor"], Vendor> = {
@@ -45,9 +45,9 @@ export const vendors: Record<Options["vendor"], Vendor> = {
 };
 
 /** Returns the name of the server binary that a member runs. */
-export const programOf = (member: string): "mongod" | "mongos" => (hasVolume(member) ? "mongod" : "mongos");
+export const serverBinaryOf = (member: string): "mongod" | "mongos" => (hasVolume(member) ? "mongod" : "mongos");
 
-export const unitOf = (member: string): string => `${programOf(member)}.service`;
+export const systemdUnitOf = (member: string): string => `${serverBinaryOf(member)}.service`;
 
 /** The packages, systemd unit and system user of a member's server. */
 export interface Software extends ServerPackages {
@@ -56,11 +56,11 @@ export interface Software extends ServerPackages {
 }
 
 export function softwareOf({ vendor }: Pick<Options, "vendor">, member: string): Software {
-  const { mongosh, family, user, [programOf(member)]: name } = vendors[vendor];
+  const { mongosh, family, user, [serverBinaryOf(member)]: name } = vendors[vendor];
   return {
     server: { name, title: "MongoDB" },
     families: [family],
-    unit: unitOf(member),
+    unit: systemdUnitOf(member),
     packages: hasVolume(member) ? [name, mongosh, "xfsprogs"] : [name, mongosh],
     user,
   };

@@ -1,31 +1,44 @@
 import { eventually } from "../../eventually";
 import type { Member } from "../../planning/spec";
-import { hostOf, type MongoDb } from "./configuration";
-import { gateSeconds, primaryOf } from "./gates";
-import { toldOn, type Config, type Configured, type Entry } from "./replication";
+import { hostAndPortOf, type MongoDbContext } from "./configuration";
+import { gateTimeoutSeconds, waitForPrimary } from "./healthChecks";
+import {
+  queryReplicationInfo,
+  type ReplicaSetConfig,
+  type ReplSetConfigReply,
+  type ReplicaSetConfigMember,
+} from "./replication";
 import { groupOf } from "./roles";
-import { ask, attempt, succeeded, type Reply } from "./shell";
+import { runReadCommands, tryCommand, requireSuccess, type Reply } from "./mongosh";
 
 /** A member's voting status in its replica set configuration. `none` means that it is not in the configuration. */
-export type Seat = "none" | "without a vote" | "with a vote";
+export type VotingStatus = "none" | "without a vote" | "with a vote";
 
-export function seatOf({ members }: Config, member: Member): Seat {
-  const entry = members.find(({ host }) => host === hostOf(member));
+export function votingStatusOf({ members }: ReplicaSetConfig, member: Member): VotingStatus {
+  const entry = members.find(({ host }) => host === hostAndPortOf(member));
   if (!entry) return "none";
   return entry.votes > 0 ? "with a vote" : "without a vote";
 }
 
 /** Returns the next configuration version, with this voting status for the member. All other settings are kept. */
-function withVotingStatus({ term: _, ...config }: Config, member: Member, seat: Seat): Config {
-  const host = hostOf(member);
+function withVotingStatus(
+  { term: _, ...config }: ReplicaSetConfig,
+  member: Member,
+  setVotingStatus: VotingStatus,
+): ReplicaSetConfig {
+  const host = hostAndPortOf(member);
   const others = config.members.filter((entry) => entry.host !== host);
-  const votes = seat === "with a vote" ? 1 : 0;
-  const memberEntry: Entry = {
+  const votes = setVotingStatus === "with a vote" ? 1 : 0;
+  const memberEntry: ReplicaSetConfigMember = {
     _id: Math.max(...config.members.map(({ _id }) => _id)) + 1,
     ...config.members.find((entry) => entry.host === host),
     ...{ host, votes, priority: votes },
   };
-  return { ...config, version: config.version + 1, members: seat === "none" ? others : [...others, memberEntry] };
+  return {
+    ...config,
+    version: config.version + 1,
+    members: setVotingStatus === "none" ? others : [...others, memberEntry],
+  };
 }
 
 /** The error codes with which a server temporarily rejects a reconfiguration. */
@@ -42,39 +55,47 @@ const transientErrorCodes = [
  * voters has the new configuration and all writes that were acknowledged under the previous one. `viaMember` is a
  * reachable member of the set.
  */
-export async function seat(cluster: MongoDb, member: Member, desired: Seat, viaMember = member.name): Promise<void> {
+export async function setVotingStatus(
+  cluster: MongoDbContext,
+  member: Member,
+  desired: VotingStatus,
+  viaMember = member.name,
+): Promise<void> {
   const { log } = await cluster.guest(viaMember);
   const change = desired === "none" ? `remove ${member.name}` : `include ${member.name} ${desired}`;
   const goal = `${groupOf(viaMember)} to ${change}`;
-  await eventually(goal, { seconds: gateSeconds, every: 1000, log }, async () => {
-    const { guest, config } = await primaryOf(cluster, viaMember);
-    if (seatOf(config, member) !== desired) {
+  await eventually(goal, { seconds: gateTimeoutSeconds, every: 1000, log }, async () => {
+    const { guest, config } = await waitForPrimary(cluster, viaMember);
+    if (votingStatusOf(config, member) !== desired) {
       const command = { replSetReconfig: withVotingStatus(config, member, desired), maxTimeMS: 60_000 };
-      const reply = await attempt(guest, command);
+      const reply = await tryCommand(guest, command);
       if (transientErrorCodes.includes(reply.codeName ?? "")) return reply.errmsg!;
-      succeeded(guest, command, reply);
+      requireSuccess(guest, command, reply);
     }
-    const [current] = await ask<[Configured]>(guest, { replSetGetConfig: 1, commitmentStatus: true });
+    const [current] = await runReadCommands<[ReplSetConfigReply]>(guest, {
+      replSetGetConfig: 1,
+      commitmentStatus: true,
+    });
     return (
-      (current.commitmentStatus === true && seatOf(current.config!, member) === desired) ||
+      (current.commitmentStatus === true && votingStatusOf(current.config!, member) === desired) ||
       "the new configuration is not committed yet"
     );
   });
 }
 
 /** Makes a member step down if it is the primary and not the only voter. The step-down is never forced. */
-export async function stepDown(cluster: MongoDb, { name }: Member): Promise<void> {
+export async function stepDown(cluster: MongoDbContext, { name }: Member): Promise<void> {
   const guest = await cluster.guest(name);
   await eventually(
     `another member to take over as primary from ${name}`,
-    { seconds: gateSeconds, log: guest.log },
+    { seconds: gateTimeoutSeconds, log: guest.log },
     async () => {
-      const { state, status, config } = await toldOn(guest);
+      const { state, status, config } = await queryReplicationInfo(guest);
       if (state === undefined) return status.errmsg!;
       if (state !== "primary" || config?.members.filter(({ votes }) => votes > 0).length === 1) return true;
-      const { errmsg } = await attempt<Reply>(guest, { replSetStepDown: 120, secondaryCatchUpPeriodSecs: 10 });
+      const { errmsg } = await tryCommand<Reply>(guest, { replSetStepDown: 120, secondaryCatchUpPeriodSecs: 10 });
       return errmsg ?? "it has stepped down";
     },
   );
-  await primaryOf(cluster, name);
+  await waitForPrimary(cluster, name);
 }

@@ -1,15 +1,15 @@
 import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { withPendingChange } from "./change";
-import { command } from "./cluster/client";
+import { runCliCommand } from "./cluster/client";
 import { unknownSettings } from "./settings/unknownSettings";
-import { needs } from "./requirements";
+import { hostRequirements } from "./requirements";
 import { model } from "./model";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
 import { disruptionLimit, plan, type Action } from "./plan";
 import { report } from "./report";
-import { stillNeeded } from "./rules";
+import { checkReplaceable } from "./rules";
 import type { Status } from "./status";
 import { handlers } from "./actions/handlers";
 
@@ -21,11 +21,11 @@ export const redis: Datastore<Options, Status, Action> = {
     unknownSettings,
     withPendingChange,
   },
-  requirements: needs,
+  requirements: hostRequirements,
   observe,
   model,
   plan,
-  disruption: { maxUnavailable: disruptionLimit, checkReplaceable: stillNeeded },
+  disruption: { maxUnavailable: disruptionLimit, checkReplaceable },
   actions: { handlers, approval },
-  cli: { report, command },
+  cli: { report, command: runCliCommand },
 };

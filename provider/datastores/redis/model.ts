@@ -1,28 +1,36 @@
-import { defaultModel, lastingOf, prepared, type Model } from "../../member/model";
+import { defaultModel, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
 import {
-  isIn,
-  midway,
-  ownedBy,
+  isClustered,
+  membersInFailover,
+  slotsByPrimary,
   shardOf,
   runningMembers,
   type Status,
   type Statuses,
   type RunningStatus,
 } from "./status";
-import { count, evenly, joined, missing, parted, written, type Slots } from "./slots/slots";
+import {
+  countSlots,
+  divideSlotsEvenly,
+  unionSlots,
+  complementSlots,
+  splitSlots,
+  formatSlots,
+  type Slots,
+} from "./slots/slots";
 
 /** The model from which previews predict the status of Redis members. */
-export const model: Model<Status> = {
+export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
     ...healthy(name, members),
-    ...(last && "installed" in last && lastingOf(last, ["secured", "left"])),
+    ...(last && "installed" in last && pickPersistentFields(last, ["secured", "left"])),
   }),
   stopped: (name, members) => {
     const { id, role } = healthy(name, members);
-    return { is: "down", data: true, id, ...prepared, secured: true, held: role };
+    return { is: "down", data: true, id, ...readyHostStatus, secured: true, held: role };
   },
-  isClustered: isIn,
+  isClustered,
   volatileFields: () => ["offset", "memory"],
   settle,
   afterLoss,
@@ -35,14 +43,14 @@ function settle(assumed: Statuses, observed: Record<string, Status | undefined>)
   return Object.fromEntries(
     afterFailover(assumed).map(([name, status]) => [
       name,
-      status.is === "up" && isIn(status) ? { ...status, knows } : status,
+      status.is === "up" && isClustered(status) ? { ...status, knows } : status,
     ]),
   );
 }
 
 const clusteredNodeIds = (statuses: Statuses): string[] =>
   runningMembers(statuses)
-    .filter(([, view]) => isIn(view))
+    .filter(([, view]) => isClustered(view))
     .map(([, { id }]) => id);
 
 /**
@@ -51,7 +59,9 @@ const clusteredNodeIds = (statuses: Statuses): string[] =>
  */
 function previouslyKnownIds(names: string[], observed: Record<string, Status | undefined>): string[] {
   if (names.some((name) => observed[name]?.is === "unreachable" || observed[name]?.is === "starting")) return [];
-  return names.flatMap((name) => (observed[name]?.is === "up" && isIn(observed[name]) ? observed[name].knows : []));
+  return names.flatMap((name) =>
+    observed[name]?.is === "up" && isClustered(observed[name]) ? observed[name].knows : [],
+  );
 }
 
 /**
@@ -60,18 +70,18 @@ function previouslyKnownIds(names: string[], observed: Record<string, Status | u
  * to know which member won, so the first candidate is chosen.
  */
 function afterFailover(assumed: Statuses): Statuses {
-  const candidates = midway(assumed);
+  const candidates = membersInFailover(assumed);
   const newPrimaries = [...new Set(candidates.map(shardOf))].map((shard) =>
     candidates.find((name) => shardOf(name) === shard)!,
   );
-  const shares = divideAmong(missing(joined(...ownedBy(assumed).values())), newPrimaries);
+  const shares = divideAmong(complementSlots(unionSlots(...slotsByPrimary(assumed).values())), newPrimaries);
   const views = new Map(runningMembers(assumed));
   return assumed.map(([name, status]): [string, Status] => {
     const newPrimary = newPrimaries.find((other) => shardOf(other) === shardOf(name));
     if (newPrimary === undefined || status.is !== "up") return [name, status];
     const { of: _, ...self } = status;
     if (name === newPrimary)
-      return [name, { ...self, role: "primary", linked: false, slots: written(shares.get(newPrimary)!) }];
+      return [name, { ...self, role: "primary", linked: false, slots: formatSlots(shares.get(newPrimary)!) }];
     return [name, { ...self, role: "replica", of: views.get(newPrimary)!.id, slots: "" }];
   });
 }
@@ -81,7 +91,7 @@ function divideAmong(slots: Slots, names: string[]): Map<string, Slots> {
   const shares = new Map<string, Slots>();
   let rest = slots;
   names.forEach((name, index) => {
-    const [share, others] = parted(rest, Math.ceil(count(rest) / (names.length - index)));
+    const [share, others] = splitSlots(rest, Math.ceil(countSlots(rest) / (names.length - index)));
     shares.set(name, share);
     rest = others;
   });
@@ -95,7 +105,10 @@ function healthy(name: string, members: string[]): RunningStatus {
   const primary = members.find((other) => shardOf(other) === shardOf(name))!;
   const role =
     name === primary
-      ? { role: "primary" as const, slots: written(evenly(shards.length)[shards.indexOf(shardOf(name))]!) }
+      ? {
+          role: "primary" as const,
+          slots: formatSlots(divideSlotsEvenly(shards.length)[shards.indexOf(shardOf(name))]!),
+        }
       : { role: "replica" as const, of: idOf(primary), slots: "" };
   return {
     is: "up",
@@ -107,7 +120,7 @@ function healthy(name: string, members: string[]): RunningStatus {
     failed: [],
     current: true,
     ...role,
-    ...prepared,
+    ...readyHostStatus,
     secured: true,
   };
 }

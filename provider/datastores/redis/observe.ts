@@ -3,59 +3,78 @@ import { TimedOut } from "../../errors";
 import { eventually } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { missingPackages } from "../../guest/packages";
-import { assignments } from "../../guest/shell";
-import { isDown, stateOf } from "../../guest/unit";
+import { parseKeyValues } from "../../guest/shell";
+import { isUnitDown, readUnitState } from "../../guest/unit";
 import {
-  certificatesIn,
-  lookAtOwnVolume,
-  packagesIn,
-  tellCertificates,
-  tellInstalled,
-  tellUnheld,
+  parseCertificateStatus,
+  observeMemberVolume,
+  parsePackageStatus,
+  printCertificatesScript,
+  printServerVersionAndGuardScript,
+  printUnheldPackageScript,
 } from "../../member/observe";
-import { isUpgraded, tellUpgraded } from "../../member/upgrade";
+import { isUpgraded, printUpgradeMarkerScript } from "../../member/upgrade";
 import type { Member } from "../../planning/spec";
-import { isEstranged, isLoading, viewOf, type Redis, type Said } from "./cluster/client";
+import {
+  isCredentialMismatch,
+  isLoadingError,
+  queryServer,
+  type RedisContext,
+  type ServerView,
+} from "./cluster/client";
 import {
   dataDirectory,
   dataFile,
   dataPath,
-  families,
-  folder,
-  header,
-  isClientLine,
-  isCurrent,
+  packagePrefixes,
+  configDirectory,
+  configHeader,
+  isAcceptedClientLineHash,
+  needsNoRestart,
   nodesFile,
-  optionsFile,
-  optionsText,
-  packages,
+  configFile,
+  renderConfigFile,
+  requiredPackages,
   sha256,
-  runningFile,
+  runningHeaderFile,
   vendorOf,
-  withoutClient,
+  withoutClientUser,
 } from "./settings/configuration";
-import { firstRewrite, isFirstRewrite, linkOf, type Info } from "./persistence/disk";
-import { hasFailed, isInDoubt, isMet, isSelf, selfOf, toBeSucceeded, type Node } from "./cluster/nodes";
-import type { Open, Prepared, Status, View } from "./status";
-import { hasSlot, read, slotCount } from "./slots/slots";
-import { straysOf } from "./slots/strays";
+import {
+  printFirstRewriteScript,
+  isFirstRewritePending,
+  describeSyncProgress,
+  type InfoFields,
+} from "./persistence/disk";
+import {
+  hasFailed,
+  isHealthUndecided,
+  isInHandshake,
+  isSelf,
+  findSelfNode,
+  primariesAwaitingFailover,
+  type Node,
+} from "./cluster/nodes";
+import type { OpenSlot, HostStatus, Status, ServerStatus } from "./status";
+import { hasSlot, parseSlots, slotCount } from "./slots/slots";
+import { findStraySlots } from "./slots/strayKeys";
 
 /** Seconds that an observation waits for the members to reconnect and agree on their primaries. */
 const settleSeconds = 60;
 
 /** Observes one member's packages, volume, data and server. Changes nothing. */
-export async function observe(cluster: Redis, member: Member): Promise<Status> {
+export async function observe(cluster: RedisContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   const server = await (cluster.passive ? observeServer(cluster, guest) : observeSettledServer(cluster, guest));
-  const volume = await lookAtOwnVolume(guest, cluster, member, {
+  const volume = await observeMemberVolume(guest, cluster, member, {
     below: printDataStateScript(cluster),
-    ...(!isDown(server.state) && { server: `the server is ${server.state}` }),
+    ...(!isUnitDown(server.state) && { server: `the server is ${server.state}` }),
   });
   if ("is" in volume) return volume;
   const { mounted, hasHadData, left, held, writtenBy } = volume.marks;
   const { current, running, ...software } = await observeSoftware(guest, cluster, member);
-  const data = assignments(volume.answer);
-  const prepared: Prepared = {
+  const data = parseKeyValues(volume.answer);
+  const prepared: HostStatus = {
     ...software,
     mounted,
     hasHadData,
@@ -64,11 +83,11 @@ export async function observe(cluster: Redis, member: Member): Promise<Status> {
     ...(writtenBy && { writtenBy }),
   };
   const stopped = { is: "down" as const, data: data.data === "yes", ...(data.id ? { id: data.id } : {}) };
-  if (isDown(server.state)) return { ...stopped, ...prepared };
+  if (isUnitDown(server.state)) return { ...stopped, ...prepared };
   const { said: view, why } = server;
   if (view) return respondingStatus(cluster, guest, view, { prepared, current, first: data.first });
-  if (isEstranged(why) && !hasHadData) return { ...stopped, estranged: true, ...prepared };
-  return unresponsiveStatus(server, prepared, running === header(cluster.spec.options));
+  if (isCredentialMismatch(why) && !hasHadData) return { ...stopped, estranged: true, ...prepared };
+  return unresponsiveStatus(server, prepared, running === configHeader(cluster.spec.options));
 }
 
 /**
@@ -76,16 +95,16 @@ export async function observe(cluster: Redis, member: Member): Promise<Status> {
  * sync.
  */
 async function respondingStatus(
-  cluster: Redis,
+  cluster: RedisContext,
   guest: Guest,
-  view: Said,
-  { prepared, current, first }: { prepared: Prepared; current: boolean; first: string | undefined },
+  view: ServerView,
+  { prepared, current, first }: { prepared: HostStatus; current: boolean; first: string | undefined },
 ): Promise<Status> {
   if (view.info.loading === "1") return { is: "starting", ...prepared };
   return {
     is: "up",
     ...(await observeServerStatus(cluster, guest, view)),
-    ...(isFirstRewrite(view.info, first) && { unsaved: true as const }),
+    ...(isFirstRewritePending(view.info, first) && { unsaved: true as const }),
     current,
     ...prepared,
     ...checkClientPasswords(cluster, view, prepared),
@@ -96,26 +115,34 @@ async function respondingStatus(
  * Returns the status of a member whose server runs but does not respond. `isCurrent` says whether it runs with the
  * desired settings.
  */
-function unresponsiveStatus({ state, why }: ServerObservation, prepared: Prepared, isCurrent: boolean): Status {
+function unresponsiveStatus({ state, why }: ServerObservation, prepared: HostStatus, isCurrent: boolean): Status {
   const message = `the server is ${state} and does not answer its administrator: ${why}`;
-  if (isEstranged(why)) throw new Error(message);
-  if (isLoading(why) || ["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
+  if (isCredentialMismatch(why)) throw new Error(message);
+  if (isLoadingError(why) || ["activating", "deactivating"].includes(state)) return { is: "starting", ...prepared };
   return { is: "silent", why: message, ...prepared, configured: prepared.configured && isCurrent };
 }
 
 /** Checks that the running server, like its configuration file, accepts exactly the desired client passwords. */
-const checkClientPasswords = ({ passwords }: Redis, view: Said, { secured }: Prepared): { secured?: boolean } =>
+const checkClientPasswords = (
+  { passwords }: RedisContext,
+  view: ServerView,
+  { secured }: HostStatus,
+): { secured?: boolean } =>
   secured ? { secured: isDeepStrictEqual([...view.passwords].sort(), passwords.map(sha256).sort()) } : {};
 
 /** Returns a member's server status. A slot counts as migrating in if the member has keys of it but does not own it. */
-async function observeServerStatus(cluster: Redis, guest: Guest, view: Said): Promise<Omit<View, "current">> {
-  const strays = view.nodes.length < 2 ? [] : await straysOf(guest, cluster.authority, selfOf(view.nodes));
+async function observeServerStatus(
+  cluster: RedisContext,
+  guest: Guest,
+  view: ServerView,
+): Promise<Omit<ServerStatus, "current">> {
+  const strays = view.nodes.length < 2 ? [] : await findStraySlots(guest, cluster.authority, findSelfNode(view.nodes));
   return toServerStatus(withStraySlots(view, strays), [...cluster.spec.members, ...cluster.leaving]);
 }
 
 /** Marks the stray slots as migrating in. The server has keys of these slots, but may not report them as open. */
-function withStraySlots(view: Said, strays: number[]): Said {
-  const ownerOf = (slot: number) => view.nodes.find(({ slots }) => hasSlot(read(slots), slot));
+function withStraySlots(view: ServerView, strays: number[]): ServerView {
+  const ownerOf = (slot: number) => view.nodes.find(({ slots }) => hasSlot(parseSlots(slots), slot));
   const open = (self: Node): Node["open"] =>
     strays.flatMap((slot) => {
       const owner = self.open.some((each) => each.slot === slot) ? undefined : ownerOf(slot);
@@ -131,45 +158,49 @@ function withStraySlots(view: Said, strays: number[]): Said {
  * Returns a shell script that prints whether the volume at `$root` has data, whether a first AOF rewrite is in
  * progress, and the stored node ID and role.
  */
-const printDataStateScript = ({ spec }: Redis): string => `data=$root/${dataDirectory}
+const printDataStateScript = ({ spec }: RedisContext): string => `data=$root/${dataDirectory}
 [ -z "$(ls -A "$data/${dataFile(spec.options)}" 2>/dev/null)" ] || echo data=yes
-${firstRewrite("$data")}
+${printFirstRewriteScript("$data")}
 sed -n 's/^\\([0-9a-f]*\\) .*\\bmyself,\\([a-z]*\\).*/id=\\1\\nrole=\\2/p' "$data/${nodesFile}" 2>/dev/null || true`;
 
 /**
  * Returns "yes" if the server's current AOF rewrite is the first one after a full sync. Probes the guest only while a
  * rewrite is in progress.
  */
-export const rewritesFirst = async (guest: Guest, info: Info): Promise<string | undefined> =>
-  info.aof_rewrite_in_progress === "1" ? assignments(await guest.probe(firstRewrite(dataPath))).first : undefined;
+export const probeFirstRewrite = async (guest: Guest, info: InfoFields): Promise<string | undefined> =>
+  info.aof_rewrite_in_progress === "1"
+    ? parseKeyValues(await guest.probe(printFirstRewriteScript(dataPath))).first
+    : undefined;
 
 interface ServerObservation {
   state: string;
-  said?: Said;
+  said?: ServerView;
   /** The reason why the server did not respond. */
   why: string;
 }
 
 /** Returns the state of the server's systemd unit. */
-export const unitState = (guest: Guest, { spec }: Redis): Promise<string> =>
-  stateOf(guest, vendorOf(spec.options).server);
+export const serverUnitState = (guest: Guest, { spec }: RedisContext): Promise<string> =>
+  readUnitState(guest, vendorOf(spec.options).server);
 
-async function observeServer(cluster: Redis, guest: Guest): Promise<ServerObservation> {
-  const state = await unitState(guest, cluster);
-  return { state, ...(isDown(state) ? { why: "" } : await viewOf(guest, cluster.authority)) };
+async function observeServer(cluster: RedisContext, guest: Guest): Promise<ServerObservation> {
+  const state = await serverUnitState(guest, cluster);
+  return { state, ...(isUnitDown(state) ? { why: "" } : await queryServer(guest, cluster.authority)) };
 }
 
 /**
  * Queries the server once the cluster has agreed on which members have failed, or after `settleSeconds`. The check must
  * pass several times in a row, because a failed node briefly appears connected during each reconnection attempt.
  */
-async function observeSettledServer(cluster: Redis, guest: Guest): Promise<ServerObservation> {
+async function observeSettledServer(cluster: RedisContext, guest: Guest): Promise<ServerObservation> {
   let last: ServerObservation = { state: "", why: "" };
   await eventually("the cluster state to settle", { seconds: settleSeconds, steady: 3, log: guest.log }, async () => {
     last = await observeServer(cluster, guest);
     const { state, said: view, why } = last;
-    if (isDown(state)) return true;
-    return view ? checkSettled(view) : isEstranged(why) || `the server is ${state} but does not respond: ${why}`;
+    if (isUnitDown(state)) return true;
+    return view
+      ? checkSettled(view)
+      : isCredentialMismatch(why) || `the server is ${state} but does not respond: ${why}`;
   }).catch((error) => {
     if (!(error instanceof TimedOut)) throw error;
   });
@@ -177,14 +208,14 @@ async function observeSettledServer(cluster: Redis, guest: Guest): Promise<Serve
 }
 
 /** Returns true if the server's view of the cluster has settled, or else the reason why it has not. */
-function checkSettled({ info, nodes, cluster }: Said): true | string {
+function checkSettled({ info, nodes, cluster }: ServerView): true | string {
   if (info.loading === "1") return "the server is loading its data";
   // There is nothing to wait for if the server is not in a cluster, or if some slots are not assigned yet.
   if (nodes.length < 2 || cluster.cluster_slots_assigned !== String(slotCount)) return true;
   const formatNodes = (listed: Node[]) => listed.map(({ address, id }) => address ?? id).join(", ");
-  const undecided = nodes.filter(isInDoubt);
+  const undecided = nodes.filter(isHealthUndecided);
   if (undecided.length > 0) return `the server has no connection to ${formatNodes(undecided)}`;
-  const awaitingFailover = toBeSucceeded(nodes);
+  const awaitingFailover = primariesAwaitingFailover(nodes);
   if (awaitingFailover.length > 0) return `no replica has taken over from ${formatNodes(awaitingFailover)} yet`;
   return cluster.cluster_state === "ok" || `the cluster state is ${cluster.cluster_state}`;
 }
@@ -198,17 +229,20 @@ const defaultMemoryFraction = 0.75;
 type MemberAddress = Pick<Member, "name" | "address">;
 
 /** Converts a server's replies into its status. */
-function toServerStatus({ id, nodes, cluster, info }: Said, members: MemberAddress[]): Omit<View, "current"> {
-  const self = selfOf(nodes);
+function toServerStatus(
+  { id, nodes, cluster, info }: ServerView,
+  members: MemberAddress[],
+): Omit<ServerStatus, "current"> {
+  const self = findSelfNode(nodes);
   const isPrimary = self.of === undefined;
   // Nodes without an address are included, because they count until every member has forgotten them.
-  const known = nodes.filter((node) => !isMet(node));
+  const known = nodes.filter((node) => !isInHandshake(node));
   const numberOf = (key: string) => Number(info[key] ?? 0);
   return {
     id,
     role: isPrimary ? "primary" : "replica",
     ...(self.of !== undefined && { of: self.of }),
-    linked: linkOf(info) === undefined,
+    linked: describeSyncProgress(info) === undefined,
     slots: isPrimary ? self.slots : "",
     // A Valkey replica copies its primary's open slots and may keep them forever. They have no effect there.
     open: isPrimary ? openSlotsWithPeers(nodes, members) : [],
@@ -228,8 +262,8 @@ function toServerStatus({ id, nodes, cluster, info }: Said, members: MemberAddre
 }
 
 /** Returns the slots that are migrating to or from a server, each with the member at the other end. */
-const openSlotsWithPeers = (nodes: Node[], members: MemberAddress[]): Open[] =>
-  selfOf(nodes).open.map(({ slot, peer, way }) => {
+const openSlotsWithPeers = (nodes: Node[], members: MemberAddress[]): OpenSlot[] =>
+  findSelfNode(nodes).open.map(({ slot, peer, way }) => {
     const address = nodes.find((node) => node.id === peer)?.address;
     const member = members.find((each) => each.address === address);
     return { slot, way, ...(member && { peer: member.name }) };
@@ -241,31 +275,32 @@ const openSlotsWithPeers = (nodes: Node[], members: MemberAddress[]): Open[] =>
  */
 async function observeSoftware(
   guest: Guest,
-  cluster: Redis,
+  cluster: RedisContext,
   member: Member,
-): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & { current: boolean; running: string }> {
+): Promise<Omit<HostStatus, "mounted" | "hasHadData" | "left"> & { current: boolean; running: string }> {
   const { spec, authority, passwords } = cluster;
-  const missing = await missingPackages(guest, packages(spec.options));
+  const missing = await missingPackages(guest, requiredPackages(spec.options));
   const output = await guest.probe(
     [
-      tellInstalled(vendorOf(spec.options).server),
-      tellUnheld(families),
-      tellUpgraded,
-      `echo "options=$(grep -v '^user default ' ${optionsFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
-      `echo "client=$(grep '^user default ' ${optionsFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
-      tellCertificates(folder, optionsFile, "authority"),
-      `echo ---; cat ${runningFile} 2>/dev/null || true`,
+      printServerVersionAndGuardScript(vendorOf(spec.options).server),
+      printUnheldPackageScript(packagePrefixes),
+      printUpgradeMarkerScript,
+      `echo "options=$(grep -v '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
+      `echo "client=$(grep '^user default ' ${configFile} 2>/dev/null | sha256sum | cut -d ' ' -f 1)"`,
+      printCertificatesScript(configDirectory, configFile, "authority"),
+      `echo ---; cat ${runningHeaderFile} 2>/dev/null || true`,
     ].join("\n"),
   );
   const [head = "", running = ""] = output.split("---\n");
-  const fields = assignments(head);
+  const fields = parseKeyValues(head);
   const { options, client } = fields;
   return {
-    ...packagesIn(fields, missing, cluster),
-    configured: !fields.keyless && options === sha256(withoutClient(optionsText(spec, member, passwords, authority))),
-    ...(client !== sha256("") && { secured: isClientLine(client, passwords, spec.options) }),
-    current: isCurrent(spec.options, running) && isUpgraded(fields, cluster),
+    ...parsePackageStatus(fields, missing, cluster),
+    configured:
+      !fields.keyless && options === sha256(withoutClientUser(renderConfigFile(spec, member, passwords, authority))),
+    ...(client !== sha256("") && { secured: isAcceptedClientLineHash(client, passwords, spec.options) }),
+    current: needsNoRestart(spec.options, running) && isUpgraded(fields, cluster),
     running,
-    ...certificatesIn(fields, cluster),
+    ...parseCertificateStatus(fields, cluster),
   };
 }

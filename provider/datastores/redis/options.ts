@@ -1,11 +1,11 @@
 import { z } from "zod";
-import { majorVersion, must, packages, restartTrigger, upgradeTrigger } from "../options";
+import { majorVersionSchema, mustBe, packageSourceSchema, restartTrigger, upgradeTrigger } from "../options";
 
 /**
  * Returns the canonical name of a setting that has aliases. Redis renamed `slave` and `ziplist`, and Valkey renamed
  * `master`, but both still accept the old names (Redis 7.0 and 8.0, Valkey 8.1: `config.c`).
  */
-export function settingOf(name: string): string {
+export function canonicalSettingName(name: string): string {
   const normalized = name
     .toLowerCase()
     .replaceAll("_", "-")
@@ -69,7 +69,9 @@ const reservedSettings = [
 
 /** Returns whether a setting is reserved. A list entry that ends with a dash is a prefix. */
 const isReserved = (key: string): boolean =>
-  reservedSettings.some((name) => (name.endsWith("-") ? settingOf(key).startsWith(name) : settingOf(key) === name));
+  reservedSettings.some((name) =>
+    name.endsWith("-") ? canonicalSettingName(key).startsWith(name) : canonicalSettingName(key) === name,
+  );
 
 const decodeEscapes = (text: string): string =>
   text.replace(/\\(?:x([0-9a-f]{2})|(.))/gi, (_, code?: string, letter?: string) =>
@@ -80,7 +82,7 @@ const decodeEscapes = (text: string): string =>
  * Converts a value to the plain string that Redis uses: removes redis.conf quoting, and turns booleans into `yes` or
  * `no`.
  */
-export function valueOf(given: string | number | boolean): string {
+export function normalizeSettingValue(given: string | number | boolean): string {
   if (typeof given === "boolean") return given ? "yes" : "no";
   const text = String(given).trim();
   if (/^'([^'\\]|\\.)*'$/.test(text)) return text.slice(1, -1).replaceAll("\\'", "'");
@@ -91,21 +93,21 @@ export function valueOf(given: string | number | boolean): string {
  * The commands that clients may run only if the user allows them. FLUSHDB and FLUSHALL delete all keys, and a malformed
  * RESTORE payload can crash a server that does not validate it (`sanitize-dump-payload`).
  */
-export const extraCommands = ["flushdb", "flushall", "restore"] as const;
+export const optInCommands = ["flushdb", "flushall", "restore"] as const;
 
 /** The persistence modes. They decide how many writes may be lost when all members of a shard lose power at once. */
-export const persistences = ["every-second", "always", "snapshots"] as const;
+export const persistenceModes = ["every-second", "always", "snapshots"] as const;
 
-const sizeError = must('a size such as "512mb" or "2gb", as a string');
+const sizeError = mustBe('a size such as "512mb" or "2gb", as a string');
 
-const commandsError = must("an object with `allow` and `refuse`, each a list of commands");
+const commandsError = mustBe("an object with `allow` and `refuse`, each a list of commands");
 const clientCommands = z
   .strictObject(
     {
       allow: z
         .array(
-          z.enum(extraCommands, {
-            error: `must be one of ${extraCommands.join(", ")}. Every other command is either allowed already, or could reconfigure the cluster, stop it or reveal its secrets`,
+          z.enum(optInCommands, {
+            error: `must be one of ${optInCommands.join(", ")}. Every other command is either allowed already, or could reconfigure the cluster, stop it or reveal its secrets`,
           }),
           commandsError,
         )
@@ -140,10 +142,10 @@ export const options = z
   .strictObject({
     restartTrigger,
     upgradeTrigger,
-    packages,
-    vendor: z.enum(["redis", "valkey"], must('"redis" or "valkey"')),
-    version: majorVersion("7.0"),
-    persistence: z.enum(persistences, must(`one of ${persistences.join(", ")}`)).default("every-second"),
+    packages: packageSourceSchema,
+    vendor: z.enum(["redis", "valkey"], mustBe('"redis" or "valkey"')),
+    version: majorVersionSchema("7.0"),
+    persistence: z.enum(persistenceModes, mustBe(`one of ${persistenceModes.join(", ")}`)).default("every-second"),
     maxMemory: z
       .string(sizeError)
       .regex(/^[1-9]\d*([kmg]b?)?$/i, sizeError)
@@ -167,9 +169,9 @@ export const options = z
             z.number(),
             z.boolean(),
           ],
-          must("a string, a number or a boolean"),
+          mustBe("a string, a number or a boolean"),
         ),
-        must("an object whose keys are setting names"),
+        mustBe("an object whose keys are setting names"),
       )
       .default({}),
   })
@@ -178,9 +180,13 @@ export const options = z
     const refuse = (key: string, message: string) =>
       context.addIssue({ code: "custom", path: ["configuration", key], message });
     for (const [index, key] of keys.entries()) {
-      const alias = keys.slice(0, index).find((other) => settingOf(other) === settingOf(key));
+      const alias = keys.slice(0, index).find((other) => canonicalSettingName(other) === canonicalSettingName(key));
       if (alias !== undefined) refuse(key, `cannot be set together with its alias ${alias}. Remove one of them`);
-      if (settingOf(key) === "save" && persistence !== "snapshots" && valueOf(configuration[key]!) !== "")
+      if (
+        canonicalSettingName(key) === "save" &&
+        persistence !== "snapshots" &&
+        normalizeSettingValue(configuration[key]!) !== ""
+      )
         refuse(key, 'cannot be set unless persistence is "snapshots". Remove it, or use that persistence mode');
     }
   });

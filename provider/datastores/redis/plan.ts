@@ -1,39 +1,54 @@
-import { planContextOf, prepareMembers, type PlanContext as BasePlanContext } from "../../member/planContext";
+import { planContextOf, planHostPreparation, type PlanContext as BasePlanContext } from "../../member/planContext";
 import { namesWhere, type Statuses as StatusesOf } from "../../member/status";
 import { membershipOf } from "../../member/membership";
 import {
   inBatches,
-  announced,
-  mostAway,
-  oneByOne,
-  restartsOfSilent,
-  together,
-  noteFor,
+  stepsWithoutMembers,
+  maxUnavailableForQuorum,
+  sequentialSteps,
+  restartUnresponsiveSteps,
+  parallelSteps,
+  pendingChangeNote,
   type Step,
 } from "../../planning/step";
-import { planShutdown } from "../../planning/stopping";
+import { planShutdown } from "../../planning/shutdown";
 import type { Desired } from "../../planning/spec";
 import { upgradePaths } from "./upgradePaths";
 import { model } from "./model";
-import { restartShard } from "./restarts";
-import { strangers, tooMuch, toOlder, checkSafety } from "./rules";
-import { canRead, movedBy, opened, shardsOf, takenOver, type Shard } from "./shards";
+import { planShardRestarts } from "./restarts";
+import { unmanagedNodeIds, checkTargetMemory, checkTargetVersions, checkSafety } from "./rules";
+import {
+  targetCanReadSource,
+  ownershipAfterMoves,
+  unfinishedMoves,
+  desiredShards,
+  ownershipAfterPromotions,
+  type Shard,
+} from "./shards";
 import {
   describeMembers,
-  isAlive,
-  isIn,
-  isToTell,
-  midway,
-  ownedBy,
+  isUpOrStarting,
+  isClustered,
+  hasYetToReport,
+  membersInFailover,
+  slotsByPrimary,
   shardOf,
   runningMembers,
-  waits,
-  type Prepared,
+  isReturningWithData,
+  type HostStatus,
   type Status,
   type Statuses,
   type RunningStatus,
 } from "./status";
-import { count, joined, missing, moves, written, type Move, type Slots } from "./slots/slots";
+import {
+  countSlots,
+  unionSlots,
+  complementSlots,
+  planRebalance,
+  formatSlots,
+  type Move,
+  type Slots,
+} from "./slots/slots";
 
 export type Action =
   | "install"
@@ -56,7 +71,7 @@ export type Action =
 /** The input of the planning phases, built after the safety checks have passed. */
 interface PlanContext extends BasePlanContext<Status> {
   /** The desired members whose hosts are reachable. */
-  guests: StatusesOf<Status & Prepared>;
+  guests: StatusesOf<Status & HostStatus>;
   /** The members that must leave and may still be serving. */
   gone: string[];
   /** The slots that each primary owns. */
@@ -81,11 +96,11 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
     planContextOf(desired, observed, membership, upgradePaths[vendor as keyof typeof upgradePaths]),
   );
   const preparation = prepareGuests(context);
-  const returning = namesWhere(membership.counted, waits);
+  const returning = namesWhere(membership.counted, isReturningWithData);
   if (returning.length > 0 || membership.staying.some(([, { is }]) => is === "silent"))
     return [...preparation, ...planReturnToService(context, returning)];
 
-  const shards = shardsOf(desired.members, membership.counted);
+  const shards = desiredShards(desired.members, membership.counted);
   const steps = [
     ...preparation,
     ...finishMoves(context),
@@ -102,7 +117,7 @@ const planStop = (members: string[], counted: Statuses, observed: Record<string,
     members,
     sights: counted,
     evidence: describeMembers(counted),
-    isIn: (status) => midway(counted).length === 0 && isStableMember(status, members),
+    isIn: (status) => membersInFailover(counted).length === 0 && isStableMember(status, members),
     inOrder: (waiting) => replicasFirst(waiting, observed),
   });
 
@@ -130,13 +145,13 @@ function replicasFirst(waiting: string[], observed: Record<string, Status>): str
 /** Adds slot ownership, the reachable members and the leaving members to the common planning context. */
 function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
-  const owned = ownedBy(counted);
+  const owned = slotsByPrimary(counted);
   return {
     ...context,
-    guests: staying.filter((member): member is [string, Status & Prepared] => "installed" in member[1]),
+    guests: staying.filter((member): member is [string, Status & HostStatus] => "installed" in member[1]),
     gone: namesWhere(counted, (status, name) => !desired.members.includes(name) && mayServe(status)),
     owned,
-    begun: missing(joined(...owned.values())).length === 0,
+    begun: complementSlots(unionSlots(...owned.values())).length === 0,
   };
 }
 
@@ -144,7 +159,7 @@ function withSlotOwnership(context: BasePlanContext<Status>): PlanContext {
  * Returns whether the member is running or would start again. A member that is marked as having left may still be
  * running, if its `leave` step was interrupted.
  */
-const mayServe = (status: Status): boolean => waits(status) || status.is === "up";
+const mayServe = (status: Status): boolean => isReturningWithData(status) || status.is === "up";
 
 /**
  * Plans the pending resizes and rebuilds of members that are down, and the packages, volumes, files and users of all
@@ -154,8 +169,8 @@ function prepareGuests(context: PlanContext): Step<Action>[] {
   const { guests, counted } = context;
   const unsecured = namesWhere(guests, ({ secured }) => secured === false);
   return [
-    ...prepareMembers(context, { guests, mayRun: mayServe, evidence: describeMembers }),
-    ...together("secure", unsecured).map((step) => ({ ...step, ...noteFor("passwords", counted) })),
+    ...planHostPreparation(context, { guests, mayRun: mayServe, evidence: describeMembers }),
+    ...parallelSteps("secure", unsecured).map((step) => ({ ...step, ...pendingChangeNote("passwords", counted) })),
   ];
 }
 
@@ -167,7 +182,7 @@ function planReturnToService(context: PlanContext, returning: string[]): Step<Ac
   const unconfigured = namesWhere(context.staying, (status) => status.is === "silent" && !status.configured);
   return [
     ...startReturning(returning, context.observed),
-    ...restartsOfSilent(unconfigured),
+    ...restartUnresponsiveSteps(unconfigured),
     stepAfterReturn(context),
     ...announcePendingChanges(context),
   ];
@@ -178,10 +193,10 @@ function planReturnToService(context: PlanContext, returning: string[]): Step<Ac
  * stopped earlier and lack the last writes.
  */
 function startReturning(names: string[], observed: Record<string, Status>): Step<"start">[] {
-  const isReplica = (name: string) => (observed[name] as Partial<Prepared>).held === "replica";
+  const isReplica = (name: string) => (observed[name] as Partial<HostStatus>).held === "replica";
   const others = names.filter((name) => !isReplica(name));
-  const replicas = together("start", names.filter(isReplica));
-  return [...together("start", others), ...replicas.map((step) => ({ ...step, argument: "replicas" }))];
+  const replicas = parallelSteps("start", names.filter(isReplica));
+  return [...parallelSteps("start", others), ...replicas.map((step) => ({ ...step, argument: "replicas" }))];
 }
 
 /**
@@ -192,7 +207,9 @@ function startReturning(names: string[], observed: Record<string, Status>): Step
 function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" | "bootstrap"> {
   const hadData = (status: Status) => "hasHadData" in status && status.hasHadData;
   const verified = namesWhere(staying, hadData);
-  const isEveryMemberVerified = staying.every(([, status]) => hadData(status) && (isAlive(status) || isToTell(status)));
+  const isEveryMemberVerified = staying.every(
+    ([, status]) => hadData(status) && (isUpOrStarting(status) || hasYetToReport(status)),
+  );
   if (gone.length === 0 && isEveryMemberVerified) return { do: "verify", on: verified };
   return { do: begun || verified.length > 0 ? "verify" : "bootstrap", on: [] };
 }
@@ -203,8 +220,8 @@ function stepAfterReturn({ staying, gone, begun }: PlanContext): Step<"verify" |
  */
 function announcePendingChanges({ staying, gone, pending, owned }: PlanContext): Step<Action>[] {
   const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
-  return announced({
-    move: gone.some((name) => count(owned.get(name) ?? []) > 0),
+  return stepsWithoutMembers({
+    move: gone.some((name) => countSlots(owned.get(name) ?? []) > 0),
     restart: isAny((status) => status.is === "up" && !status.current),
     resize: isAny(({ is }, name) => is !== "down" && name in pending.resize),
     rebuild: isAny(({ is }, name) => is !== "down" && name in pending.rebuild),
@@ -218,8 +235,8 @@ function announcePendingChanges({ staying, gone, pending, owned }: PlanContext):
  */
 const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
   begun
-    ? opened(counted)
-        .filter((each) => canRead(each, counted))
+    ? unfinishedMoves(counted)
+        .filter((each) => targetCanReadSource(each, counted))
         .map(moveStep)
     : [];
 
@@ -227,11 +244,11 @@ const finishMoves = ({ begun, counted }: PlanContext): Step<"move">[] =>
 function startEmptyMembers({ staying }: PlanContext): Step<"clean" | "start">[] {
   const used = namesWhere(staying, (status) => status.is === "down" && status.hasHadData);
   const down = namesWhere(staying, ({ is }) => is === "down");
-  return [...together("clean", used), ...together("start", down)];
+  return [...parallelSteps("clean", used), ...parallelSteps("start", down)];
 }
 
 const bootstrap = ({ begun }: PlanContext, shards: Shard[]): Step<"bootstrap">[] =>
-  begun ? [] : together("bootstrap", shards.map(({ head }) => head).slice(0, 1));
+  begun ? [] : parallelSteps("bootstrap", shards.map(({ head }) => head).slice(0, 1));
 
 /**
  * Plans a join for each member that is not in the cluster, or does not replicate its shard's primary. Members of one
@@ -245,7 +262,7 @@ function joinMembers(context: PlanContext, shards: Shard[]): Step<"join">[] {
   );
   const waves = Math.max(0, ...queues.map(({ length }) => length));
   return Array.from({ length: waves }, (_, wave) => queues.flatMap((names) => names.slice(wave, wave + 1))).flatMap(
-    (names) => together("join", names),
+    (names) => parallelSteps("join", names),
   );
 }
 
@@ -264,13 +281,13 @@ function needsNoJoin(
   // A replica that will be rebuilt with a newer version joins after the rebuild. Its primary may already run that
   // version, and then cannot sync an older replica.
   if (name !== head && name in upgrades && name in pending.rebuild) return true;
-  if (!isIn(status) || !isKnownToAll(status, observed)) return false;
+  if (!isClustered(status) || !isKnownToAll(status, observed)) return false;
   return name === instead || isReplicaOf(status, observed[instead]);
 }
 
 /** Returns whether every clustered member knows this node. Some may have forgotten it during an interrupted `leave`. */
 const isKnownToAll = ({ id }: RunningStatus, observed: Record<string, Status>): boolean =>
-  runningMembers(Object.entries(observed)).every(([, other]) => !isIn(other) || other.knows.includes(id));
+  runningMembers(Object.entries(observed)).every(([, other]) => !isClustered(other) || other.knows.includes(id));
 
 const isReplicaOf = ({ role, of }: RunningStatus, owner: Status | undefined): boolean =>
   role === "replica" && owner?.is === "up" && of === owner.id;
@@ -279,22 +296,24 @@ const isReplicaOf = ({ role, of }: RunningStatus, owner: Status | undefined): bo
 function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
   const { desired, counted, gone, owned, upgrades } = context;
   if (!context.begun) return [];
-  const unfinished = opened(counted);
-  const deferred = unfinished.filter((each) => !canRead(each, counted));
-  const afterUnfinished = movedBy(
+  const unfinished = unfinishedMoves(counted);
+  const deferred = unfinished.filter((each) => !targetCanReadSource(each, counted));
+  const afterUnfinished = ownershipAfterMoves(
     owned,
-    unfinished.filter((each) => canRead(each, counted)),
+    unfinished.filter((each) => targetCanReadSource(each, counted)),
   );
-  const beforeRebalance = takenOver(movedBy(afterUnfinished, deferred), shards);
+  const beforeRebalance = ownershipAfterPromotions(ownershipAfterMoves(afterUnfinished, deferred), shards);
   const primaries = shards.map(({ head }) => head);
-  const planned = moves(beforeRebalance, primaries);
-  const refusal = tooMuch(planned, beforeRebalance, counted) ?? toOlder([...deferred, ...planned], counted, upgrades);
+  const planned = planRebalance(beforeRebalance, primaries);
+  const refusal =
+    checkTargetMemory(planned, beforeRebalance, counted) ??
+    checkTargetVersions([...deferred, ...planned], counted, upgrades);
   if (refusal) throw refusal;
 
   const isUpgrading = Object.keys(upgrades).length > 0;
-  const ownedNow = takenOver(afterUnfinished, shards);
+  const ownedNow = ownershipAfterPromotions(afterUnfinished, shards);
   const queues = shards.map((shard) =>
-    restartShard(context, shard, !isUpgrading || count(ownedNow.get(shard.head) ?? []) > 0),
+    planShardRestarts(context, shard, !isUpgrading || countSlots(ownedNow.get(shard.head) ?? []) > 0),
   );
   const restarts = inBatches<Action>(
     queues.filter((rounds) => rounds.length > 0),
@@ -308,7 +327,7 @@ function changeCluster(context: PlanContext, shards: Shard[]): Step<Action>[] {
   const successors = shards.filter(({ instead }) => instead !== undefined).map(({ head }) => head);
   // Replicas leave first. Otherwise they would replicate whichever member receives their primary's slots.
   const leavers = [...gone.filter((name) => !owned.has(name)), ...gone.filter((name) => owned.has(name))];
-  return [...oneByOne<Action>("promote", successors), ...changes, ...oneByOne<Action>("leave", leavers)];
+  return [...sequentialSteps<Action>("promote", successors), ...changes, ...sequentialSteps<Action>("leave", leavers)];
 }
 
 /** Redirects a move to the members that will be the primaries of its two shards after the restarts. */
@@ -325,8 +344,8 @@ const moveStep = ({ from, to, slots }: Move<string>): Step<"move"> => ({
   do: "move",
   on: [from],
   to,
-  argument: written(slots),
-  note: count(slots) === 1 ? "1 slot" : `${count(slots)} slots`,
+  argument: formatSlots(slots),
+  note: countSlots(slots) === 1 ? "1 slot" : `${countSlots(slots)} slots`,
 });
 
 /**
@@ -335,7 +354,7 @@ const moveStep = ({ from, to, slots }: Move<string>): Step<"move"> => ({
  */
 const needsCleanup = ({ guests, counted }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held !== undefined) ||
-  strangers(counted).length > 0 ||
+  unmanagedNodeIds(counted).length > 0 ||
   runningMembers(counted).some(([, { open }]) => open.length > 0);
 
 /**
@@ -348,5 +367,5 @@ export function disruptionLimit(members: string[]): { most: number; because: str
   const isAlone = (shard: number) => members.filter((name) => shardOf(name) === shard).length === 1;
   if (!shards.some(isAlone))
     return { most: shards.length, because: "only one member of each shard may be unavailable" };
-  return mostAway(shards.length, "primaries without replicas");
+  return maxUnavailableForQuorum(shards.length, "primaries without replicas");
 }

@@ -1,39 +1,39 @@
 import type { Guest } from "../../guest/guest";
-import { releaseOf, versionOn } from "../../guest/packages";
+import { parseUpstreamVersion, readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
-import { isDown } from "../../guest/unit";
-import { reportIfHeld } from "../../member/report";
+import { isUnitDown } from "../../guest/unit";
+import { reportIfHeldStopped } from "../../member/report";
 import type { Member } from "../../planning/spec";
-import type { Report } from "../datastore";
-import { isLoading, viewOf, type Redis, type Said } from "./cluster/client";
+import type { MemberReport } from "../datastore";
+import { isLoadingError, queryServer, type RedisContext, type ServerView } from "./cluster/client";
 import { vendorOf } from "./settings/configuration";
-import { isFirstRewrite, linkOf, type Info } from "./persistence/disk";
-import { hasFailed, nobodys, selfOf, type Node } from "./cluster/nodes";
-import { rewritesFirst, unitState } from "./observe";
-import { written } from "./slots/slots";
+import { isFirstRewritePending, describeSyncProgress, type InfoFields } from "./persistence/disk";
+import { hasFailed, unownedOpenSlots, findSelfNode, type Node } from "./cluster/nodes";
+import { probeFirstRewrite, serverUnitState } from "./observe";
+import { formatSlots } from "./slots/slots";
 
 /** Returns a member's current role, state and problems for the `status` command. */
-export async function report(cluster: Redis, { name }: Member): Promise<Report> {
+export async function report(cluster: RedisContext, { name }: Member): Promise<MemberReport> {
   const guest = await cluster.guest(name);
   const { server } = vendorOf(cluster.spec.options);
-  const state = await unitState(guest, cluster);
-  const version = releaseOf(await versionOn(guest, server));
-  const held = await reportIfHeld(guest, { unit: state, server: "the server", wanted: cluster.spec.state });
+  const state = await serverUnitState(guest, cluster);
+  const version = parseUpstreamVersion(await readInstalledVersion(guest, server));
+  const held = await reportIfHeldStopped(guest, { unit: state, server: "the server", wanted: cluster.spec.state });
   if (held) return { ...held, version };
-  if (isDown(state)) return { role: "down", state, version, wrong: { what: `the server on ${name} is ${state}` } };
-  const { said: view, why } = await viewOf(guest, cluster.authority);
+  if (isUnitDown(state)) return { role: "down", state, version, wrong: { what: `the server on ${name} is ${state}` } };
+  const { said: view, why } = await queryServer(guest, cluster.authority);
   if (!view) {
-    const isStarting = state === "activating" || isLoading(why);
+    const isStarting = state === "activating" || isLoadingError(why);
     const problem = { what: `the server on ${name} does not respond: ${why}` };
     return { role: isStarting ? "starting" : "silent", state, version, wrong: problem };
   }
   const { info, nodes } = view;
   const problem = describeWorstProblem(name, await collectFindings(guest, server, view));
   return {
-    role: roleOf(selfOf(nodes)),
+    role: roleOf(findSelfNode(nodes)),
     version: version ?? info.redis_version,
     state: info.loading === "1" ? "loading data" : `cluster ${view.cluster.cluster_state}`,
-    ...(selfOf(nodes).of !== undefined && { lag: lagOf(info) }),
+    ...(findSelfNode(nodes).of !== undefined && { lag: lagOf(info) }),
     ...(problem !== undefined && { wrong: { what: problem } }),
   };
 }
@@ -46,7 +46,7 @@ function roleOf({ of, slots }: Node): string {
 /**
  * Returns the bytes that a replica has received but not yet applied. A replica cannot measure what it has not received.
  */
-function lagOf(info: Info): Report["lag"] {
+function lagOf(info: InfoFields): MemberReport["lag"] {
   const behind = Number(info.slave_read_repl_offset ?? 0) - Number(info.slave_repl_offset ?? 0);
   return { words: `${behind} bytes`, measures: { behind } };
 }
@@ -83,13 +83,13 @@ interface Findings {
   failed: number;
 }
 
-async function collectFindings(guest: Guest, server: string, { info, nodes, cluster }: Said): Promise<Findings> {
-  const link = selfOf(nodes).of === undefined ? undefined : linkOf(info);
+async function collectFindings(guest: Guest, server: string, { info, nodes, cluster }: ServerView): Promise<Findings> {
+  const link = findSelfNode(nodes).of === undefined ? undefined : describeSyncProgress(info);
   return {
     link,
-    lost: written(nobodys(nodes)),
+    lost: formatSlots(unownedOpenSlots(nodes)),
     syncs: link === undefined ? 0 : await countRecentFullSyncs(guest, server),
-    unsaved: isFirstRewrite(info, await rewritesFirst(guest, info)),
+    unsaved: isFirstRewritePending(info, await probeFirstRewrite(guest, info)),
     writes: [info.aof_last_write_status, info.rdb_last_bgsave_status],
     state: cluster.cluster_state,
     failed: nodes.filter(hasFailed).length,

@@ -1,5 +1,5 @@
-import type { Needs } from "../../guest/machine";
-import { busPort, families, port, vendorOf } from "./settings/configuration";
+import type { MachineRequirements } from "../../guest/machine";
+import { busPort, packagePrefixes, port, vendorOf } from "./settings/configuration";
 import type { Options } from "./options";
 
 /** The MiB that a server needs for connections and replication, in addition to its keys. */
@@ -10,9 +10,9 @@ const overheadMib = 128;
  * modified page, in the worst case all of them (Redis: Administration, "up to 2 times the memory normally used").
  * Without that headroom the kernel kills the server.
  */
-function memoryRequirement({ maxMemory }: Pick<Options, "maxMemory">): Needs["memory"] {
+function memoryRequirement({ maxMemory }: Pick<Options, "maxMemory">): MachineRequirements["memory"] {
   if (maxMemory === undefined) return { mib: overheadMib, by: "connections and replication buffers" };
-  const mib = Math.ceil(sizeOf(maxMemory)! / 2 ** 20);
+  const mib = Math.ceil(parseMemorySize(maxMemory)! / 2 ** 20);
   return {
     mib: mib + overheadMib,
     by: `maxMemory = ${maxMemory} and ${overheadMib} MiB of overhead`,
@@ -27,7 +27,7 @@ function memoryRequirement({ maxMemory }: Pick<Options, "maxMemory">): Needs["me
  * Returns a warning if the host has too little memory for `maxMemory`. `total` is in bytes. The setting is still
  * applied.
  */
-export function tooLittle(options: Pick<Options, "maxMemory">, total: string | undefined): string | undefined {
+export function lowMemoryWarning(options: Pick<Options, "maxMemory">, total: string | undefined): string | undefined {
   const { room } = memoryRequirement(options);
   const hostMib = Math.floor(Number(total ?? Infinity) / 2 ** 20);
   // The kernel reserves part of the host's memory, so allow 10 % less.
@@ -36,7 +36,7 @@ export function tooLittle(options: Pick<Options, "maxMemory">, total: string | u
 }
 
 /** Returns the requirements that the preflight checks apply to a member's host. */
-export function needs(options: Options): Needs {
+export function hostRequirements(options: Options): MachineRequirements {
   const { server } = vendorOf(options);
   const clients = Number(options.configuration.maxclients ?? 10_000);
   return {
@@ -44,7 +44,7 @@ export function needs(options: Options): Needs {
     release: options.vendor === "redis" && options.version !== "8.0" ? "12" : "13",
     unit: `${server}.service`,
     processes: [server],
-    packages: families,
+    packages: packagePrefixes,
     rivals: options.vendor === "redis" ? ["valkey-server*"] : ["redis-server*"],
     ports: { clients: [port], members: [port, busPort] },
     memory: memoryRequirement(options),
@@ -54,7 +54,7 @@ export function needs(options: Options): Needs {
 }
 
 /** Parses a size into bytes as Redis does: `1k` is 1000 bytes and `1kb` is 1024. */
-export function sizeOf(value: string | undefined): number | undefined {
+export function parseMemorySize(value: string | undefined): number | undefined {
   if (value === undefined) return undefined;
   const [, digits = "", unit = ""] = /^(\d+)([kmg]b?)?$/i.exec(value)!;
   const factor = { "": 1, k: 1e3, kb: 1024, m: 1e6, mb: 1024 ** 2, g: 1e9, gb: 1024 ** 3 }[unit.toLowerCase()]!;

@@ -1,8 +1,8 @@
-import { restartsOf, type PlanContext } from "../../member/planContext";
+import { planRestartRounds, type PlanContext } from "../../member/planContext";
 import { namesWhere } from "../../member/status";
-import { together, type Step } from "../../planning/step";
+import { parallelSteps, type Step } from "../../planning/step";
 import type { Shard } from "./shards";
-import { isIn, shardOf, type Status, type Statuses, type RunningStatus } from "./status";
+import { isClustered, shardOf, type Status, type Statuses, type RunningStatus } from "./status";
 
 type RestartAction =
   "install" | "mount" | "configure" | "start" | "join" | "restart" | "resize" | "rebuild" | "promote";
@@ -17,7 +17,7 @@ interface RestartContext extends Pick<PlanContext<Status>, "counted" | "upgrades
  * first, then one of them is promoted, and then the old primary restarts. If no replica stays, a leaving one is
  * promoted temporarily. A primary without slots needs no promotion, and Redis would allow none.
  */
-export function restartShard(
+export function planShardRestarts(
   context: RestartContext,
   { members, head }: Shard,
   ownsSlots: boolean,
@@ -36,7 +36,7 @@ export function restartShard(
     { do: "join", on: [name] },
   ];
   const replicas = members.filter((name) => name !== head);
-  const rounds = restartsOf(
+  const rounds = planRestartRounds(
     replicas.filter((name) => outdated.includes(name)),
     context,
     rejoinSteps,
@@ -44,11 +44,14 @@ export function restartShard(
   if (!outdated.includes(head)) return rounds;
 
   const views = new Map(counted);
-  const leaving = gone.filter((name) => shardOf(name) === shardOf(head) && isIn(views.get(name)!));
+  const leaving = gone.filter((name) => shardOf(name) === shardOf(head) && isClustered(views.get(name)!));
   const [candidate] = ownsSlots ? sortByReadiness([...replicas, ...leaving], counted) : [];
-  const before = together("promote", candidate ? [candidate] : []);
-  const after = together("promote", candidate && !replicas.includes(candidate) ? [head] : []);
-  return [...rounds, ...restartsOf([head], context, rejoinSteps).map((round) => [...before, ...round, ...after])];
+  const before = parallelSteps("promote", candidate ? [candidate] : []);
+  const after = parallelSteps("promote", candidate && !replicas.includes(candidate) ? [head] : []);
+  return [
+    ...rounds,
+    ...planRestartRounds([head], context, rejoinSteps).map((round) => [...before, ...round, ...after]),
+  ];
 }
 
 /**

@@ -1,21 +1,27 @@
 import { Refused } from "../../errors";
-import { isOlder, type MajorUpgrade } from "../../planning/versions";
-import { allAreSeen, firstRefusal, noVolumeIsForeign, othersServe, type Rule as BaseRule } from "../../member/rules";
-import { namesOf, namesWhere, sightsWhere } from "../../member/status";
+import { isOlderVersion, type MajorUpgrade } from "../../planning/versions";
+import {
+  checkAllMembersObserved,
+  firstRefusal,
+  checkNoForeignVolume,
+  checkOthersAreServing,
+  type SafetyRule as BaseRule,
+} from "../../member/rules";
+import { namesOf, namesWhere, statusesWhere } from "../../member/status";
 import type { Membership as BaseMembership } from "../../member/membership";
 import {
   describeMembers,
-  isToTell,
-  isIn,
-  midway,
-  ownedBy,
+  hasYetToReport,
+  isClustered,
+  membersInFailover,
+  slotsByPrimary,
   shardOf,
   runningMembers,
-  versionOf,
+  runningVersionOf,
   type Status,
   type Statuses,
 } from "./status";
-import { count, joined, missing, written, type Move, type Slots } from "./slots/slots";
+import { countSlots, unionSlots, complementSlots, formatSlots, type Move, type Slots } from "./slots/slots";
 
 interface Membership extends BaseMembership<Status> {
   /** The members whose servers are about to be replaced. */
@@ -27,8 +33,8 @@ type Rule = BaseRule<Membership>;
 /** Returns the first refusal that blocks planning, if any. The rules are in the order in which a user must fix them. */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
-    () => allAreSeen(membership, describeMembers),
-    () => noVolumeIsForeign(membership.counted, describeMembers),
+    () => checkAllMembersObserved(membership, describeMembers),
+    () => checkNoForeignVolume(membership.counted, describeMembers),
     membersFormOneCluster,
     noFailoverIsInProgress,
     noUnmanagedNodeIsRunning,
@@ -43,7 +49,7 @@ export function checkSafety(membership: Membership): Refused | undefined {
  * MEET would merge them and keep one owner per slot, which loses the other owner's keys.
  */
 const membersFormOneCluster: Rule = ({ counted }) => {
-  const inCluster = runningMembers(counted).filter(([, view]) => isIn(view) || view.slots !== "");
+  const inCluster = runningMembers(counted).filter(([, view]) => isClustered(view) || view.slots !== "");
   const isKnownToAll = (id: string) => inCluster.every(([, { knows }]) => knows.includes(id));
   const unknownOwners = namesWhere(inCluster, ({ id, slots }) => slots !== "" && !isKnownToAll(id));
   if (unknownOwners.length === 0) return undefined;
@@ -59,11 +65,11 @@ const membersFormOneCluster: Rule = ({ counted }) => {
  * inconsistent: some are from before the failover and some from after it.
  */
 const noFailoverIsInProgress: Rule = ({ counted }) => {
-  const candidates = midway(counted);
+  const candidates = membersInFailover(counted);
   if (candidates.length === 0) return undefined;
   return new Refused(
     "cannot change the cluster during a failover",
-    describeMembers(sightsWhere(counted, (_, name) => candidates.includes(name))),
+    describeMembers(statusesWhere(counted, (_, name) => candidates.includes(name))),
     "run `pulumi up` again once the failover has ended",
   );
 };
@@ -78,7 +84,7 @@ const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
     knows.some((id) => !known.has(id) && !failed.includes(id)),
   );
   const [witness] = namesOf(witnesses);
-  if (witness === undefined || counted.some(([, status]) => isToTell(status))) return undefined;
+  if (witness === undefined || counted.some(([, status]) => hasYetToReport(status))) return undefined;
   return new Refused(
     "cannot change a cluster that contains a running node which is not one of its members",
     describeMembers(witnesses),
@@ -93,13 +99,13 @@ const noUnmanagedNodeIsRunning: Rule = ({ counted, forgotten }) => {
  * decide to give up their keys. The unassigned slots of a new cluster are allowed.
  */
 const everySlotHasItsData: Rule = ({ counted, forgotten }) => {
-  const unserved = missing(joined(...ownedBy(counted).values()));
-  if (unserved.length === 0 || counted.some(([, status]) => isToTell(status))) return undefined;
+  const unserved = complementSlots(unionSlots(...slotsByPrimary(counted).values()));
+  if (unserved.length === 0 || counted.some(([, status]) => hasYetToReport(status))) return undefined;
   const hadData = counted.some(([, status]) => "hasHadData" in status && status.hasHadData);
   if (!hadData && forgotten.length === 0) return undefined;
   return new Refused(
     "cannot reassign slots whose keys are missing",
-    `no member serves slots ${written(unserved)}: ${describeMembers(counted)}`,
+    `no member serves slots ${formatSlots(unserved)}: ${describeMembers(counted)}`,
     `bring back a member of their shard with its data${describeManualRecovery(counted, unserved)}. Then run \`pulumi refresh\` and \`pulumi up\``,
   );
 };
@@ -139,14 +145,14 @@ const cliCommand = (member: string, command: string): string =>
  */
 const failoverStaysPossible: Rule = ({ counted, replaced }) => {
   if (replaced.length === 0) return undefined;
-  const down = sightsWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
-  if (down.length > 0) return othersServe(namesOf(down), describeMembers(down));
+  const down = statusesWhere(counted, (status, name) => !replaced.includes(name) && !(status.is === "up" && status.ok));
+  if (down.length > 0) return checkOthersAreServing(namesOf(down), describeMembers(down));
   const hasShardPeer = (name: string) =>
-    counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && isIn(status));
+    counted.some(([other, status]) => other !== name && shardOf(other) === shardOf(name) && isClustered(status));
   if (replaced.every(hasShardPeer)) return undefined;
   return new Refused(
     "cannot replace the server of a shard's only member",
-    describeMembers(sightsWhere(counted, (_, name) => replaced.includes(name) && !hasShardPeer(name))),
+    describeMembers(statusesWhere(counted, (_, name) => replaced.includes(name) && !hasShardPeer(name))),
     "set `replicasPerShard` to give each shard a replica first",
   );
 };
@@ -156,10 +162,13 @@ const failoverStaysPossible: Rule = ({ counted, replaced }) => {
  * data. Pulumi deletes the server before any step runs. The shard's clients would wait until the primary is detected as
  * failed, and a crash of a peer would lose data that only the deleted server had on disk.
  */
-export function stillNeeded(replaced: string[], observed: Record<string, Status>): Refused | undefined {
+export function checkReplaceable(replaced: string[], observed: Record<string, Status>): Refused | undefined {
   const statuses = Object.entries(observed);
   const peers = (name: string) =>
-    sightsWhere(statuses, (status, other) => other !== name && shardOf(other) === shardOf(name) && status.is === "up");
+    statusesWhere(
+      statuses,
+      (status, other) => other !== name && shardOf(other) === shardOf(name) && status.is === "up",
+    );
   const [primary] = runningMembers(statuses)
     .filter(
       ([name, { role, slots }]) =>
@@ -176,8 +185,8 @@ export function stillNeeded(replaced: string[], observed: Record<string, Status>
 
 /** Describes how the user can make a replica take over from a primary. */
 function describeSwitchover(primary: string, peers: Statuses): string {
-  const linked = sightsWhere(peers, (status) => status.is === "up" && status.linked);
-  const candidates = namesOf(sightsWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(" or ");
+  const linked = statusesWhere(peers, (status) => status.is === "up" && status.linked);
+  const candidates = namesOf(statusesWhere(linked, (status) => status.is === "up" && !status.unsaved)).join(" or ");
   if (linked.length === 0)
     return `no replica is in sync. Wait until ${namesOf(peers).join(" or ")} has reconnected, then run \`pulumi refresh\``;
   if (candidates === "")
@@ -188,7 +197,7 @@ function describeSwitchover(primary: string, peers: Statuses): string {
 /** Refuses if another member of a replaced member's shard has data that are not on disk yet. */
 function refuseIfPeersAreUnsaved(replaced: string[], peers: (name: string) => Statuses): Refused | undefined {
   const unsaved = replaced.flatMap((name) =>
-    sightsWhere(peers(name), (status) => status.is === "up" && status.unsaved === true),
+    statusesWhere(peers(name), (status) => status.is === "up" && status.unsaved === true),
   );
   if (unsaved.length === 0) return undefined;
   return new Refused(
@@ -202,14 +211,14 @@ function refuseIfPeersAreUnsaved(replaced: string[], peers: (name: string) => St
  * Refuses to move keys to a member that lacks the memory for them, because it would evict keys or reject writes. The
  * estimate assumes that keys are spread evenly over the slots.
  */
-export function tooMuch(
+export function checkTargetMemory(
   planned: Move<string>[],
   owned: ReadonlyMap<string, Slots>,
   statuses: Statuses,
 ): Refused | undefined {
   const memories = new Map(runningMembers(statuses).map(([name, { memory }]) => [name, memory]));
   const bytesOf = ({ from, slots }: Move<string>) =>
-    ((memories.get(from)?.keys ?? 0) * count(slots)) / count(owned.get(from) ?? slots);
+    ((memories.get(from)?.keys ?? 0) * countSlots(slots)) / countSlots(owned.get(from) ?? slots);
   const targets = [...new Set(planned.map(({ to }) => to))];
   const overLimit = targets.flatMap((target) => {
     const memory = memories.get(target);
@@ -232,15 +241,15 @@ export function tooMuch(
  * Refuses to move slots to a member with an older version, because it could not read the keys. Compares the versions
  * that the members will have after their pending upgrades.
  */
-export function toOlder(
+export function checkTargetVersions(
   planned: Move<string>[],
   statuses: Statuses,
   upgrades: Record<string, MajorUpgrade>,
 ): Refused | undefined {
-  const nextVersionOf = (name: string) => upgrades[name]?.to ?? versionOf(statuses, name);
+  const nextVersionOf = (name: string) => upgrades[name]?.to ?? runningVersionOf(statuses, name);
   const unreadable = planned
     .map(({ from, to }) => ({ from, to, source: nextVersionOf(from), target: nextVersionOf(to) }))
-    .filter(({ source, target }) => source !== undefined && target !== undefined && isOlder(target, source));
+    .filter(({ source, target }) => source !== undefined && target !== undefined && isOlderVersion(target, source));
   const [first] = unreadable;
   if (first === undefined) return undefined;
   return new Refused(
@@ -255,7 +264,7 @@ export function toOlder(
 const formatMib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20)} MiB`;
 
 /** Returns the IDs of the nodes that the cluster still knows but that belong to no running member. */
-export const strangers = (statuses: Statuses): string[] => {
+export const unmanagedNodeIds = (statuses: Statuses): string[] => {
   const known = new Set(runningMembers(statuses).map(([, { id }]) => id));
   return [...new Set(runningMembers(statuses).flatMap(([, { knows }]) => knows))].filter((id) => !known.has(id));
 };

@@ -1,6 +1,14 @@
-import { isOlder } from "../../planning/versions";
-import { isIn, ownedBy, shardOf, runningMembers, versionOf, type Statuses, type RunningStatus } from "./status";
-import { count, hasSlot, joined, without, type Move, type Slots } from "./slots/slots";
+import { isOlderVersion } from "../../planning/versions";
+import {
+  isClustered,
+  slotsByPrimary,
+  shardOf,
+  runningMembers,
+  runningVersionOf,
+  type Statuses,
+  type RunningStatus,
+} from "./status";
+import { countSlots, hasSlot, unionSlots, subtractSlots, type Move, type Slots } from "./slots/slots";
 
 /** A desired shard. */
 export interface Shard {
@@ -12,9 +20,9 @@ export interface Shard {
 }
 
 /** Returns the desired shards, each with the member that should be its primary. */
-export function shardsOf(members: string[], statuses: Statuses): Shard[] {
-  const owned = ownedBy(statuses);
-  const slotsOf = (name: string) => count(owned.get(name) ?? []);
+export function desiredShards(members: string[], statuses: Statuses): Shard[] {
+  const owned = slotsByPrimary(statuses);
+  const slotsOf = (name: string) => countSlots(owned.get(name) ?? []);
   return [...new Set(members.map(shardOf))].map((shard) => {
     const staying = members.filter((name) => shardOf(name) === shard);
     const [owner] = [...owned.keys()]
@@ -27,7 +35,7 @@ export function shardsOf(members: string[], statuses: Statuses): Shard[] {
 }
 
 /** Returns the other members of a member's shard. */
-export const othersOfShard = (members: string[], name: string): string[] =>
+export const shardPeers = (members: string[], name: string): string[] =>
   members.filter((other) => other !== name && shardOf(other) === shardOf(name));
 
 const runningAmong = (members: string[], statuses: Statuses): [name: string, view: RunningStatus][] =>
@@ -38,7 +46,7 @@ const runningAmong = (members: string[], statuses: Statuses): [name: string, vie
  * joined.
  */
 const existingPrimary = (members: string[], statuses: Statuses): string | undefined =>
-  runningAmong(members, statuses).find(([, view]) => view.role === "primary" && isIn(view))?.[0];
+  runningAmong(members, statuses).find(([, view]) => view.role === "primary" && isClustered(view))?.[0];
 
 /**
  * Returns the best synced replica to promote. Prefers replicas whose data are on disk, then the highest replication
@@ -55,17 +63,17 @@ function bestCandidate(owner: string, members: string[], statuses: Statuses): st
 }
 
 /** Returns the slots of each primary after the given moves. */
-export function movedBy(owned: ReadonlyMap<string, Slots>, moves: Move<string>[]): Map<string, Slots> {
+export function ownershipAfterMoves(owned: ReadonlyMap<string, Slots>, moves: Move<string>[]): Map<string, Slots> {
   const result = new Map(owned);
   for (const { from, to, slots } of moves) {
-    result.set(from, without(result.get(from) ?? [], slots));
-    result.set(to, joined(result.get(to) ?? [], slots));
+    result.set(from, subtractSlots(result.get(from) ?? [], slots));
+    result.set(to, unionSlots(result.get(to) ?? [], slots));
   }
   return result;
 }
 
 /** Returns the slots of each primary after every leaving primary has been replaced by a member that stays. */
-export function takenOver(owned: ReadonlyMap<string, Slots>, shards: Shard[]): Map<string, Slots> {
+export function ownershipAfterPromotions(owned: ReadonlyMap<string, Slots>, shards: Shard[]): Map<string, Slots> {
   const result = new Map(owned);
   for (const { head, instead } of shards) {
     if (instead === undefined) continue;
@@ -79,8 +87,8 @@ export function takenOver(owned: ReadonlyMap<string, Slots>, shards: Shard[]): M
  * Returns the moves that would complete the open slots. Each goes from the slot's current owner to the current primary
  * of the target shard, because a failover may have changed either since the move began.
  */
-export function opened(statuses: Statuses): Move<string>[] {
-  const owned = [...ownedBy(statuses)];
+export function unfinishedMoves(statuses: Statuses): Move<string>[] {
+  const owned = [...slotsByPrimary(statuses)];
   const found = new Map<string, Move<string>>();
   for (const [name, view] of runningMembers(statuses))
     for (const { slot, peer, way } of view.open) {
@@ -88,7 +96,7 @@ export function opened(statuses: Statuses): Move<string>[] {
       const to = primaryOf(way === "out" ? peer : name, statuses);
       if (from === undefined || to === undefined || from === to) continue;
       const before = found.get(`${from} ${to}`)?.slots ?? [];
-      found.set(`${from} ${to}`, { from, to, slots: joined(before, [[slot, slot]]) });
+      found.set(`${from} ${to}`, { from, to, slots: unionSlots(before, [[slot, slot]]) });
     }
   return [...found.values()];
 }
@@ -99,13 +107,13 @@ export function opened(statuses: Statuses): Move<string>[] {
 function primaryOf(member: string | undefined, statuses: Statuses): string | undefined {
   if (member === undefined) return undefined;
   const primaries = runningMembers(statuses).filter(
-    ([name, view]) => shardOf(name) === shardOf(member) && view.role === "primary" && isIn(view),
+    ([name, view]) => shardOf(name) === shardOf(member) && view.role === "primary" && isClustered(view),
   );
   return (primaries.find(([, { slots }]) => slots !== "") ?? primaries[0])?.[0];
 }
 
 /** Returns whether the target of a move can read the source's keys. A server cannot read keys from a newer version. */
-export function canRead({ from, to }: Move<string>, statuses: Statuses): boolean {
-  const [sourceVersion, targetVersion] = [versionOf(statuses, from), versionOf(statuses, to)];
-  return sourceVersion === undefined || targetVersion === undefined || !isOlder(targetVersion, sourceVersion);
+export function targetCanReadSource({ from, to }: Move<string>, statuses: Statuses): boolean {
+  const [sourceVersion, targetVersion] = [runningVersionOf(statuses, from), runningVersionOf(statuses, to)];
+  return sourceVersion === undefined || targetVersion === undefined || !isOlderVersion(targetVersion, sourceVersion);
 }

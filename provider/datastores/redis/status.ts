@@ -3,15 +3,15 @@ import {
   summarizeMembers,
   namesOf,
   type UnknownStatus,
-  type Prepared as BaseHostStatus,
+  type CommonHostStatus as BaseHostStatus,
   type Statuses as StatusesOf,
 } from "../../member/status";
-import { read, type Slots } from "./slots/slots";
+import { parseSlots, type Slots } from "./slots/slots";
 
 /**
  * The status of a member's host. `configured` covers all of its files, except the line that defines the client user.
  */
-export interface Prepared extends BaseHostStatus {
+export interface HostStatus extends BaseHostStatus {
   /**
    * Whether the client user is as desired, in the file and in the running server. Undefined if there is no file yet.
    */
@@ -21,7 +21,7 @@ export interface Prepared extends BaseHostStatus {
 }
 
 /** A slot that is migrating between two members, because a move is in progress or was interrupted. */
-export interface Open {
+export interface OpenSlot {
   slot: number;
   /** The member at the other end of the migration. Undefined if that node is no longer a member. */
   peer?: string;
@@ -32,7 +32,7 @@ export interface Open {
  * The state that a running server reports for itself and its cluster. IDs are Redis node IDs, which are stored with the
  * data.
  */
-export interface View {
+export interface ServerStatus {
   id: string;
   role: "primary" | "replica";
   /** The node ID of this replica's primary. Undefined on a primary. */
@@ -45,7 +45,7 @@ export interface View {
   unsaved?: true;
   /** The slots that the server owns, in Redis's notation: `0-5460 5500`. */
   slots: string;
-  open: Open[];
+  open: OpenSlot[];
   /** Whether `cluster_state` is ok. */
   ok: boolean;
   /** The IDs of the nodes that the server knows, including its own. Nodes in handshake are excluded. */
@@ -66,10 +66,10 @@ export interface View {
  */
 export type Status =
   | UnknownStatus
-  | ({ is: "down"; data: boolean; id?: string; estranged?: true } & Prepared)
-  | ({ is: "starting" } & Prepared)
-  | ({ is: "silent"; why: string } & Prepared)
-  | ({ is: "up" } & View & Prepared);
+  | ({ is: "down"; data: boolean; id?: string; estranged?: true } & HostStatus)
+  | ({ is: "starting" } & HostStatus)
+  | ({ is: "silent"; why: string } & HostStatus)
+  | ({ is: "up" } & ServerStatus & HostStatus);
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = StatusesOf<Status>;
@@ -80,14 +80,14 @@ export type Statuses = StatusesOf<Status>;
 export const shardOf = (name: string): number => Number(/-(\d+)-\d+$/.exec(name)![1]);
 
 /** Returns whether the member is in a cluster, which means that it knows at least one other node. */
-export const isIn = (status: Status): boolean => status.is === "up" && status.knows.length > 1;
-export const isAlive = ({ is }: Status): boolean => is === "up" || is === "starting";
+export const isClustered = (status: Status): boolean => status.is === "up" && status.knows.length > 1;
+export const isUpOrStarting = ({ is }: Status): boolean => is === "up" || is === "starting";
 /** Returns whether the member has data to serve again: it is either down with data or still loading them. */
-export const waits = (status: Status): boolean =>
+export const isReturningWithData = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;
 /** Returns whether the member's slots and primary are still unknown, because it does not respond yet. */
-export const isToTell = (status: Status): boolean =>
-  waits(status) || status.is === "starting" || status.is === "silent";
+export const hasYetToReport = (status: Status): boolean =>
+  isReturningWithData(status) || status.is === "starting" || status.is === "silent";
 
 export const runningMembers = (statuses: Statuses): [name: string, view: RunningStatus][] =>
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
@@ -96,7 +96,7 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
  * Returns the members that were observed in the middle of a failover. Each is a replica that another replica follows,
  * in a shard that appears to have no primary.
  */
-export const midway = (statuses: Statuses): string[] => {
+export const membersInFailover = (statuses: Statuses): string[] => {
   const replicas = runningMembers(statuses).filter(
     ([name, view]) =>
       view.role === "replica" &&
@@ -110,15 +110,15 @@ export const midway = (statuses: Statuses): string[] => {
 };
 
 /** Returns the major version of a running member, if it was observed. */
-export const versionOf = (statuses: Statuses, name: string): string | undefined =>
+export const runningVersionOf = (statuses: Statuses, name: string): string | undefined =>
   runningMembers(statuses).find(([each]) => each === name)?.[1].version;
 
 /** Returns the slots that each running primary owns, by member name. */
-export const ownedBy = (statuses: Statuses): Map<string, Slots> =>
+export const slotsByPrimary = (statuses: Statuses): Map<string, Slots> =>
   new Map(
     runningMembers(statuses)
       .filter(([, { role }]) => role === "primary")
-      .map(([name, { slots }]) => [name, read(slots)]),
+      .map(([name, { slots }]) => [name, parseSlots(slots)]),
   );
 
 /** Summarises the members for a message. Slot ranges are omitted, so that all healthy primaries form one group. */
@@ -138,7 +138,7 @@ function describeStoppedMember({ estranged, data, hasHadData }: Extract<Status, 
   return hasHadData ? "down without data (data lost)" : "down without data";
 }
 
-function describeRunningMember({ role, slots, unsaved, ok, knows, failed }: View): string {
+function describeRunningMember({ role, slots, unsaved, ok, knows, failed }: ServerStatus): string {
   const details = [
     `${knows.length} known ${knows.length === 1 ? "node" : "nodes"}`,
     failed.length > 0 && `${failed.length} failed`,

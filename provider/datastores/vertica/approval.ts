@@ -1,9 +1,15 @@
-import { commonRules, disruptive, irreversible, unrestricted, type ApprovalRules } from "../../planning/approval";
+import {
+  commonApprovalRules,
+  disruptive,
+  irreversible,
+  unrestricted,
+  type ApprovalRules,
+} from "../../planning/approval";
 import type { Action } from "./plan";
 
 /** The approval rule of each Vertica step: whether a run may perform the step only if the preview listed it. */
 export const approval: ApprovalRules<Action> = {
-  ...commonRules,
+  ...commonApprovalRules,
   wait: unrestricted,
   fetch: unrestricted,
   enrol: unrestricted,

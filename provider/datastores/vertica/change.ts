@@ -1,10 +1,10 @@
-import { differing } from "../../document/unknowns";
-import type { Change } from "../datastore";
+import { differingKeys } from "../../document/unknowns";
+import type { ArgumentChange } from "../datastore";
 import type { Options } from "./options";
 import type { Status, RunningStatus } from "./status";
 
 /** Returns the status that a member would report before it receives changed settings, release or password. */
-export function withPendingChange(status: Status, { options, passwords }: Change<Options>): Status {
+export function withPendingChange(status: Status, { options, passwords }: ArgumentChange<Options>): Status {
   if (!("installed" in status)) return status;
   const isRestartTriggered = options !== undefined && options.was.restartTrigger !== options.wanted.restartTrigger;
   const host = {
@@ -30,11 +30,11 @@ function pendingSettingsStatus(
   previous: Options,
   desired: Options,
 ): Partial<RunningStatus> {
-  const changedMembers = differing(previous.memberConfiguration, desired.memberConfiguration);
+  const changedMembers = differingKeys(previous.memberConfiguration, desired.memberConfiguration);
   const changedParameters = [
-    ...differing(previous.configuration, desired.configuration),
+    ...differingKeys(previous.configuration, desired.configuration),
     ...changedMembers.flatMap((name) =>
-      differing(previous.memberConfiguration[name] ?? {}, desired.memberConfiguration[name] ?? {}),
+      differingKeys(previous.memberConfiguration[name] ?? {}, desired.memberConfiguration[name] ?? {}),
     ),
   ];
   return {

@@ -1,12 +1,12 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { once } from "../../member/runContext";
+import { oncePerStep } from "../../member/runContext";
 import type { Member } from "../../planning/spec";
-import { initiatorOf } from "./hosts";
+import { findInitiator } from "./hosts";
 import { writeLicense } from "./parameters";
-import { dataPath, dba, debFile, enrolledFile, membersOf, type Vertica } from "./places";
+import { dataPath, adminUser, debFile, enrolledReleaseFile, allMembers, type VerticaContext } from "./layout";
 import type { ActionHandler } from "./prepare";
-import { finish } from "./tools";
+import { runTool } from "./tools";
 
 /** The SSH key with which the installer logs in to all hosts as root. It exists only while the installer runs. */
 const keyFile = "/run/datastores/installer-key";
@@ -15,21 +15,22 @@ const rootAuthorizedKeys = "/root/.ssh/authorized_keys";
 const removeKeyScript = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootAuthorizedKeys} ] || sed -i '/ ${keyName}$/d' ${rootAuthorizedKeys}`;
 
 /** Runs the installer to add members as cluster hosts, or to set up hosts again after a new server or release. */
-export const enrol: ActionHandler = once(async (cluster, members) => {
-  const { hosts, guest } = await initiatorOf(cluster);
+export const enrolHosts: ActionHandler = oncePerStep(async (cluster, members) => {
+  const { hosts, guest } = await findInitiator(cluster);
   const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
-  const all = membersOf(cluster).filter(({ address }) => [...hosts, ...added].includes(address));
+  const all = allMembers(cluster).filter(({ address }) => [...hosts, ...added].includes(address));
   const hostFlags =
     hosts.length > 0 && added.length > 0 ? ["--add-hosts", added.join()] : ["--hosts", [...hosts, ...added].join()];
   await runInstaller(cluster, guest, all, hostFlags);
   await setUpMutualSsh(cluster, all);
-  for (const { name } of all) await (await cluster.guest(name)).write(enrolledFile, cluster.spec.options.version);
+  for (const { name } of all)
+    await (await cluster.guest(name)).write(enrolledReleaseFile, cluster.spec.options.version);
 });
 
 /** Removes a member's host from the cluster, and its SSH key from all other hosts. */
-export async function strikeOff(cluster: Vertica, member: Member): Promise<void> {
-  const { hosts, guest } = await initiatorOf(cluster);
-  const all = membersOf(cluster).filter(({ address }) => hosts.includes(address));
+export async function removeHost(cluster: VerticaContext, member: Member): Promise<void> {
+  const { hosts, guest } = await findInitiator(cluster);
+  const all = allMembers(cluster).filter(({ address }) => hosts.includes(address));
   // Remove the key first: once the host is gone, no later plan would repeat this step.
   await setUpMutualSsh(
     cluster,
@@ -42,21 +43,26 @@ export async function strikeOff(cluster: Vertica, member: Member): Promise<void>
  * Runs `install_vertica` on the initiator. The installer's system checks are ignored, because they require swap. This
  * package's preflight checks run instead.
  */
-async function runInstaller(cluster: Vertica, initiator: Guest, hosts: Member[], hostFlags: string[]): Promise<void> {
+async function runInstaller(
+  cluster: VerticaContext,
+  initiator: Guest,
+  hosts: Member[],
+  hostFlags: string[],
+): Promise<void> {
   const guests = await Promise.all(hosts.map(({ name }) => cluster.guest(name)));
   const license = await writeLicense(cluster, initiator);
-  const { address } = membersOf(cluster).find(({ name }) => name === initiator.name)!;
+  const { address } = allMembers(cluster).find(({ name }) => name === initiator.name)!;
   await Promise.all(guests.map((guest) => guest.run(removeKeyScript)));
   const key = await initiator.run(sh`ssh-keygen -q -t ed25519 -N '' -C ${keyName} -f ${keyFile}; cat ${keyFile}.pub`);
   const authorizeKeyScript = sh`install -d -m 700 /root/.ssh; umask 077
 echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" $(cat)" >>${rootAuthorizedKeys}`;
   try {
     await Promise.all(guests.map((guest) => guest.run(authorizeKeyScript, key)));
-    await finish(initiator, "set up the hosts", [
+    await runTool(initiator, "set up the hosts", [
       "/opt/vertica/sbin/install_vertica",
       ...hostFlags,
       ...["--deb", debFile, "--ssh-identity", keyFile, "--data-dir", dataPath, "--license", license],
-      ...["--dba-user", dba, "--dba-group", dba, "--dba-user-password-disabled"],
+      ...["--dba-user", adminUser, "--dba-group", adminUser, "--dba-user-password-disabled"],
       ...["--point-to-point", "--accept-eula", "--failure-threshold", "NONE"],
     ]);
   } finally {
@@ -69,8 +75,8 @@ echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" 
  * Sets up SSH between the hosts for Vertica's administrator account. Each host authorizes only the administrator keys
  * of these hosts, and knows their host keys.
  */
-async function setUpMutualSsh(cluster: Vertica, hosts: Member[]): Promise<void> {
-  const sshDirectory = `/home/${dba}/.ssh`;
+async function setUpMutualSsh(cluster: VerticaContext, hosts: Member[]): Promise<void> {
+  const sshDirectory = `/home/${adminUser}/.ssh`;
   const readKeys = async ({ name, address }: Member) => {
     const guest = await cluster.guest(name);
     const adminKeys = await guest.probe(sh`cat ${sshDirectory}/id_*.pub`);
@@ -81,7 +87,7 @@ async function setUpMutualSsh(cluster: Vertica, hosts: Member[]): Promise<void> 
     };
   };
   const all = await Promise.all(hosts.map(readKeys));
-  const fileOptions = { mode: "600", owner: `${dba}:${dba}` };
+  const fileOptions = { mode: "600", owner: `${adminUser}:${adminUser}` };
   for (const { guest } of all) {
     await guest.write(`${sshDirectory}/authorized_keys`, all.map(({ adminKeys }) => adminKeys).join(""), fileOptions);
     await guest.write(`${sshDirectory}/known_hosts`, all.map(({ hostKeys }) => hostKeys).join(""), fileOptions);

@@ -1,10 +1,10 @@
 import { Refused } from "../../errors";
 import { sh } from "../../guest/shell";
 import type { Member } from "../../planning/spec";
-import { sumOf } from "../../security/bundle";
-import { initiatorOf } from "./hosts";
-import { database, databasePath, type Vertica } from "./places";
-import { admintools } from "./tools";
+import { certificateChecksum } from "../../security/bundle";
+import { findInitiator } from "./hosts";
+import { databaseName, databasePath, type VerticaContext } from "./layout";
+import { admintoolsCommand } from "./tools";
 
 /** The facts that an operator needs in order to approve a recovery from the last good epoch. */
 export interface LastGoodEpoch {
@@ -15,9 +15,9 @@ export interface LastGoodEpoch {
 }
 
 /** Reads the last good epoch from the members of a database that is down. */
-export async function lastGoodEpoch(cluster: Vertica, members: Member[]): Promise<LastGoodEpoch> {
-  const { guest } = await initiatorOf(cluster);
-  const output = await guest.run(sh`cd /; ${admintools("return_epoch", "-d", database)}`);
+export async function readLastGoodEpoch(cluster: VerticaContext, members: Member[]): Promise<LastGoodEpoch> {
+  const { guest } = await findInitiator(cluster);
+  const output = await guest.run(sh`cd /; ${admintoolsCommand("return_epoch", "-d", databaseName)}`);
   const [, epoch] = /(\d+)\s*$/.exec(output) ?? [];
   if (epoch === undefined)
     throw new Error(`cannot find an epoch in the output of \`admintools -t return_epoch\` on ${guest.name}: ${output}`);
@@ -28,8 +28,8 @@ export async function lastGoodEpoch(cluster: Vertica, members: Member[]): Promis
 }
 
 /** Returns the value of `recovery.evidence` that approves a recovery from this epoch with these members. */
-export const evidenceOf = ({ epoch, logs }: LastGoodEpoch): string =>
-  sumOf([epoch, ...Object.keys(logs).sort()].join(" ")).slice(0, 12);
+export const recoveryEvidence = ({ epoch, logs }: LastGoodEpoch): string =>
+  certificateChecksum([epoch, ...Object.keys(logs).sort()].join(" ")).slice(0, 12);
 
 /** Describes the last good epoch and its end time, and lists the members that are ahead of it or behind it. */
 function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
@@ -50,11 +50,11 @@ function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
 /**
  * Returns the refusal to start from the last good epoch. It includes the `recovery` argument that approves the start.
  */
-export const undecided = (observed: LastGoodEpoch): Refused =>
+export const recoveryRefusal = (observed: LastGoodEpoch): Refused =>
   new Refused(
     "cannot start from the last good epoch after an unclean shutdown without a `recovery` argument that matches the current state",
     describeEpoch(observed),
     "if the database has other nodes, reattach their volumes, because they may hold later commits. " +
       "To discard all commits after that epoch, set " +
-      `\`recovery: { from: "${Object.keys(observed.logs)[0]}", evidence: "${evidenceOf(observed)}" }\``,
+      `\`recovery: { from: "${Object.keys(observed.logs)[0]}", evidence: "${recoveryEvidence(observed)}" }\``,
   );

@@ -1,51 +1,51 @@
-import { once } from "../../member/runContext";
-import { setAside } from "../../member/data";
-import { mount } from "../../member/prepare";
-import { enrol } from "./enrol";
-import { gate } from "./gates";
-import { forgetHosts } from "./hosts";
-import { bootstrap, drain, join, leave, markAsMembers, protect, rebalance } from "./nodes";
-import { tune } from "./parameters";
-import { dataPath } from "./places";
+import { oncePerStep } from "../../member/runContext";
+import { moveOldDataAside } from "../../member/dataDirectory";
+import { mountDataVolume } from "../../member/prepare";
+import { enrolHosts } from "./enrol";
+import { waitForAllNodesUp } from "./gates";
+import { deleteAdmintoolsConf } from "./hosts";
+import { bootstrap, drain, join, leave, markAsMembers, applyKSafety, rebalance } from "./nodes";
+import { applyLicenseAndParameters } from "./parameters";
+import { dataPath } from "./layout";
 import type { Action } from "./plan";
-import { configure, fetch, install, makeRoom, type ActionHandler } from "./prepare";
-import { secure } from "./secure";
-import { hold, rebuild, recover, resize, restart, start, wait } from "./start";
+import { configure, fetchPackage, install, createDataDirectory, type ActionHandler } from "./prepare";
+import { applySecuritySettings } from "./secure";
+import { stopAndHold, rebuild, recover, resize, restart, start, waitUntilSettled } from "./startStop";
 
 const clean: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  await forgetHosts(guest);
-  await setAside(cluster, member, dataPath);
-  await makeRoom(guest);
+  await deleteAdmintoolsConf(guest);
+  await moveOldDataAside(cluster, member, dataPath);
+  await createDataDirectory(guest);
 };
 
-const verify: ActionHandler = once(async (cluster, members) => {
-  await gate(cluster);
+const verify: ActionHandler = oncePerStep(async (cluster, members) => {
+  await waitForAllNodesUp(cluster);
   await markAsMembers(cluster, members);
 });
 
 /** The handler of each plan step, keyed by the step's name. */
 export const handlers: Record<Action, ActionHandler> = {
-  wait,
-  fetch,
+  wait: waitUntilSettled,
+  fetch: fetchPackage,
   install,
-  mount,
+  mount: mountDataVolume,
   configure,
   clean,
-  enrol,
+  enrol: enrolHosts,
   bootstrap,
   start,
   recover,
-  tune,
+  tune: applyLicenseAndParameters,
   join,
   rebalance,
-  protect,
-  secure,
+  protect: applyKSafety,
+  secure: applySecuritySettings,
   restart,
   resize,
   rebuild,
   drain,
   leave,
-  hold,
+  hold: stopAndHold,
   verify,
 };

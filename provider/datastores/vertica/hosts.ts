@@ -1,8 +1,8 @@
 import { dirname } from "node:path/posix";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { lookAtVolume, mountPoint } from "../../guest/volume";
-import { database, dataPath, membersOf, type Vertica } from "./places";
+import { observeDataVolume, mountPoint } from "../../guest/volume";
+import { databaseName, dataPath, allMembers, type VerticaContext } from "./layout";
 
 /**
  * The file in which Vertica's tools look up hosts and nodes. Each host has a copy, and a tool overwrites all copies
@@ -15,15 +15,15 @@ const confFile = "/opt/vertica/config/admintools.conf";
 const backupFile = `${dataPath}/admintools.conf`;
 
 /** The addresses in admintools.conf: `hosts` has all cluster hosts, and `listed` has the hosts with a database node. */
-export interface Hosts {
+export interface AdmintoolsHosts {
   hosts: string[];
   listed: string[];
 }
 
 /** Reads the host and node addresses from a member's admintools.conf. */
-export async function hostsOn(guest: Guest): Promise<Hosts> {
+export async function readAdmintoolsHosts(guest: Guest): Promise<AdmintoolsHosts> {
   const text = await guest.probe(sh`cat ${confFile} 2>/dev/null || true`);
-  const nodes = text.matchAll(new RegExp(`^v_${database}_node\\d+ *= *([^,\\s]+),`, "gm"));
+  const nodes = text.matchAll(new RegExp(`^v_${databaseName}_node\\d+ *= *([^,\\s]+),`, "gm"));
   return {
     hosts: /^hosts *= *(\S+)/m.exec(text)?.[1]?.split(",") ?? [],
     listed: [...nodes].map(([, address]) => address!),
@@ -31,9 +31,9 @@ export async function hostsOn(guest: Guest): Promise<Hosts> {
 }
 
 /** Returns the guests of all members that are not named in `forget`. Leaving members come last. */
-export const guestsOf = (cluster: Vertica): Promise<Guest[]> =>
+export const memberGuests = (cluster: VerticaContext): Promise<Guest[]> =>
   Promise.all(
-    membersOf(cluster)
+    allMembers(cluster)
       .filter(({ name }) => !cluster.spec.forget?.includes(name))
       .map(({ name }) => cluster.guest(name)),
   );
@@ -43,29 +43,29 @@ export const guestsOf = (cluster: Vertica): Promise<Guest[]> =>
  * that file must list it, because a tool that runs on a new host would erase the database from every other host's copy.
  * No particular member is required otherwise, so any member can leave.
  */
-export async function initiatorOf(cluster: Vertica): Promise<Hosts & { guest: Guest }> {
+export async function findInitiator(cluster: VerticaContext): Promise<AdmintoolsHosts & { guest: Guest }> {
   const guests = await remainingGuests(cluster);
-  const all = await Promise.all(guests.map(async (guest) => ({ guest, ...(await hostsOn(guest)) })));
+  const all = await Promise.all(guests.map(async (guest) => ({ guest, ...(await readAdmintoolsHosts(guest)) })));
   const withDatabase = all.find(({ listed }) => listed.length > 0);
   return withDatabase ?? (await restoreFromBackup(guests)) ?? all.find(({ hosts }) => hosts.length > 0) ?? all[0]!;
 }
 
 /** Returns the guests of the members that have not left. A member that has left has a stale admintools.conf. */
-async function remainingGuests(cluster: Vertica): Promise<Guest[]> {
-  const guests = await guestsOf(cluster);
+async function remainingGuests(cluster: VerticaContext): Promise<Guest[]> {
+  const guests = await memberGuests(cluster);
   const hasLeft = async (guest: Guest) => {
-    const member = membersOf(cluster).find(({ name }) => name === guest.name)!;
-    return (await lookAtVolume(guest, cluster.spec.owner, member, ":"))[0].left;
+    const member = allMembers(cluster).find(({ name }) => name === guest.name)!;
+    return (await observeDataVolume(guest, cluster.spec.owner, member, ":"))[0].left;
   };
   const leftFlags = await Promise.all(guests.map(hasLeft));
   return guests.filter((_, index) => !leftFlags[index]);
 }
 
 /** Deletes the stale admintools.conf of a member that has left the cluster. */
-export const forgetHosts = (guest: Guest): Promise<string> => guest.run(sh`rm -f ${confFile}`);
+export const deleteAdmintoolsConf = (guest: Guest): Promise<string> => guest.run(sh`rm -f ${confFile}`);
 
 /** Restores admintools.conf on the member that has the newest backup. Returns undefined if no volume has a backup. */
-async function restoreFromBackup(guests: Guest[]): Promise<(Hosts & { guest: Guest }) | undefined> {
+async function restoreFromBackup(guests: Guest[]): Promise<(AdmintoolsHosts & { guest: Guest }) | undefined> {
   const backupTimeOn = async (guest: Guest) =>
     Number(await guest.probe(sh`stat -c %Y ${backupFile} 2>/dev/null || echo 0`));
   const times = await Promise.all(guests.map(backupTimeOn));
@@ -73,11 +73,11 @@ async function restoreFromBackup(guests: Guest[]): Promise<(Hosts & { guest: Gue
   if (newest === 0) return undefined;
   const guest = guests[times.indexOf(newest)]!;
   await guest.run(sh`cp ${backupFile} ${confFile}; chown --reference=${dirname(confFile)} ${confFile}`);
-  return { guest, ...(await hostsOn(guest)) };
+  return { guest, ...(await readAdmintoolsHosts(guest)) };
 }
 
 /** Copies each desired member's admintools.conf to its data volume. */
-export async function keepHosts({ spec, guest }: Vertica): Promise<void> {
+export async function backUpAdmintoolsConf({ spec, guest }: VerticaContext): Promise<void> {
   const copyScript = sh`mountpoint -q ${mountPoint}; cp ${confFile} ${backupFile}.new; sync ${backupFile}.new; mv ${backupFile}.new ${backupFile}; sync -f ${backupFile}`;
   await Promise.all(spec.members.map(async ({ name }) => (await guest(name)).run(copyScript)));
 }

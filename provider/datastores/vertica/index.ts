@@ -1,12 +1,12 @@
 import type { Datastore } from "../datastore";
 import { approval } from "./approval";
 import { withPendingChange } from "./change";
-import { needs } from "./requirements";
+import { hostRequirements } from "./requirements";
 import { model } from "./model";
 import { observe } from "./observe";
 import { options, type Options } from "./options";
 import { disruptionLimit, plan, type Action } from "./plan";
-import { command, reads, report } from "./report";
+import { runSqlCommand, stdinCommand, report } from "./report";
 import type { Status } from "./status";
 import { handlers } from "./handlers";
 
@@ -18,11 +18,11 @@ export const vertica: Datastore<Options, Status, Action> = {
     immutable: [],
     withPendingChange,
   },
-  requirements: needs,
+  requirements: hostRequirements,
   observe,
   model,
   plan,
   disruption: { maxUnavailable: disruptionLimit },
   actions: { handlers, approval },
-  cli: { report, command, stdinCommand: reads },
+  cli: { report, command: runSqlCommand, stdinCommand },
 };

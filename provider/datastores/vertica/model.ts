@@ -1,13 +1,13 @@
-import { defaultModel, lastingOf, prepared, type Model } from "../../member/model";
+import { defaultModel, pickPersistentFields, readyHostStatus, type StatusModel } from "../../member/model";
 import type { Statuses } from "../../member/status";
 import { holdsData, type Status, type RunningStatus } from "./status";
 
 /** The preview model of Vertica's members. */
-export const model: Model<Status> = {
+export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (_, members, last) => ({
     ...healthyStatus(members),
-    ...(last && "installed" in last && lastingOf(last, ["release"])),
+    ...(last && "installed" in last && pickPersistentFields(last, ["release"])),
   }),
   stopped: (_, members) => ({ is: "down", data: true, ...enrolledHostStatus(members), held: true }),
   holdsData,
@@ -17,7 +17,12 @@ export const model: Model<Status> = {
 };
 
 /** Returns the host status of a fully prepared member of a cluster with the given members. */
-const enrolledHostStatus = (names: string[]) => ({ ...prepared, enrolled: true as const, hosts: names, listed: names });
+const enrolledHostStatus = (names: string[]) => ({
+  ...readyHostStatus,
+  enrolled: true as const,
+  hosts: names,
+  listed: names,
+});
 
 /** Returns the status of a healthy, up-to-date member of a database with the given members. */
 const healthyStatus = (names: string[]): RunningStatus => ({

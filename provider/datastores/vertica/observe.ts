@@ -1,45 +1,45 @@
-import { CommandFailed, reason } from "../../errors";
-import { guard } from "../../guest/guard";
+import { CommandFailed, errorMessage } from "../../errors";
+import { startGuardPath } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
-import { installedVersion, missingPackages } from "../../guest/packages";
-import { assignments } from "../../guest/shell";
-import { lookAtOwnVolume, tellUnheld } from "../../member/observe";
+import { printInstalledVersionScript, missingPackages } from "../../guest/packages";
+import { parseKeyValues } from "../../guest/shell";
+import { observeMemberVolume, printUnheldPackageScript } from "../../member/observe";
 import type { Member } from "../../planning/spec";
 import { defaultAuthorities } from "../../security/authorities";
-import { aboutNodes, aboutSafety, nodesIn, runsOn } from "./gates";
-import { hostsOn } from "./hosts";
-import { aboutParameters, isTuned, waitsForRestart } from "./parameters";
+import { nodesQuery, kSafetyQuery, parseNodes, isVerticaRunning } from "./gates";
+import { readAdmintoolsHosts } from "./hosts";
+import { parametersQuery, hasDesiredLicenseAndParameters, isRestartPending } from "./parameters";
 import {
-  database,
-  dataDirectory,
-  enrolledFile,
-  nameOf,
+  databaseName,
+  dataDirectoryName,
+  enrolledReleaseFile,
+  memberNameByAddress,
   optionsFile,
-  optionsText,
-  runningFile,
-  type Vertica,
-} from "./places";
-import { aboutSecurity, isSecured } from "./secure";
-import type { Prepared, Status, View } from "./status";
-import { isBusy } from "./tools";
-import { ask } from "./vsql";
+  renderOptionsFile,
+  runningOptionsFile,
+  type VerticaContext,
+} from "./layout";
+import { securityQueries, isSecured } from "./secure";
+import type { HostStatus, Status, DatabaseView } from "./status";
+import { isToolRunning } from "./tools";
+import { runQueries } from "./vsql";
 
 /** A shell command that prints `data` if the volume mounted at `$root` contains a Vertica catalog. */
-const detectCatalogScript = `[ -z "$(ls -A "$root/${dataDirectory}/${database}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
+const detectCatalogScript = `[ -z "$(ls -A "$root/${dataDirectoryName}/${databaseName}/"*_catalog/Catalog 2>/dev/null)" ] || echo data`;
 
 /** Observes a member's package, volume, data and node. Changes nothing. */
-export async function observe(cluster: Vertica, member: Member): Promise<Status> {
+export async function observe(cluster: VerticaContext, member: Member): Promise<Status> {
   const guest = await cluster.guest(member.name);
   // Check this first: the later observations are valid only if no tool was running when they began.
-  const busy = await isBusy(guest);
-  const isRunning = await runsOn(guest);
-  const volume = await lookAtOwnVolume(guest, cluster, member, {
+  const busy = await isToolRunning(guest);
+  const isRunning = await isVerticaRunning(guest);
+  const volume = await observeMemberVolume(guest, cluster, member, {
     below: detectCatalogScript,
     ...(isRunning && { server: "Vertica is running" }),
   });
   if ("is" in volume) return volume;
   const { runsWithDesiredOptions, ...host } = await observeHost(cluster, guest);
-  const prepared: Prepared = { ...host, ...volume.marks, ...(busy && { busy }) };
+  const prepared: HostStatus = { ...host, ...volume.marks, ...(busy && { busy }) };
   if (!isRunning) return { is: "down", data: volume.answer !== "", ...prepared };
   try {
     const view = await queryDatabaseView(cluster, guest);
@@ -54,43 +54,43 @@ export async function observe(cluster: Vertica, member: Member): Promise<Status>
   } catch (error) {
     // A starting node accepts no connections yet. A rejected login or query, however, will not resolve by itself.
     const isRejected = error instanceof CommandFailed && /password|authenticat|^ERROR/im.test(error.stderr);
-    return isRejected ? { is: "silent", why: reason(error), ...prepared } : { is: "starting", ...prepared };
+    return isRejected ? { is: "silent", why: errorMessage(error), ...prepared } : { is: "starting", ...prepared };
   }
 }
 
 /** Queries a node for its view of the database. Throws if the node does not accept connections. */
-async function queryDatabaseView(cluster: Vertica, guest: Guest): Promise<View> {
-  const results = await ask(guest, {
-    nodes: aboutNodes,
-    safety: aboutSafety,
-    parameters: aboutParameters,
-    ...aboutSecurity,
+async function queryDatabaseView(cluster: VerticaContext, guest: Guest): Promise<DatabaseView> {
+  const results = await runQueries(guest, {
+    nodes: nodesQuery,
+    safety: kSafetyQuery,
+    parameters: parametersQuery,
+    ...securityQueries,
   });
-  const nodes = Object.entries(nodesIn(cluster, results.nodes));
+  const nodes = Object.entries(parseNodes(cluster, results.nodes));
   return {
     nodes: Object.fromEntries(nodes.map(([name, { state }]) => [name, state])),
     ephemeral: nodes.flatMap(([name, { isEphemeral }]) => (isEphemeral ? [name] : [])),
     kSafety: { is: Number(results.safety[0]![0]), wanted: cluster.spec.options.kSafety },
-    tuned: await isTuned(cluster, guest, results.parameters),
+    tuned: await hasDesiredLicenseAndParameters(cluster, guest, results.parameters),
     secured: await isSecured(cluster, guest, results),
-    current: !waitsForRestart(results.parameters),
+    current: !isRestartPending(results.parameters),
   };
 }
 
 /** Observes a member's installed package and configuration files. */
-async function observeHost(cluster: Vertica, guest: Guest) {
+async function observeHost(cluster: VerticaContext, guest: Guest) {
   const missing = await missingPackages(guest, ["vertica", "xfsprogs"]);
-  const { release, guarded, unheld, enrolled, options, running } = assignments(
-    await guest.probe(`echo "release=$(${installedVersion("vertica")} || true)"
-[ ! -e ${guard} ] || echo guarded=yes
-${tellUnheld(["vertica"])}
-echo "enrolled=$(cat ${enrolledFile} 2>/dev/null)"
+  const { release, guarded, unheld, enrolled, options, running } = parseKeyValues(
+    await guest.probe(`echo "release=$(${printInstalledVersionScript("vertica")} || true)"
+[ ! -e ${startGuardPath} ] || echo guarded=yes
+${printUnheldPackageScript(["vertica"])}
+echo "enrolled=$(cat ${enrolledReleaseFile} 2>/dev/null)"
 echo "options=$(cat ${optionsFile} 2>/dev/null)"
-echo "running=$(cat ${runningFile} 2>/dev/null)"`),
+echo "running=$(cat ${runningOptionsFile} 2>/dev/null)"`),
   );
-  const { hosts, listed } = await hostsOn(guest);
-  const namesAt = (addresses: string[]) => addresses.map((address) => nameOf(cluster, address));
-  const desiredOptions = optionsText(cluster.spec.options).trim();
+  const { hosts, listed } = await readAdmintoolsHosts(guest);
+  const namesAt = (addresses: string[]) => addresses.map((address) => memberNameByAddress(cluster, address));
+  const desiredOptions = renderOptionsFile(cluster.spec.options).trim();
   return {
     installed: missing.length === 0 && guarded === "yes",
     ...(release && { release }),

@@ -1,5 +1,5 @@
 import { z } from "zod";
-import { must, restartTrigger } from "../options";
+import { mustBe, restartTrigger } from "../options";
 
 /** Patterns of the configuration parameters that users may not set, each with its error message. */
 const forbiddenParameters: [RegExp, string][] = [
@@ -23,13 +23,13 @@ const parameters = z.record(
     .refine((name) => forbiddenReason(name) === undefined, { error: ({ input }) => forbiddenReason(String(input)) }),
   z.union(
     [z.string().regex(/^[^\n\t]*$/), z.number().int()],
-    must("an integer or a single-line string (use 1 for true)"),
+    mustBe("an integer or a single-line string (use 1 for true)"),
   ),
-  must("an object keyed by configuration parameter name"),
+  mustBe("an object keyed by configuration parameter name"),
 );
 
-const releaseError = must('the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"');
-const locationError = must("the path of a .deb on the image, or its http(s) URL");
+const releaseError = mustBe('the package release as printed by `dpkg-deb --field FILE Version`, such as "24.4.0-0"');
+const locationError = mustBe("the path of a .deb on the image, or its http(s) URL");
 
 export const options = z.strictObject({
   restartTrigger,
@@ -37,11 +37,11 @@ export const options = z.strictObject({
   deb: z.string(locationError).regex(/^(\/|https?:\/\/)[^\s$%]\S*$/, locationError),
   sha256: z
     .string()
-    .regex(/^[0-9a-f]{64}$/, must("the 64 hex digits that `sha256sum` prints for the .deb"))
+    .regex(/^[0-9a-f]{64}$/, mustBe("the 64 hex digits that `sha256sum` prints for the .deb"))
     .optional(),
-  license: z.string(must("the text of a licence file")).min(1, must("the text of a licence file")).optional(),
-  kSafety: z.literal([0, 1, 2], must("0, 1 or 2")),
+  license: z.string(mustBe("the text of a licence file")).min(1, mustBe("the text of a licence file")).optional(),
+  kSafety: z.literal([0, 1, 2], mustBe("0, 1 or 2")),
   configuration: parameters.default({}),
-  memberConfiguration: z.record(z.string(), parameters, must("an object keyed by member name")).default({}),
+  memberConfiguration: z.record(z.string(), parameters, mustBe("an object keyed by member name")).default({}),
 });
 export type Options = z.infer<typeof options>;

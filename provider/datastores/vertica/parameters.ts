@@ -1,24 +1,24 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { tellerOf } from "./gates";
-import { digestOf, noteOn, noteOnAll } from "./notes";
+import { findRespondingNode } from "./gates";
+import { secretDigest, readNote, writeNoteOnAllMembers } from "./volumeNotes";
 import type { Options } from "./options";
-import { database, dba, folder, type Vertica } from "./places";
-import { admintools, finish } from "./tools";
-import { ask, execute, quoted } from "./vsql";
+import { databaseName, adminUser, configDirectory, type VerticaContext } from "./layout";
+import { admintoolsCommand, runTool } from "./tools";
+import { runQueries, executeStatements, sqlLiteral } from "./vsql";
 
 /**
  * The query for the connected node's parameters. Each row has a name, the value after the next restart, and whether the
  * current value differs from that.
  */
-export const aboutParameters =
+export const parametersQuery =
   "SELECT lower(parameter_name), restart_value, is_mismatch FROM configuration_parameters WHERE node_name IN ('ALL', local_node_name())";
 
 /**
  * Returns whether a parameter needs a restart of this node. EncryptSpreadComm is ignored, because it takes effect only
  * when all nodes restart together.
  */
-export const waitsForRestart = (rows: string[][]): boolean =>
+export const isRestartPending = (rows: string[][]): boolean =>
   rows.some(([name, , isMismatch]) => isMismatch === "t" && name !== "encryptspreadcomm");
 
 /** A parameter set by the arguments. It applies to one member's node, or to the database if `member` is empty. */
@@ -51,60 +51,74 @@ function describeDifferences(
 }
 
 /** Returns whether a member has the desired licence and parameters. `rows` is the result of `parametersQuery`. */
-export async function isTuned(cluster: Vertica, guest: Guest, rows: string[][]): Promise<boolean> {
+export async function hasDesiredLicenseAndParameters(
+  cluster: VerticaContext,
+  guest: Guest,
+  rows: string[][],
+): Promise<boolean> {
   const { options } = cluster.spec;
   if (describeDifferences(options, guest.name, rows).length > 0) return false;
-  return (await noteOn(guest, "parameters")) === parameterNoteLines(options).join("\n") && isLicensed(cluster, guest);
+  return (await readNote(guest, "parameters")) === parameterNoteLines(options).join("\n") && isLicensed(cluster, guest);
 }
 
-async function isLicensed(cluster: Vertica, guest: Guest): Promise<boolean> {
+async function isLicensed(cluster: VerticaContext, guest: Guest): Promise<boolean> {
   const { license } = cluster.spec.options;
-  return license === undefined || (await noteOn(guest, "license")) === digestOf(cluster, license);
+  return license === undefined || (await readNote(guest, "license")) === secretDigest(cluster, license);
 }
 
 /**
  * Writes the licence file on a member. Returns the licence argument for Vertica's tools: the file's path, or `CE` for
  * the Community Edition.
  */
-export async function writeLicense({ spec }: Vertica, guest: Guest): Promise<string> {
+export async function writeLicense({ spec }: VerticaContext, guest: Guest): Promise<string> {
   if (spec.options.license === undefined) return "CE";
-  await guest.run(sh`mkdir -p ${folder}`);
-  await guest.write(`${folder}/license.key`, spec.options.license, { mode: "600", owner: `${dba}:${dba}` });
-  return `${folder}/license.key`;
+  await guest.run(sh`mkdir -p ${configDirectory}`);
+  await guest.write(`${configDirectory}/license.key`, spec.options.license, {
+    mode: "600",
+    owner: `${adminUser}:${adminUser}`,
+  });
+  return `${configDirectory}/license.key`;
 }
 
 /** Applies the licence and the parameters. Parameters of nodes that have not joined yet are left for a later call. */
-export async function tune(cluster: Vertica): Promise<void> {
+export async function applyLicenseAndParameters(cluster: VerticaContext): Promise<void> {
   const { options } = cluster.spec;
-  const { guest, nodes } = await tellerOf(cluster);
+  const { guest, nodes } = await findRespondingNode(cluster);
   if (!(await isLicensed(cluster, guest))) {
-    await noteOnAll(cluster, "license", "");
-    const commandLine = admintools("upgrade_license_key", "-d", database, "-l", await writeLicense(cluster, guest));
-    await finish(guest, "install the licence", commandLine);
+    await writeNoteOnAllMembers(cluster, "license", "");
+    const commandLine = admintoolsCommand(
+      "upgrade_license_key",
+      "-d",
+      databaseName,
+      "-l",
+      await writeLicense(cluster, guest),
+    );
+    await runTool(guest, "install the licence", commandLine);
   }
-  if (options.license !== undefined) await noteOnAll(cluster, "license", digestOf(cluster, options.license));
+  if (options.license !== undefined)
+    await writeNoteOnAllMembers(cluster, "license", secretDigest(cluster, options.license));
 
   const guests = await Promise.all(cluster.spec.members.map(({ name }) => cluster.guest(name)));
-  const recorded = (await Promise.all(guests.map((each) => noteOn(each, "parameters")))).join("\n").split("\n");
+  const recorded = (await Promise.all(guests.map((each) => readNote(each, "parameters")))).join("\n").split("\n");
   const lines = parameterNoteLines(options);
   const removed = [...new Set(recorded)].filter((line) => line !== "" && !lines.includes(line));
-  const { known } = await ask(guest, { known: aboutParameters });
+  const { known } = await runQueries(guest, { known: parametersQuery });
   const isKnown = (name: string) => known.some(([each]) => each === name.toLowerCase());
   const alter = (member: string, change: string): string[] => {
     if (member === "") return [`ALTER DATABASE DEFAULT ${change}`];
     return member in nodes ? [`ALTER NODE ${nodes[member]!.id} ${change}`] : [];
   };
   // Record the parameters before setting them, so that an interrupted run leaves none untracked.
-  await noteOnAll(cluster, "parameters", [...removed, ...lines].join("\n"));
-  await execute(guest, [
+  await writeNoteOnAllMembers(cluster, "parameters", [...removed, ...lines].join("\n"));
+  await executeStatements(guest, [
     ...removed
       .map((line) => line.split(":"))
       .flatMap(([member = "", name = ""]) => (isKnown(name) ? alter(member, `CLEAR ${name}`) : [])),
     ...settingsOf(options).flatMap(([member, name, value]) =>
-      alter(member, `SET ${name} = ${typeof value === "number" ? value : quoted(value)}`),
+      alter(member, `SET ${name} = ${typeof value === "number" ? value : sqlLiteral(value)}`),
     ),
   ]);
-  await noteOnAll(cluster, "parameters", lines.join("\n"));
+  await writeNoteOnAllMembers(cluster, "parameters", lines.join("\n"));
   await verifyReportedValues(
     options,
     guests.filter(({ name }) => nodes[name]?.state === "UP"),
@@ -114,7 +128,7 @@ export async function tune(cluster: Vertica): Promise<void> {
 /** Throws if a node reports a different value than the one that was set. Every later run would set it again. */
 async function verifyReportedValues(options: Options, guests: Guest[]): Promise<void> {
   const differencesFor = async (guest: Guest) =>
-    describeDifferences(options, guest.name, (await ask(guest, { rows: aboutParameters })).rows);
+    describeDifferences(options, guest.name, (await runQueries(guest, { rows: parametersQuery })).rows);
   const differences = (await Promise.all(guests.map(differencesFor))).flat();
   if (differences.length === 0) return;
   throw new Error(

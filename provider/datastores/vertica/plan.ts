@@ -1,17 +1,31 @@
 import { namesOf, namesWhere } from "../../member/status";
 import { membershipOf } from "../../member/membership";
-import { announced, offlineServerSteps, oneByOne, together, noteFor, type Step } from "../../planning/step";
-import { planShutdown } from "../../planning/stopping";
+import {
+  stepsWithoutMembers,
+  offlineServerSteps,
+  sequentialSteps,
+  parallelSteps,
+  pendingChangeNote,
+  type Step,
+} from "../../planning/step";
+import { planShutdown } from "../../planning/shutdown";
 import { noServerChanges, type Desired } from "../../planning/spec";
 import { defaultAuthorities } from "../../security/authorities";
 import { model } from "./model";
-import { changeInTurn, outage } from "./restarts";
-import { hostsOf, isHeld, nodesOf, outdatedOf, checkSafety, type Case } from "./rules";
+import { planRestarts, outageSteps } from "./restarts";
 import {
-  answering,
+  clusterHosts,
+  isHeldStopped,
+  databaseNodes,
+  membersWithOutdatedRelease,
+  checkSafety,
+  type PlanInput,
+} from "./rules";
+import {
+  reachableMembers,
   describeMembers,
   holdsData,
-  isBegun,
+  isBootstrapped,
   runningMembers,
   type Status,
   type RunningStatus,
@@ -58,8 +72,8 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   const membership = { ...membershipOf(desired, observed, model.afterServerReplaced), wanted: desired };
   const { counted } = membership;
   // While a tool is running or a node is starting, the observed state is too unstable to plan from.
-  const unsettled = namesWhere(answering(counted), ({ is, busy }) => busy === true || is === "starting");
-  if (unsettled.length > 0) return [...together("wait", unsettled), ...placeholderSteps(membership)];
+  const unsettled = namesWhere(reachableMembers(counted), ({ is, busy }) => busy === true || is === "starting");
+  if (unsettled.length > 0) return [...parallelSteps("wait", unsettled), ...placeholderSteps(membership)];
   if (desired.state === "stopped") {
     const isIn = ({ is }: Status) => is === "up";
     return planShutdown({
@@ -72,21 +86,21 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   }
   const refusal = checkSafety(membership);
   if (refusal) throw refusal;
-  if (!isBegun(counted)) return planCreation(membership);
+  if (!isBootstrapped(counted)) return planCreation(membership);
   const [up] = runningMembers(counted);
   return up ? planChanges(membership, up) : planDatabaseStart(membership);
 }
 
 /** Returns placeholder steps, without members, for the work that can be planned only after the next observation. */
-function placeholderSteps(membership: Case): Step<Action>[] {
+function placeholderSteps(membership: PlanInput): Step<Action>[] {
   const { wanted: desired, staying, leaving, counted } = membership;
   const { pending = noServerChanges } = desired;
   const isRunning = (name: string) => runningMembers(staying).some(([other]) => other === name);
-  return announced({
+  return stepsWithoutMembers({
     verify: true,
-    bootstrap: !isBegun(counted),
-    hold: desired.state === "stopped" || (!isHeld(counted) && outdatedOf(membership).length > 0),
-    clean: answering(staying).some(([, { left }]) => left),
+    bootstrap: !isBootstrapped(counted),
+    hold: desired.state === "stopped" || (!isHeldStopped(counted) && membersWithOutdatedRelease(membership).length > 0),
+    clean: reachableMembers(staying).some(([, { left }]) => left),
     restart: runningMembers(staying).some(([, { current, settings }]) => !current || settings !== undefined),
     resize: Object.keys(pending.resize).some(isRunning),
     rebuild: Object.keys(pending.rebuild).some(isRunning),
@@ -99,11 +113,11 @@ function placeholderSteps(membership: Case): Step<Action>[] {
  * `upgraded` lists the members that get a different release, and `toClean` those whose old data is moved aside. Leaving
  * members are included, because the installer needs all hosts.
  */
-function planHostPreparation(membership: Case, upgraded: string[], toClean: string[]): Step<Action>[] {
+function planHostPreparation(membership: PlanInput, upgraded: string[], toClean: string[]): Step<Action>[] {
   const { wanted: desired, counted, idle: down } = membership;
   const { pending = noServerChanges } = desired;
-  const hosts = hostsOf(membership.counted);
-  const reachable = answering(counted).filter(
+  const hosts = clusterHosts(membership.counted);
+  const reachable = reachableMembers(counted).filter(
     ([name, status]) => desired.members.includes(name) || hosts.includes(name) || holdsData(status),
   );
   const toInstall = namesWhere(
@@ -115,20 +129,20 @@ function planHostPreparation(membership: Case, upgraded: string[], toClean: stri
   return [
     ...offlineServerSteps("rebuild", down.toRebuild, pending.rebuild),
     ...offlineServerSteps("resize", down.toResize, pending.resize),
-    ...together("install", toInstall).map((step) => ({
+    ...parallelSteps("install", toInstall).map((step) => ({
       ...step,
       ...(upgraded.length > 0 && { note: desired.version }),
     })),
-    ...together(
+    ...parallelSteps(
       "mount",
       namesWhere(reachable, ({ mounted }) => !mounted),
-    ).map((step) => ({ ...step, ...noteFor("volume", counted) })),
-    ...together(
+    ).map((step) => ({ ...step, ...pendingChangeNote("volume", counted) })),
+    ...parallelSteps(
       "configure",
       namesWhere(reachable, ({ configured }) => !configured),
     ),
-    ...together("clean", toClean),
-    ...together(
+    ...parallelSteps("clean", toClean),
+    ...parallelSteps(
       "enrol",
       namesWhere(reachable, (status, name) => !isEnrolled(status, name)),
     ),
@@ -136,20 +150,21 @@ function planHostPreparation(membership: Case, upgraded: string[], toClean: stri
 }
 
 /** Returns the desired members whose volumes are marked as having left the cluster. */
-const returningMembers = ({ staying }: Case): string[] => namesWhere(answering(staying), ({ left }) => left);
+const returningMembers = ({ staying }: PlanInput): string[] =>
+  namesWhere(reachableMembers(staying), ({ left }) => left);
 
 /**
  * Plans the creation of the database. A partial database from an interrupted run is moved aside, which is safe because
  * no client could have logged in to it.
  */
-function planCreation(membership: Case): Step<Action>[] {
+function planCreation(membership: PlanInput): Step<Action>[] {
   const { members } = membership.wanted;
-  const hosts = hostsOf(membership.counted);
+  const hosts = clusterHosts(membership.counted);
   return [
-    ...planHostPreparation(membership, outdatedOf(membership), returningMembers(membership)),
+    ...planHostPreparation(membership, membersWithOutdatedRelease(membership), returningMembers(membership)),
     { do: "bootstrap", on: members },
     { do: "secure", on: members.slice(0, 1) },
-    ...oneByOne(
+    ...sequentialSteps(
       "leave",
       namesOf(membership.leaving).filter((name) => hosts.includes(name)),
     ),
@@ -158,17 +173,17 @@ function planCreation(membership: Case): Step<Action>[] {
 }
 
 /** Plans the start of a database that is down, on all nodes that have data. Other changes are planned once it runs. */
-function planDatabaseStart(membership: Case): Step<Action>[] {
+function planDatabaseStart(membership: PlanInput): Step<Action>[] {
   const { wanted: desired, counted } = membership;
-  const nodes = nodesOf(counted);
+  const nodes = databaseNodes(counted);
   const on = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
-  const outdated = outdatedOf(membership);
+  const outdated = membersWithOutdatedRelease(membership);
   const start: Step<Action> =
-    desired.recovery && !isHeld(counted)
+    desired.recovery && !isHeldStopped(counted)
       ? { do: "recover", on, note: "only if a normal start fails; discards commits after the last good epoch" }
       : { do: "start", on, argument: "all" };
   // An upgrade needs a clean shutdown first. Skip host preparation here, because it would install the new release.
-  if (outdated.length > 0 && !isHeld(counted)) return [start, ...placeholderSteps(membership)];
+  if (outdated.length > 0 && !isHeldStopped(counted)) return [start, ...placeholderSteps(membership)];
   return [
     ...planHostPreparation(membership, outdated, returningMembers(membership)),
     start,
@@ -180,19 +195,19 @@ function planDatabaseStart(membership: Case): Step<Action>[] {
  * Plans the changes to a running database. Nodes that are down are started first, because Vertica adds and removes
  * nodes only while all nodes are up.
  */
-function planChanges(membership: Case, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
+function planChanges(membership: PlanInput, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, staying, counted } = membership;
   const nodes = Object.keys(view.nodes);
   const joining = desired.members.filter((name) => !nodes.includes(name));
   const partlyRemoved = joining.filter((name) => view.listed?.includes(name));
   if (partlyRemoved.length > 0)
     return [
-      ...oneByOne("leave", partlyRemoved).map((step) => ({ ...step, note: "rejoins afterwards" })),
-      ...announced({ clean: true, verify: true }),
+      ...sequentialSteps("leave", partlyRemoved).map((step) => ({ ...step, note: "rejoins afterwards" })),
+      ...stepsWithoutMembers({ clean: true, verify: true }),
     ];
 
   const toClean = namesWhere(
-    answering(staying),
+    reachableMembers(staying),
     (status, name) => joining.includes(name) && (status.hasHadData || holdsData(status)),
   );
   const lost = namesWhere(counted, (status, name) => nodes.includes(name) && !holdsData(status));
@@ -201,40 +216,40 @@ function planChanges(membership: Case, [runningMember, view]: [string, RunningSt
   // for as long as they serve clients.
   const isAnyNew = joining.length + lost.length > 0;
   const isAnyLeaving = nodes.some((name) => !desired.members.includes(name));
-  const secure = together("secure", desired.members.slice(0, 1)).map((step) => ({
+  const secure = parallelSteps("secure", desired.members.slice(0, 1)).map((step) => ({
     ...step,
-    ...noteFor("passwords", counted),
+    ...pendingChangeNote("passwords", counted),
   }));
   const steps = [
     ...planPreparationAndStart(membership, nodes, toClean),
-    ...oneByOne("join", lost).map((step) => ({ ...step, note: "recovers all rows from its buddies" })),
+    ...sequentialSteps("join", lost).map((step) => ({ ...step, note: "recovers all rows from its buddies" })),
     ...planGrowth(membership, [runningMember, view], { joining, lost }),
     ...secure.filter(() => isAnyNew || (!isAnyLeaving && needsSecureStep(membership))),
-    ...changeInTurn(membership, [...nodes, ...joining], kSafety),
+    ...planRestarts(membership, [...nodes, ...joining], kSafety),
     ...planShrink(membership, [runningMember, view]),
     ...secure.filter(() => !isAnyNew && isAnyLeaving),
   ];
-  const hasStaleMarker = answering(staying).some(([, { held }]) => held);
+  const hasStaleMarker = reachableMembers(staying).some(([, { held }]) => held);
   return steps.length > 0 || hasStaleMarker ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
-const needsSecureStep = ({ wanted: desired, staying }: Case): boolean =>
+const needsSecureStep = ({ wanted: desired, staying }: PlanInput): boolean =>
   runningMembers(staying).some(
     ([, { secured, authorities = defaultAuthorities }]) =>
       !secured || authorities.join() !== (desired.authorities ?? defaultAuthorities).join(),
   );
 
 /** Plans host preparation and the start of nodes that are down. A new release is installed on all nodes at once. */
-function planPreparationAndStart(membership: Case, nodes: string[], toClean: string[]): Step<Action>[] {
+function planPreparationAndStart(membership: PlanInput, nodes: string[], toClean: string[]): Step<Action>[] {
   const { wanted: desired, counted } = membership;
   const down = namesWhere(counted, (status, name) => nodes.includes(name) && status.is === "down" && holdsData(status));
-  const outdated = outdatedOf(membership);
+  const outdated = membersWithOutdatedRelease(membership);
   if (!outdated.some((name) => nodes.includes(name)))
-    return [...planHostPreparation(membership, outdated, toClean), ...together("start", down)];
+    return [...planHostPreparation(membership, outdated, toClean), ...parallelSteps("start", down)];
   return [
-    ...together("start", down),
-    ...together("fetch", outdated),
-    ...outage(nodes, `all nodes have ${desired.version}`),
+    ...parallelSteps("start", down),
+    ...parallelSteps("fetch", outdated),
+    ...outageSteps(nodes, `all nodes have ${desired.version}`),
     ...planHostPreparation(membership, outdated, toClean),
     { do: "start", on: nodes, argument: "all" },
   ];
@@ -242,41 +257,41 @@ function planPreparationAndStart(membership: Case, nodes: string[], toClean: str
 
 /** Plans the addition of new nodes and a rebalance. The licence is applied first, because it limits the node count. */
 function planGrowth(
-  { staying, counted }: Case,
+  { staying, counted }: PlanInput,
   [runningMember, view]: [string, RunningStatus],
   { joining, lost }: Record<"joining" | "lost", string[]>,
 ): Step<Action>[] {
   const on = [runningMember];
   const isAnyNew = joining.length + lost.length > 0;
   const toRebalance = namesWhere(
-    answering(staying),
+    reachableMembers(staying),
     ({ hasHadData }, name) => !hasHadData || joining.includes(name) || view.ephemeral.includes(name),
   );
   const needsTuneStep = runningMembers(staying).some(([, { tuned }]) => !tuned);
-  const tune: Step<Action> = { do: "tune", on, ...noteFor("settings", counted) };
+  const tune: Step<Action> = { do: "tune", on, ...pendingChangeNote("settings", counted) };
   return [
     needsTuneStep && tune,
-    ...oneByOne("join", joining),
+    ...sequentialSteps("join", joining),
     isAnyNew && { do: "tune" as const, on },
-    ...together("rebalance", toRebalance),
+    ...parallelSteps("rebalance", toRebalance),
   ].filter((step) => step !== false);
 }
 
 /** Plans the draining and removal of leaving members. K-safety is lowered before that, or raised after it. */
-function planShrink(membership: Case, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
+function planShrink(membership: PlanInput, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, leaving } = membership;
-  const hosts = hostsOf(membership.counted);
+  const hosts = clusterHosts(membership.counted);
   const leavers = namesOf(leaving).filter((name) => name in view.nodes || hosts.includes(name));
   const { is = 0, wanted: to = is } = view.kSafety ?? {};
   const protect = (isNeeded: boolean, on: string): Step<Action>[] =>
     isNeeded ? [{ do: "protect", on: [on], note: `K-safety from ${is} to ${to}` }] : [];
   return [
     ...protect(to < is, runningMember),
-    ...together(
+    ...parallelSteps(
       "drain",
       leavers.filter((name) => name in view.nodes),
     ).map((step) => ({ ...step, note: "moves rows to the remaining members" })),
-    ...oneByOne("leave", leavers),
+    ...sequentialSteps("leave", leavers),
     ...protect(to > is, desired.members[0]!),
   ];
 }

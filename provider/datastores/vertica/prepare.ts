@@ -1,30 +1,36 @@
 import { dirname } from "node:path/posix";
 import { Refused } from "../../errors";
-import { apt, ended, failure, runApt } from "../../guest/apt";
-import { guardUnit } from "../../guest/guard";
+import { aptGetCommand, waitForApt, aptError, runAptScript } from "../../guest/apt";
+import { installStartGuard } from "../../guest/guard";
 import type { Guest } from "../../guest/guest";
-import { holdPackages, installPackages, sparePackages, spareUnit, versionOn } from "../../guest/packages";
+import {
+  holdPackages,
+  installPackages,
+  excludeFromUnattendedUpgrades,
+  excludeFromNeedrestart,
+  readInstalledVersion,
+} from "../../guest/packages";
 import { sh } from "../../guest/shell";
 import type { Step as Planned } from "../../planning/step";
 import type { Member } from "../../planning/spec";
 import type { Options } from "./options";
 import {
-  dataDirectory,
+  dataDirectoryName,
   dataPath,
-  database,
-  dba,
+  databaseName,
+  adminUser,
   debFile,
-  folder,
-  noteOptions,
+  configDirectory,
+  recordRunningOptionsScript,
   optionsFile,
-  optionsText,
-  unit,
-  type Vertica,
-} from "./places";
+  renderOptionsFile,
+  systemdUnit,
+  type VerticaContext,
+} from "./layout";
 import type { Action } from "./plan";
 
 /** A function that performs one plan step on one member. */
-export type ActionHandler = (cluster: Vertica, member: Member, step: Planned<Action>) => Promise<void>;
+export type ActionHandler = (cluster: VerticaContext, member: Member, step: Planned<Action>) => Promise<void>;
 
 const aptTimeoutSeconds = 1800;
 
@@ -41,14 +47,14 @@ async function findPackageMismatch(guest: Guest, { version, sha256 }: Options): 
 }
 
 /** Downloads or copies the user's .deb on a member. Refuses a file that does not match the arguments. */
-export const fetch: ActionHandler = async (cluster, { name }) => {
+export const fetchPackage: ActionHandler = async (cluster, { name }) => {
   const { options } = cluster.spec;
   const guest = await cluster.guest(name);
-  await ended(guest, aptTimeoutSeconds);
+  await waitForApt(guest, aptTimeoutSeconds);
   if ((await findPackageMismatch(guest, options)) === undefined) return;
   await guest.run(sh`mkdir -p ${dirname(debFile)}; rm -f ${debFile} ${debFile}.part`);
   const copyCommand = options.deb.startsWith("/") ? ["cp"] : ["/usr/lib/apt/apt-helper", "download-file"];
-  await runApt(
+  await runAptScript(
     guest,
     sh`\n${copyCommand} ${options.deb} ${debFile}.part && mv ${debFile}.part ${debFile}`,
     aptTimeoutSeconds,
@@ -65,37 +71,37 @@ export const fetch: ActionHandler = async (cluster, { name }) => {
 export const install: ActionHandler = async (cluster, member, step) => {
   const { version } = cluster.spec.options;
   const guest = await cluster.guest(member.name);
-  await sparePackages(guest, ["vertica"]);
-  await spareUnit(guest, unit);
+  await excludeFromUnattendedUpgrades(guest, ["vertica"]);
+  await excludeFromNeedrestart(guest, systemdUnit);
   await guest.run(
-    sh`id ${dba} >/dev/null 2>&1 || useradd --create-home --user-group --shell /bin/bash --password '*' ${dba}`,
+    sh`id ${adminUser} >/dev/null 2>&1 || useradd --create-home --user-group --shell /bin/bash --password '*' ${adminUser}`,
   );
-  const preStartCommand = `/bin/sh -c "${noteOptions}"`;
-  await guardUnit(guest, unit, {
+  const preStartCommand = `/bin/sh -c "${recordRunningOptionsScript}"`;
+  await installStartGuard(guest, systemdUnit, {
     server: "vertica",
-    user: dba,
+    user: adminUser,
     configured: optionsFile,
-    data: `${dataDirectory}/${database}`,
+    data: `${dataDirectoryName}/${databaseName}`,
     first: preStartCommand,
   });
   await installPackages(guest, ["xfsprogs"]);
-  await fetch(cluster, member, step);
-  const isInstalled = async () => (await versionOn(guest, "vertica")).trim() === version;
+  await fetchPackage(cluster, member, step);
+  const isInstalled = async () => (await readInstalledVersion(guest, "vertica")).trim() === version;
   if (!(await isInstalled())) {
-    const script = sh`\ndpkg --configure -a; fetch 120 ${apt} update && ${apt} install --allow-change-held-packages --allow-downgrades ${debFile}`;
-    await runApt(guest, script, aptTimeoutSeconds);
-    if (!(await isInstalled())) throw await failure(guest, "install", ["vertica"]);
+    const script = sh`\ndpkg --configure -a; fetch 120 ${aptGetCommand} update && ${aptGetCommand} install --allow-change-held-packages --allow-downgrades ${debFile}`;
+    await runAptScript(guest, script, aptTimeoutSeconds);
+    if (!(await isInstalled())) throw await aptError(guest, "install", ["vertica"]);
   }
   await holdPackages(guest, ["vertica"]);
 };
 
 /** Creates the data directory of a member's node, unless it exists. */
-export const makeRoom = (guest: Guest): Promise<string> =>
-  guest.run(sh`[ -d ${dataPath} ] || install -d -o ${dba} -g ${dba} -m 750 ${dataPath}`);
+export const createDataDirectory = (guest: Guest): Promise<string> =>
+  guest.run(sh`[ -d ${dataPath} ] || install -d -o ${adminUser} -g ${adminUser} -m 750 ${dataPath}`);
 
 export const configure: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
-  await makeRoom(guest);
-  await guest.run(sh`mkdir -p ${folder}`);
-  await guest.write(optionsFile, optionsText(cluster.spec.options));
+  await createDataDirectory(guest);
+  await guest.run(sh`mkdir -p ${configDirectory}`);
+  await guest.write(optionsFile, renderOptionsFile(cluster.spec.options));
 };

@@ -1,22 +1,22 @@
-import { reason } from "../../errors";
+import { errorMessage } from "../../errors";
 import type { Guest } from "../../guest/guest";
-import { versionOn } from "../../guest/packages";
+import { readInstalledVersion } from "../../guest/packages";
 import { sh } from "../../guest/shell";
-import { reportIfHeld } from "../../member/report";
+import { reportIfHeldStopped } from "../../member/report";
 import type { Member } from "../../planning/spec";
-import type { Reading, Report } from "../datastore";
-import { nodesBy, runsOn } from "./gates";
-import { databasePath, type Vertica } from "./places";
-import { vsql } from "./vsql";
+import type { StdinCommand, MemberReport } from "../datastore";
+import { queryNodes, isVerticaRunning } from "./gates";
+import { databasePath, type VerticaContext } from "./layout";
+import { vsqlCommand } from "./vsql";
 
 const shownBy = `sh -c 'tail -n 50 ${databasePath}/*_catalog/vertica.log'`;
 
 /** Returns a member's row for the `status` command, as reported by its own node. */
-export async function report(cluster: Vertica, { name }: Member): Promise<Report> {
+export async function report(cluster: VerticaContext, { name }: Member): Promise<MemberReport> {
   const guest = await cluster.guest(name);
-  const version = (await versionOn(guest, "vertica")).trim() || undefined;
-  if (!(await runsOn(guest))) {
-    const held = await reportIfHeld(guest, { unit: "inactive", server: "Vertica", wanted: cluster.spec.state });
+  const version = (await readInstalledVersion(guest, "vertica")).trim() || undefined;
+  if (!(await isVerticaRunning(guest))) {
+    const held = await reportIfHeldStopped(guest, { unit: "inactive", server: "Vertica", wanted: cluster.spec.state });
     return {
       role: "down",
       state: "DOWN",
@@ -26,23 +26,23 @@ export async function report(cluster: Vertica, { name }: Member): Promise<Report
     };
   }
   try {
-    const nodes = await nodesBy(cluster, guest);
+    const nodes = await queryNodes(cluster, guest);
     const nodesNotUp = Object.entries(nodes).flatMap(([other, { state }]) =>
       state === "UP" ? [] : [`${other} as ${state}`],
     );
     const wrong = nodesNotUp.length > 0 ? { what: `${name} sees ${nodesNotUp.join(", ")}`, shownBy } : undefined;
     return { role: nodes[name]?.isEphemeral ? "ephemeral" : "node", state: "UP", version, wrong };
   } catch (error) {
-    const wrong = { what: `Vertica on ${name} does not accept connections: ${reason(error)}`, shownBy };
+    const wrong = { what: `Vertica on ${name} does not accept connections: ${errorMessage(error)}`, shownBy };
     return { role: "starting", state: "not UP", version, wrong };
   }
 }
 
-const clientCommand = sh`cd /; ${vsql}`;
+const clientCommand = sh`cd /; ${vsqlCommand}`;
 
 /** Runs SQL statements as the superuser and returns their output. Changes persist only if they include a COMMIT. */
-export const command = (_: Vertica, guest: Guest, args: string[]): Promise<string> =>
+export const runSqlCommand = (_: VerticaContext, guest: Guest, args: string[]): Promise<string> =>
   guest.run(clientCommand, `${args.join(" ").replace(/;?\s*$/, "")};\n`);
 
 /** Returns the client command that runs SQL from standard input and stops at the first error. */
-export const reads = (): Promise<Reading> => Promise.resolve({ command: clientCommand });
+export const stdinCommand = (): Promise<StdinCommand> => Promise.resolve({ command: clientCommand });

@@ -1,15 +1,15 @@
-import type { Needs } from "../../guest/machine";
-import { port, unit } from "./places";
+import type { MachineRequirements } from "../../guest/machine";
+import { clientPort, systemdUnit } from "./layout";
 
 /** Returns a Vertica member's requirements for its host. */
-export const needs = (): Needs => ({
+export const hostRequirements = (): MachineRequirements => ({
   server: "Vertica",
   release: "12",
-  unit,
+  unit: systemdUnit,
   processes: ["vertica"],
   packages: ["vertica"],
   rivals: ["vertica-client*"],
-  ports: { clients: [port], members: [5434, 4803] },
+  ports: { clients: [clientPort], members: [5434, 4803] },
   memory: { mib: 1024, by: "the minimum for Vertica's installer" },
   // Nodes are started over SSH, with the limits that Vertica's installer sets.
   files: { wanted: 1024, by: "the unit that starts a node at boot", packaged: 1024 },

@@ -1,26 +1,26 @@
 import { namesWhere } from "../../member/status";
-import { offlineServerSteps, together, type Step } from "../../planning/step";
+import { offlineServerSteps, parallelSteps, type Step } from "../../planning/step";
 import { noServerChanges, type PendingServerChanges } from "../../planning/spec";
-import type { Case } from "./rules";
+import type { PlanInput } from "./rules";
 import { runningMembers } from "./status";
 
 type RestartAction = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "enrol" | "start" | "hold";
 
 /** Returns the step that stops all nodes together. `until` describes the end of the outage, for the step's note. */
-export const outage = (nodes: string[], until: string): Step<"hold">[] => [
+export const outageSteps = (nodes: string[], until: string): Step<"hold">[] => [
   { do: "hold", on: nodes, note: `outage: the database is down until ${until}` },
 ];
 
 /** Returns the steps that set up members again after their servers were rebuilt from a new image. */
 const stepsAfterRebuild = (names: string[]): Step<RestartAction>[] =>
-  (["install", "mount", "configure", "enrol"] as const).flatMap((action) => together(action, names));
+  (["install", "mount", "configure", "enrol"] as const).flatMap((action) => parallelSteps(action, names));
 
 /**
  * Plans the pending restarts, resizes and rebuilds of running members. They happen one node at a time, or in a full
  * outage if K-safety is 0. `nodes` lists all nodes that the database has at that point in the plan.
  */
-export function changeInTurn(
-  { wanted: desired, staying }: Case,
+export function planRestarts(
+  { wanted: desired, staying }: PlanInput,
   nodes: string[],
   kSafety: number,
 ): Step<RestartAction>[] {
@@ -41,7 +41,10 @@ export function changeInTurn(
     mayRestart.filter((name) => name in changes),
   );
   return [
-    ...outage(nodes, mustRestart.length > 0 ? "all nodes have restarted" : `all nodes have restarted, ${condition}`),
+    ...outageSteps(
+      nodes,
+      mustRestart.length > 0 ? "all nodes have restarted" : `all nodes have restarted, ${condition}`,
+    ),
     ...offlineServerSteps("rebuild", rebuilt!, pending.rebuild),
     ...offlineServerSteps("resize", resized!, pending.resize),
     ...stepsAfterRebuild(rebuilt!),

@@ -1,42 +1,42 @@
 import { Refused } from "../../errors";
 import {
-  allAreSeen,
+  checkAllMembersObserved,
   firstRefusal,
-  noDataVanished,
-  noVolumeIsForeign,
-  othersServe,
-  type Rule,
+  checkNoDataMissing,
+  checkNoForeignVolume,
+  checkOthersAreServing,
+  type SafetyRule,
 } from "../../member/rules";
 import { namesOf, namesWhere } from "../../member/status";
 import type { Membership } from "../../member/membership";
 import type { Desired } from "../../planning/spec";
-import { isOlder } from "../../planning/versions";
-import { nextAfter, seriesOf } from "./upgradePaths";
+import { isOlderVersion } from "../../planning/versions";
+import { nextMajorVersion, majorVersionOf } from "./upgradePaths";
 import {
-  answering,
+  reachableMembers,
   describeMembers,
   holdsData,
-  isBegun,
+  isBootstrapped,
   runningMembers,
-  type Prepared,
+  type HostStatus,
   type Status,
   type Statuses,
 } from "./status";
 
-export type Case = Membership<Status> & { wanted: Desired };
+export type PlanInput = Membership<Status> & { wanted: Desired };
 
 /** Returns the statuses whose admintools.conf can be trusted. A member that has left has a stale copy. */
-const statusesWithCurrentConf = (statuses: Statuses): Prepared[] =>
-  answering(statuses).flatMap(([, status]) => (status.left ? [] : [status]));
+const statusesWithCurrentConf = (statuses: Statuses): HostStatus[] =>
+  reachableMembers(statuses).flatMap(([, status]) => (status.left ? [] : [status]));
 
-export const hostsOf = (statuses: Statuses): string[] =>
+export const clusterHosts = (statuses: Statuses): string[] =>
   statusesWithCurrentConf(statuses).flatMap(({ hosts = [] }) => hosts);
 
 /**
  * Returns the members that have a database node. The source is a running node if there is one, otherwise
  * admintools.conf, otherwise the data on the volumes.
  */
-export function nodesOf(statuses: Statuses): string[] {
+export function databaseNodes(statuses: Statuses): string[] {
   const [up] = runningMembers(statuses);
   if (up) return Object.keys(up[1].nodes);
   const listed = statusesWithCurrentConf(statuses).flatMap((conf) => conf.listed ?? []);
@@ -44,18 +44,18 @@ export function nodesOf(statuses: Statuses): string[] {
 }
 
 /** Returns the members whose installed release differs from the desired one. */
-export const outdatedOf = ({ wanted: { version }, counted }: Case): string[] =>
+export const membersWithOutdatedRelease = ({ wanted: { version }, counted }: PlanInput): string[] =>
   namesWhere(
-    answering(counted),
+    reachableMembers(counted),
     ({ release }) => version !== undefined && release !== undefined && release !== version,
   );
 
 /** Returns whether the database was shut down cleanly and is being kept stopped. */
-export const isHeld = (statuses: Statuses): boolean =>
-  runningMembers(statuses).length === 0 && answering(statuses).some(([, { held }]) => held);
+export const isHeldStopped = (statuses: Statuses): boolean =>
+  runningMembers(statuses).length === 0 && reachableMembers(statuses).some(([, { held }]) => held);
 
-const noHostIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
-  const hosts = hostsOf(counted);
+const noHostIsForgotten: SafetyRule<PlanInput> = ({ forgotten, counted }) => {
+  const hosts = clusterHosts(counted);
   const names = forgotten.filter((name) => hosts.includes(name)).join(", ");
   return (
     names !== "" &&
@@ -68,8 +68,8 @@ const noHostIsForgotten: Rule<Case> = ({ forgotten, counted }) => {
   );
 };
 
-const noUnmanagedNodes: Rule<Case> = ({ counted }) => {
-  const unmanaged = nodesOf(counted).filter((name) => !namesOf(counted).includes(name));
+const noUnmanagedNodes: SafetyRule<PlanInput> = ({ counted }) => {
+  const unmanaged = databaseNodes(counted).filter((name) => !namesOf(counted).includes(name));
   return (
     unmanaged.length > 0 &&
     new Refused(
@@ -80,11 +80,11 @@ const noUnmanagedNodes: Rule<Case> = ({ counted }) => {
   );
 };
 
-const majorityHasData: Rule<Case> = ({ counted }) => {
-  const nodes = nodesOf(counted);
+const majorityHasData: SafetyRule<PlanInput> = ({ counted }) => {
+  const nodes = databaseNodes(counted);
   const holders = namesWhere(counted, (status, name) => nodes.includes(name) && holdsData(status));
   return (
-    isBegun(counted) &&
+    isBootstrapped(counted) &&
     runningMembers(counted).length === 0 &&
     holders.length <= nodes.length / 2 &&
     new Refused(
@@ -95,14 +95,14 @@ const majorityHasData: Rule<Case> = ({ counted }) => {
   );
 };
 
-const replacedNodeHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted }) => {
+const replacedNodeHasBuddy: SafetyRule<PlanInput> = ({ wanted: { replace = [] }, counted }) => {
   if (replace.length === 0) return undefined;
-  const nodes = nodesOf(counted);
+  const nodes = databaseNodes(counted);
   const nodesNotUp = namesWhere(
     counted,
     ({ is }, name) => is !== "up" && nodes.includes(name) && !replace.includes(name),
   );
-  if (nodesNotUp.length > 0) return othersServe(nodesNotUp, describeMembers(counted));
+  if (nodesNotUp.length > 0) return checkOthersAreServing(nodesNotUp, describeMembers(counted));
   return (
     (nodes.length < 3 || runningMembers(counted).some(([, { kSafety }]) => kSafety?.is === 0)) &&
     new Refused(
@@ -113,19 +113,19 @@ const replacedNodeHasBuddy: Rule<Case> = ({ wanted: { replace = [] }, counted })
   );
 };
 
-const upgradePathIsSupported: Rule<Case> = ({ wanted: { version }, counted }) => {
-  const dataVersions = answering(counted).flatMap(([, status]) =>
-    holdsData(status) ? (status.writtenBy ?? (status.release && seriesOf(status.release)) ?? []) : [],
+const upgradePathIsSupported: SafetyRule<PlanInput> = ({ wanted: { version }, counted }) => {
+  const dataVersions = reachableMembers(counted).flatMap(([, status]) =>
+    holdsData(status) ? (status.writtenBy ?? (status.release && majorVersionOf(status.release)) ?? []) : [],
   );
-  const to = version && seriesOf(version);
-  const from = to && dataVersions.find((series) => series !== to && nextAfter(series) !== to);
+  const to = version && majorVersionOf(version);
+  const from = to && dataVersions.find((series) => series !== to && nextMajorVersion(series) !== to);
   if (!to || !from) return undefined;
   return new Refused(
     "cannot skip a major version or return to an older one",
     `the data was last opened by ${from}, and \`version\` is ${version}`,
-    isOlder(to, from)
+    isOlderVersion(to, from)
       ? `set \`version\` and \`packages\` to a release of ${from}. To return to an older version, restore a backup into a new cluster`
-      : `set \`version\` and \`packages\` to a release of ${nextAfter(from)} first`,
+      : `set \`version\` and \`packages\` to a release of ${nextMajorVersion(from)} first`,
   );
 };
 
@@ -133,12 +133,13 @@ const upgradePathIsSupported: Rule<Case> = ({ wanted: { version }, counted }) =>
  * Refuses an upgrade while a node needs repair. The repair would need the previous release, because all nodes must run
  * the same one, but only the desired release's package is available.
  */
-const allNodesReadyForUpgrade: Rule<Case> = (membership) => {
+const allNodesReadyForUpgrade: SafetyRule<PlanInput> = (membership) => {
   const { counted } = membership;
-  if (outdatedOf(membership).length === 0 || isHeld(counted) || !isBegun(counted)) return undefined;
-  const nodes = nodesOf(counted);
+  if (membersWithOutdatedRelease(membership).length === 0 || isHeldStopped(counted) || !isBootstrapped(counted))
+    return undefined;
+  const nodes = databaseNodes(counted);
   const unready = namesWhere(
-    answering(counted),
+    reachableMembers(counted),
     (status, name) => nodes.includes(name) && !(status.installed && status.enrolled && holdsData(status)),
   );
   return (
@@ -151,10 +152,10 @@ const allNodesReadyForUpgrade: Rule<Case> = (membership) => {
   );
 };
 
-const rules: Rule<Case>[] = [
-  (membership) => allAreSeen(membership, describeMembers),
-  ({ counted }) => noVolumeIsForeign(counted, describeMembers),
-  (membership) => noDataVanished(membership, describeMembers, namesOf(runningMembers(membership.counted))),
+const rules: SafetyRule<PlanInput>[] = [
+  (membership) => checkAllMembersObserved(membership, describeMembers),
+  ({ counted }) => checkNoForeignVolume(counted, describeMembers),
+  (membership) => checkNoDataMissing(membership, describeMembers, namesOf(runningMembers(membership.counted))),
   noHostIsForgotten,
   noUnmanagedNodes,
   majorityHasData,
@@ -164,10 +165,10 @@ const rules: Rule<Case>[] = [
 ];
 
 /** Checks the safety rules in order and returns the first refusal, if any. */
-export const checkSafety = (membership: Case): Refused | undefined => firstRefusal(rules, membership);
+export const checkSafety = (membership: PlanInput): Refused | undefined => firstRefusal(rules, membership);
 
 /** The sizes, in bytes, that decide whether a rebalance fits on the members' volumes. */
-export interface Room {
+export interface RebalanceSpace {
   /** The size of all tables after the rebalance, including all copies. */
   total: number;
   /** The size of the largest table after the rebalance, including all copies. */
@@ -182,7 +183,7 @@ const formatGib = (bytes: number): string => `${(bytes / 2 ** 30).toFixed(2)} Gi
  * Returns a refusal if a member has too little free space for a rebalance. Each member needs space for the rows that it
  * gains, plus twice its share of the largest table.
  */
-export function lackOfRoom({ total, largest, members }: Room): Refused | undefined {
+export function checkRebalanceSpace({ total, largest, members }: RebalanceSpace): Refused | undefined {
   const count = Object.keys(members).length;
   const requiredSpace = (held: number) => Math.max(0, total / count - held) + (2 * largest) / count;
   const lackingSpace = Object.entries(members).filter(([, { held, free }]) => free < requiredSpace(held));

@@ -1,26 +1,26 @@
 import { randomBytes } from "node:crypto";
 import type { Guest } from "../../guest/guest";
-import { bundle, each, sumOf } from "../../security/bundle";
-import { newSharedLeaf } from "../../security/certificates";
-import { tellerOf } from "./gates";
-import { digestOf, noteOn, noteOnAll } from "./notes";
-import { dba, type Vertica } from "./places";
-import { ask, execute, quoted } from "./vsql";
+import { trustBundleOf, listAuthorities, certificateChecksum } from "../../security/bundle";
+import { newSharedLeafCertificate } from "../../security/certificates";
+import { findRespondingNode } from "./gates";
+import { secretDigest, readNote, writeNoteOnAllMembers } from "./volumeNotes";
+import { adminUser, type VerticaContext } from "./layout";
+import { runQueries, executeStatements, sqlLiteral } from "./vsql";
 
-export const aboutSecurity = {
+export const securityQueries = {
   tls: "SELECT lower(name), certificate, ca_certificate, mode FROM tls_configurations",
   certificates: "SELECT name, expiration_date FROM certificates WHERE name LIKE 'datastores%'",
   keys: "SELECT name FROM cryptographic_keys WHERE name LIKE 'datastores%'",
   records: "SELECT auth_name FROM client_auth",
 };
-type SecurityRows = Record<keyof typeof aboutSecurity, string[][]>;
+type SecurityRows = Record<keyof typeof securityQueries, string[][]>;
 
 /**
  * The client authentication records, by name. Local logins are trusted, because Vertica's tools accept a password only
  * as a command-line argument.
  */
 const authenticationRecords = {
-  datastores_local: { method: "'trust' LOCAL", to: dba },
+  datastores_local: { method: "'trust' LOCAL", to: adminUser },
   datastores_tls: { method: "'hash' HOST TLS '0.0.0.0/0'", to: "public" },
   datastores_tls6: { method: "'hash' HOST TLS '::/0'", to: "public" },
   datastores_plain: { method: "'reject' HOST NO TLS '0.0.0.0/0'", to: "public" },
@@ -32,11 +32,11 @@ const tlsModes = { server: "ENABLE", data_channel: "VERIFY_CA" };
 const yearMilliseconds = 365 * 24 * 60 * 60 * 1000;
 
 /** Returns the name prefix of the desired certificate. It changes when the CAs or the members' addresses change. */
-const certificatePrefix = ({ authority, spec }: Vertica): string =>
-  `datastores_${sumOf(bundle(authority) + spec.members.map(({ address }) => address).join()).slice(0, 12)}_`;
+const certificatePrefix = ({ authority, spec }: VerticaContext): string =>
+  `datastores_${certificateChecksum(trustBundleOf(authority) + spec.members.map(({ address }) => address).join()).slice(0, 12)}_`;
 
 /** Returns whether both TLS configurations use the desired certificate, and it is valid for at least another year. */
-function hasDesiredCertificate(cluster: Vertica, { tls, certificates }: SecurityRows): boolean {
+function hasDesiredCertificate(cluster: VerticaContext, { tls, certificates }: SecurityRows): boolean {
   const isValidForAYear = (name: string) =>
     certificates.some(
       ([other, expiry = ""]) => other === name && Date.parse(expiry.slice(0, 10)) > Date.now() + yearMilliseconds,
@@ -53,45 +53,48 @@ function hasDesiredCertificate(cluster: Vertica, { tls, certificates }: Security
 }
 
 /** Returns whether the password, the authentication records and the certificate are up to date. */
-export async function isSecured(cluster: Vertica, guest: Guest, rows: SecurityRows): Promise<boolean> {
+export async function isSecured(cluster: VerticaContext, guest: Guest, rows: SecurityRows): Promise<boolean> {
   const hasRecords = Object.keys(authenticationRecords).every((name) => rows.records.flat().includes(name));
   return (
     hasRecords &&
     hasDesiredCertificate(cluster, rows) &&
-    (await noteOn(guest, "password")) === digestOf(cluster, cluster.passwords[0])
+    (await readNote(guest, "password")) === secretDigest(cluster, cluster.passwords[0])
   );
 }
 
 /** Sets the database's certificate, then its authentication records, and finally its password. */
-export async function secure(cluster: Vertica): Promise<void> {
-  const { guest } = await tellerOf(cluster);
-  const rows = await ask(guest, aboutSecurity);
-  if (!hasDesiredCertificate(cluster, rows)) await execute(guest, await certificateStatements(cluster, rows));
+export async function applySecuritySettings(cluster: VerticaContext): Promise<void> {
+  const { guest } = await findRespondingNode(cluster);
+  const rows = await runQueries(guest, securityQueries);
+  if (!hasDesiredCertificate(cluster, rows)) await executeStatements(guest, await certificateStatements(cluster, rows));
   const [password] = cluster.passwords;
-  const digest = digestOf(cluster, password);
-  const isPasswordSet = (await noteOn(guest, "password")) === digest;
+  const digest = secretDigest(cluster, password);
+  const isPasswordSet = (await readNote(guest, "password")) === digest;
   // Clear the note first, so that an interrupted run does not leave the digest of a password that was replaced.
-  if (!isPasswordSet) await noteOnAll(cluster, "password", "");
+  if (!isPasswordSet) await writeNoteOnAllMembers(cluster, "password", "");
   const missing = Object.entries(authenticationRecords).filter(([name]) => !rows.records.flat().includes(name));
-  await execute(guest, [
+  await executeStatements(guest, [
     ...missing.map(([name, { method }]) => `CREATE AUTHENTICATION ${name} METHOD ${method}`),
     ...Object.entries(authenticationRecords).map(([name, { to }]) => `GRANT AUTHENTICATION ${name} TO ${to}`),
     "ALTER AUTHENTICATION datastores_local PRIORITY 1000",
   ]);
-  if (!isPasswordSet) await execute(guest, [`ALTER USER ${dba} IDENTIFIED BY ${quoted(password)}`]);
-  await noteOnAll(cluster, "password", digest);
+  if (!isPasswordSet) await executeStatements(guest, [`ALTER USER ${adminUser} IDENTIFIED BY ${sqlLiteral(password)}`]);
+  await writeNoteOnAllMembers(cluster, "password", digest);
 }
 
 /**
  * Returns the SQL statements that switch all nodes to a new certificate. Vertica uses one certificate for all nodes and
  * accepts only RSA keys.
  */
-async function certificateStatements(cluster: Vertica, { tls, certificates, keys }: SecurityRows): Promise<string[]> {
+async function certificateStatements(
+  cluster: VerticaContext,
+  { tls, certificates, keys }: SecurityRows,
+): Promise<string[]> {
   const { authority, spec } = cluster;
-  const leaf = await newSharedLeaf(authority, spec.owner.cluster, spec.members);
+  const leaf = await newSharedLeafCertificate(authority, spec.owner.cluster, spec.members);
   const name = certificatePrefix(cluster) + randomBytes(4).toString("hex");
-  const authorities = each(authority).map(
-    ({ certificate }) => [`datastores_ca_${sumOf(certificate).slice(0, 12)}`, certificate] as const,
+  const authorities = listAuthorities(authority).map(
+    ({ certificate }) => [`datastores_ca_${certificateChecksum(certificate).slice(0, 12)}`, certificate] as const,
   );
   const trusted = authorities.map(([objectName]) => objectName);
   const existing = certificates.map(([objectName]) => objectName!);
@@ -102,9 +105,9 @@ async function certificateStatements(cluster: Vertica, { tls, certificates, keys
   return [
     ...authorities
       .filter(([objectName]) => !existing.includes(objectName))
-      .map(([objectName, text]) => `CREATE CA CERTIFICATE ${objectName} AS ${quoted(text)}`),
-    `CREATE KEY ${name} TYPE 'RSA' AS ${quoted(leaf.key)}`,
-    `CREATE CERTIFICATE ${name} AS ${quoted(leaf.certificate)} SIGNED BY ${trusted[0]} KEY ${name}`,
+      .map(([objectName, text]) => `CREATE CA CERTIFICATE ${objectName} AS ${sqlLiteral(text)}`),
+    `CREATE KEY ${name} TYPE 'RSA' AS ${sqlLiteral(leaf.key)}`,
+    `CREATE CERTIFICATE ${name} AS ${sqlLiteral(leaf.certificate)} SIGNED BY ${trusted[0]} KEY ${name}`,
     `ALTER TLS CONFIGURATION data_channel CERTIFICATE ${name}${addCaClause} TLSMODE '${tlsModes.data_channel}'`,
     ...inUse
       .filter(isObsolete)

@@ -2,12 +2,12 @@ import {
   describeMarker,
   describeUncertainState,
   summarizeMembers,
-  type Prepared as PreparedMember,
-  type StatusOf,
+  type CommonHostStatus as PreparedMember,
+  type DatastoreStatus,
   type Statuses as NamedStatuses,
 } from "../../member/status";
 
-export interface Prepared extends PreparedMember {
+export interface HostStatus extends PreparedMember {
   held?: true;
   /** The installed package release, such as `24.4.0-0`. */
   release?: string;
@@ -22,7 +22,7 @@ export interface Prepared extends PreparedMember {
 }
 
 /** A node's view of its database. Members are identified by name, and unmanaged nodes by address. */
-export interface View {
+export interface DatabaseView {
   /** The state of each node, such as `UP`, `DOWN` or `RECOVERING`. */
   nodes: Record<string, string>;
   /** The ephemeral nodes. A rebalance moves all rows off them. */
@@ -37,7 +37,7 @@ export interface View {
   current: boolean;
 }
 
-export type Status = StatusOf<Prepared, View>;
+export type Status = DatastoreStatus<HostStatus, DatabaseView>;
 export type RunningStatus = Extract<Status, { is: "up" }>;
 export type Statuses = NamedStatuses<Status>;
 
@@ -45,8 +45,8 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
   statuses.filter((each): each is [string, RunningStatus] => each[1].is === "up");
 
 /** Returns the members whose hosts could be observed. */
-export const answering = (statuses: Statuses): NamedStatuses<Status & Prepared> =>
-  statuses.filter((each): each is [string, Status & Prepared] => "installed" in each[1]);
+export const reachableMembers = (statuses: Statuses): NamedStatuses<Status & HostStatus> =>
+  statuses.filter((each): each is [string, Status & HostStatus] => "installed" in each[1]);
 
 /** Returns whether a member's volume holds the database's catalog and rows. */
 export const holdsData = (status: Status): boolean =>
@@ -56,8 +56,8 @@ export const holdsData = (status: Status): boolean =>
  * Returns whether clients may have written to the database. The volumes' markers show this, because the password is set
  * only after they are marked.
  */
-export const isBegun = (statuses: Statuses): boolean =>
-  answering(statuses).some(([, { hasHadData, left }]) => hasHadData && !left);
+export const isBootstrapped = (statuses: Statuses): boolean =>
+  reachableMembers(statuses).some(([, { hasHadData, left }]) => hasHadData && !left);
 
 /** Summarises the members' statuses for a message. */
 export const describeMembers = (statuses: Statuses): string => summarizeMembers(statuses, describeMember);

@@ -1,17 +1,18 @@
 import { eventually, type Progress } from "../../eventually";
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { traffic } from "../../guest/traffic";
-import { stateOf } from "../../guest/unit";
-import { asDba } from "./vsql";
+import { measureVolumeIo } from "../../guest/traffic";
+import { readUnitState } from "../../guest/unit";
+import { runAsAdminPrefix } from "./vsql";
 
 const toolUnit = "datastores-vertica.service";
 const toolLogFile = "/run/datastores/vertica-tool.log";
 
 /** The number of seconds without progress after which a long operation, such as a rebalance, times out. */
-export const stillSeconds = 1800;
+export const stallTimeoutSeconds = 1800;
 
-export const isBusy = async (guest: Guest): Promise<boolean> => (await stateOf(guest, toolUnit)) === "activating";
+export const isToolRunning = async (guest: Guest): Promise<boolean> =>
+  (await readUnitState(guest, toolUnit)) === "activating";
 
 /** The error for a failed Vertica tool. `output` holds the tool's complete output. */
 export class ToolFailed extends Error {
@@ -28,13 +29,13 @@ export class ToolFailed extends Error {
 }
 
 /** Waits until no tool started by this package is running on a member. Times out only if progress stalls. */
-export const toRest = (
+export const waitForTool = (
   guest: Guest,
   description: string,
-  progress = (): Promise<Progress> => traffic(guest),
+  progress = (): Promise<Progress> => measureVolumeIo(guest),
 ): Promise<void> =>
-  eventually(`${guest.name} to ${description}`, { seconds: stillSeconds, log: guest.log, progress }, async () =>
-    (await isBusy(guest))
+  eventually(`${guest.name} to ${description}`, { seconds: stallTimeoutSeconds, log: guest.log, progress }, async () =>
+    (await isToolRunning(guest))
       ? (await guest.probe(sh`tail -n 1 ${toolLogFile} 2>/dev/null || true`)).trim() || "no output yet"
       : true,
   );
@@ -44,24 +45,24 @@ export const toRest = (
  * connection cannot interrupt it: Vertica's tools do not roll back partial work. Nodes that the tool starts outlive the
  * unit.
  */
-export async function finish(
+export async function runTool(
   guest: Guest,
   description: string,
   args: string[],
   progress?: () => Promise<Progress>,
 ): Promise<void> {
-  await toRest(guest, "finish a command from an earlier run");
+  await waitForTool(guest, "finish a command from an earlier run");
   const properties = ["KillMode=process", `StandardOutput=truncate:${toolLogFile}`].map((each) => `--property=${each}`);
   await guest.run(sh`systemctl reset-failed ${toolUnit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${toolUnit} --service-type=oneshot ${properties} ${args}`);
-  await toRest(guest, description, progress);
-  if ((await stateOf(guest, toolUnit)) === "failed")
+  await waitForTool(guest, description, progress);
+  if ((await readUnitState(guest, toolUnit)) === "failed")
     throw new ToolFailed(description, guest, await guest.probe(sh`cat ${toolLogFile}`));
 }
 
 /** Returns the command line that runs an `admintools` tool as Vertica's administrator. */
-export const admintools = (tool: string, ...args: string[]): string[] => [
-  ...asDba,
+export const admintoolsCommand = (tool: string, ...args: string[]): string[] => [
+  ...runAsAdminPrefix,
   "/opt/vertica/bin/admintools",
   "-t",
   tool,
@@ -69,4 +70,4 @@ export const admintools = (tool: string, ...args: string[]): string[] => [
 ];
 
 /** The flags for tools that start nodes: never prompt, and wait for as long as recovery takes. */
-export const patiently = ["--noprompts", "--timeout", "never"];
+export const unattendedStartFlags = ["--noprompts", "--timeout", "never"];

@@ -1,24 +1,32 @@
 import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
-import { database, dba } from "./places";
+import { databaseName, adminUser } from "./layout";
 
 /** The prefix that runs a command as Vertica's administrator. */
-export const asDba = ["runuser", "-u", dba, "--"];
+export const runAsAdminPrefix = ["runuser", "-u", adminUser, "--"];
 
 /**
  * The command line of Vertica's client for the local node. Local logins are set up without a password, because `vsql`
  * cannot read one from standard input.
  */
-export const vsql = [...asDba, "/opt/vertica/bin/vsql", "-X", "-d", database, "-v", "ON_ERROR_STOP=on"];
+export const vsqlCommand = [
+  ...runAsAdminPrefix,
+  "/opt/vertica/bin/vsql",
+  "-X",
+  "-d",
+  databaseName,
+  "-v",
+  "ON_ERROR_STOP=on",
+];
 
-const tabSeparatedClient = sh`cd /; ${vsql} -q -A -t -F ${"\t"}`;
+const tabSeparatedClient = sh`cd /; ${vsqlCommand} -q -A -t -F ${"\t"}`;
 const scriptOf = (statements: string[]): string => statements.map((statement) => `${statement};\n`).join("");
 
 /** Quotes a string as an SQL literal. */
-export const quoted = (text: string): string => `'${text.replaceAll("'", "''")}'`;
+export const sqlLiteral = (text: string): string => `'${text.replaceAll("'", "''")}'`;
 
 /** Runs several queries in one session. Returns the rows of each query under that query's key. */
-export async function ask<Key extends string>(
+export async function runQueries<Key extends string>(
   guest: Guest,
   queries: Record<Key, string>,
 ): Promise<Record<Key, string[][]>> {
@@ -30,5 +38,5 @@ export async function ask<Key extends string>(
 }
 
 /** Runs SQL statements on a node, stopping at the first error. Returns their output. */
-export const execute = (guest: Guest, statements: string[]): Promise<string> =>
+export const executeStatements = (guest: Guest, statements: string[]): Promise<string> =>
   guest.run(tabSeparatedClient, scriptOf(statements));

@@ -1,21 +1,21 @@
-import type { MachineSight, Needs } from "../../guest/machine";
+import type { MachineFacts, MachineRequirements } from "../../guest/machine";
 import type { Member } from "../../planning/spec";
 
 /** An error stops a run before its first change. A warning is printed, and the run continues. */
 export type Severity = "error" | "warning";
 
 /** A member's host, with its requirements and its observed status. */
-export interface Machine extends Member {
-  needs: Needs;
+export interface PreflightHost extends Member {
+  needs: MachineRequirements;
   /** The requested size of the data volume, in GiB. */
   volumeSize?: number;
   /** The highest severity that a finding on this host may have. Set only if the host is new to the cluster. */
   newcomer?: Severity;
-  sight: MachineSight;
+  sight: MachineFacts;
 }
 
 /** A problem that a preflight check found on a host. */
-export interface Complaint {
+export interface PreflightProblem {
   /** Whether the problem is fatal: continuing would fail or cause damage. */
   grave?: boolean;
   /** The requirement that the host does not meet. */
@@ -29,4 +29,8 @@ export interface Complaint {
  * Checks one host and returns its problem, or undefined if there is none or the facts are unavailable. `reference` is
  * the one of the `others` whose setup the host must match.
  */
-export type PreflightCheck = (machine: Machine, others: Machine[], reference?: Machine) => Complaint | undefined;
+export type PreflightCheck = (
+  machine: PreflightHost,
+  others: PreflightHost[],
+  reference?: PreflightHost,
+) => PreflightProblem | undefined;

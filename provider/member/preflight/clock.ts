@@ -1,5 +1,5 @@
-import type { Complaint, PreflightCheck, Machine } from "./check";
-import { duration } from "./duration";
+import type { PreflightProblem, PreflightCheck, PreflightHost } from "./check";
+import { formatDuration } from "./duration";
 
 /** The bounds of the offset between two clocks, in milliseconds. Network latency makes the exact offset unknown. */
 type OffsetBounds = [least: number, most: number];
@@ -20,13 +20,13 @@ const fixClockAdvice = "run `sudo timedatectl set-ntp true`, or fix the installe
  * Checks that a member's clock agrees with the local clock and with the other members. `NOW()` uses the clock of
  * whichever member a client writes to. The check uses the smallest offset that the measurement proves.
  */
-export const clock: PreflightCheck = ({ sight: { ahead } }, _, reference) => {
+export const checkClockOffset: PreflightCheck = ({ sight: { ahead } }, _, reference) => {
   const localOffset = certainOffsetSeconds(ahead);
   if (localOffset <= certificateStartSeconds)
     return {
       grave: true,
       rule: "cannot use a host whose clock is a day or more behind, because its certificate would not be valid yet",
-      saw: `${duration(localOffset)} behind the local clock`,
+      saw: `${formatDuration(localOffset)} behind the local clock`,
       wayForward: fixClockAdvice,
     };
   if (Math.abs(localOffset) > maxLocalOffsetSeconds)
@@ -39,9 +39,9 @@ export const clock: PreflightCheck = ({ sight: { ahead } }, _, reference) => {
 };
 
 function checkOffsetFromReference(
-  { name, sight: status }: Machine,
+  { name, sight: status }: PreflightHost,
   ahead: OffsetBounds | undefined,
-): Complaint | undefined {
+): PreflightProblem | undefined {
   const seconds = certainOffsetSeconds(subtractOffsets(ahead, status.ahead));
   if (Math.abs(seconds) <= maxMemberOffsetSeconds) return undefined;
   return {
@@ -51,7 +51,7 @@ function checkOffsetFromReference(
   };
 }
 
-const describeOffset = (seconds: number): string => `${duration(seconds)} ${seconds < 0 ? "behind" : "ahead of"}`;
+const describeOffset = (seconds: number): string => `${formatDuration(seconds)} ${seconds < 0 ? "behind" : "ahead of"}`;
 
 const subtractOffsets = (one?: OffsetBounds, other?: OffsetBounds): OffsetBounds | undefined =>
   one && other && [one[0] - other[1], one[1] - other[0]];
@@ -74,7 +74,7 @@ const syncGraceSeconds = 120;
  * Checks that a time service synchronizes a member's clock, because clocks drift apart without one. Containers are
  * skipped, because they use their host's clock.
  */
-export const timeService: PreflightCheck = ({
+export const checkTimeService: PreflightCheck = ({
   sight: { container, synchronised, timeService: isServiceRunning, uptime = 0 },
 }) => {
   const isWithinGracePeriod = isServiceRunning !== false && uptime <= syncGraceSeconds;
@@ -88,7 +88,7 @@ export const timeService: PreflightCheck = ({
     };
   return {
     rule,
-    saw: `the service is running, but has not reached a time server in ${duration(uptime)}`,
+    saw: `the service is running, but has not reached a time server in ${formatDuration(uptime)}`,
     wayForward: "allow traffic to its time servers (UDP port 123), or configure servers that it can reach",
   };
 };
@@ -97,7 +97,7 @@ export const timeService: PreflightCheck = ({
  * Checks that all members have the same time zone. Sessions default to the system time zone, so the same statement
  * could otherwise mean different times on different members.
  */
-export const zone: PreflightCheck = ({ sight: status }, _, reference) => {
+export const checkTimeZone: PreflightCheck = ({ sight: status }, _, reference) => {
   const desired = reference?.sight.zone;
   if (status.zone === undefined || desired === undefined || status.zone === desired) return undefined;
   return {

@@ -1,5 +1,5 @@
 /** Formats a duration for a message, in the largest unit that fits. */
-export function duration(seconds: number): string {
+export function formatDuration(seconds: number): string {
   const length = Math.abs(seconds);
   if (length < 120) return `${length.toFixed(1)} s`;
   if (length < 7200) return `${Math.round(length / 60)} min`;

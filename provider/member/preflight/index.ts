@@ -1,29 +1,53 @@
-import { clock, timeService, zone } from "./clock";
+import { checkClockOffset, checkTimeService, checkTimeZone } from "./clock";
 import type { PreflightCheck } from "./check";
-import { hostname, isReached, mtu, ports, resolved, resolver } from "./network";
-import { apter, restarts, rivals } from "./packages";
-import { files, memory, space, swap, volume } from "./resources";
-import { booted, confined, debian, oneRelease, tested, xfs } from "./system";
+import {
+  checkHostname,
+  checkPortsReachable,
+  checkMtu,
+  checkPortsFree,
+  checkNameResolution,
+  checkDnsResponds,
+} from "./network";
+import { checkAptLock, checkUnattendedUpgrades, checkConflictingServers } from "./packages";
+import { checkOpenFileLimit, checkMemory, checkRootFileSystem, checkSwappiness, checkDataVolume } from "./resources";
+import {
+  checkBootState,
+  checkSecurityModules,
+  checkAptAndSystemd,
+  checkSameOsRelease,
+  checkTestedPlatform,
+  checkXfsSupport,
+} from "./system";
 
-export type { Complaint, PreflightCheck, Machine, Severity } from "./check";
+export type { PreflightProblem, PreflightCheck, PreflightHost, Severity } from "./check";
 
 /** The checks that run only on new hosts, in the order in which their problems should be fixed. */
-export const ofNewcomers: PreflightCheck[] = [
-  debian,
-  tested,
-  oneRelease,
-  booted,
-  hostname,
-  ports,
-  rivals,
-  confined,
-  memory,
-  files,
-  volume,
-  xfs,
-  isReached,
-  apter,
+export const newHostChecks: PreflightCheck[] = [
+  checkAptAndSystemd,
+  checkTestedPlatform,
+  checkSameOsRelease,
+  checkBootState,
+  checkHostname,
+  checkPortsFree,
+  checkConflictingServers,
+  checkSecurityModules,
+  checkMemory,
+  checkOpenFileLimit,
+  checkDataVolume,
+  checkXfsSupport,
+  checkPortsReachable,
+  checkAptLock,
 ];
 
 /** The checks that run on every host. */
-export const ofAll: PreflightCheck[] = [space, clock, timeService, zone, resolved, resolver, mtu, swap, restarts];
+export const allHostChecks: PreflightCheck[] = [
+  checkRootFileSystem,
+  checkClockOffset,
+  checkTimeService,
+  checkTimeZone,
+  checkNameResolution,
+  checkDnsResponds,
+  checkMtu,
+  checkSwappiness,
+  checkUnattendedUpgrades,
+];

@@ -4,7 +4,7 @@ import type { PreflightCheck } from "./check";
  * Checks that a host's name equals its member name. State transfers look up the host's own fully qualified name, and
  * /etc/hosts will list only the member names.
  */
-export const hostname: PreflightCheck = ({ name, sight: status }) => {
+export const checkHostname: PreflightCheck = ({ name, sight: status }) => {
   if (status.hostname === undefined || status.hostname.split(".")[0] === name) return undefined;
   return {
     rule: "a member's host name should match its member name",
@@ -17,7 +17,7 @@ export const hostname: PreflightCheck = ({ name, sight: status }) => {
  * Checks that member names resolve to the members' addresses, or not at all. /etc/hosts will be correct on the members,
  * but a client that uses a wrong DNS record would reach another machine.
  */
-export const resolved: PreflightCheck = ({ sight: status }, others) => {
+export const checkNameResolution: PreflightCheck = ({ sight: status }, others) => {
   const misresolved = others.filter(({ name, address }) => {
     const found = status.names[name]?.filter((each) => !/^(127\.|::1$|fe80:)/.test(each)) ?? [];
     return found.length > 0 && !found.includes(address);
@@ -36,7 +36,7 @@ export const resolved: PreflightCheck = ({ sight: status }, others) => {
 /**
  * Checks that DNS responds promptly. State transfers resolve names, so a hanging resolver delays each join by minutes.
  */
-export const resolver: PreflightCheck = ({ sight: status }) => {
+export const checkDnsResponds: PreflightCheck = ({ sight: status }) => {
   if (status.resolver !== "hangs") return undefined;
   return {
     rule: "DNS should respond promptly, even for unknown names",
@@ -49,7 +49,7 @@ export const resolver: PreflightCheck = ({ sight: status }) => {
  * Checks that full-size packets reach the other members, and that all members have the same MTU. Otherwise small
  * packets get through but a state transfer hangs.
  */
-export const mtu: PreflightCheck = ({ sight: status }, _, reference) => {
+export const checkMtu: PreflightCheck = ({ sight: status }, _, reference) => {
   if (status.cut.length > 0)
     return {
       rule: "the network should carry packets as large as the members' MTU",
@@ -80,7 +80,7 @@ const unreachablePorts = (calls: Record<string, string> = {}): string[] =>
  * Checks that the other members can reach a new host's ports (Galera: Firewall Settings). A reachable host accepts or
  * rejects the connection, so no process has to listen yet. Only new hosts are probed.
  */
-export const isReached: PreflightCheck = ({ name }, others) => {
+export const checkPortsReachable: PreflightCheck = ({ name }, others) => {
   const callers = others
     .map((other) => ({ caller: other.name, closed: unreachablePorts(other.sight.calls[name]) }))
     .filter(({ closed }) => closed.length > 0);
@@ -98,7 +98,7 @@ export const isReached: PreflightCheck = ({ name }, others) => {
  * Checks that the database's ports are free on a new host. Ports held by systemd are ignored, because they belong to a
  * socket unit, which the installation handles.
  */
-export const ports: PreflightCheck = ({ sight: status, needs }) => {
+export const checkPortsFree: PreflightCheck = ({ sight: status, needs }) => {
   const portsInUse = Object.entries(status.listeners).filter(([, holder]) => !holder.startsWith("systemd "));
   if (portsInUse.length === 0) return undefined;
   return {

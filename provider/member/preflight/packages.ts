@@ -1,11 +1,11 @@
-import type { PreflightCheck, Machine } from "./check";
-import { duration } from "./duration";
+import type { PreflightCheck, PreflightHost } from "./check";
+import { formatDuration } from "./duration";
 
 /**
  * Checks that a host has no other database server. Conflicting packages are fatal, because apt would remove them. A
  * server that was installed some other way only competes for resources.
  */
-export const rivals: PreflightCheck = ({ sight: status, needs }) => {
+export const checkConflictingServers: PreflightCheck = ({ sight: status, needs }) => {
   const rule = `must not have another database server on a host that runs ${needs.server}`;
   if (status.rivals.length > 0) {
     const packages = status.rivals.map((rival) => rival.split(" ")[0]).join(" ");
@@ -24,11 +24,11 @@ export const rivals: PreflightCheck = ({ sight: status, needs }) => {
 const dailyAptJobSeconds = 120;
 
 /** Checks that no long-running process holds the apt locks. The installation waits at most ten minutes for them. */
-export const apter: PreflightCheck = ({ sight: { apter: holder } }) => {
+export const checkAptLock: PreflightCheck = ({ sight: { apter: holder } }) => {
   if (holder === undefined || holder.seconds <= dailyAptJobSeconds) return undefined;
   return {
     rule: "no process should hold the apt lock for long",
-    saw: `${holder.who} holds the lock and has been running for ${duration(holder.seconds)}`,
+    saw: `${holder.who} holds the lock and has been running for ${formatDuration(holder.seconds)}`,
     wayForward:
       "check whether the process is waiting for input, and answer or stop it. The installation waits up to ten minutes for the lock",
   };
@@ -39,7 +39,7 @@ export const apter: PreflightCheck = ({ sight: { apter: holder } }) => {
  * one member could restart while another is still in a state transfer. On a new host the installation protects the
  * packages, but automatic reboots are left to the image's owner.
  */
-export const restarts: PreflightCheck = (machine) => {
+export const checkUnattendedUpgrades: PreflightCheck = (machine) => {
   const { sight: status, needs } = machine;
   const blacklist = needs.packages.map((name) => `"${name}"; `).join("");
   const causes = [
@@ -62,7 +62,7 @@ export const restarts: PreflightCheck = (machine) => {
 };
 
 /** Checks whether unattended-upgrades skips the server's packages, or will once they are installed. */
-function isExcludedFromAutoUpgrades({ newcomer, sight: status, needs }: Machine): boolean {
+function isExcludedFromAutoUpgrades({ newcomer, sight: status, needs }: PreflightHost): boolean {
   if (newcomer !== undefined) return true;
   const patterns = status.spared.split(/\s+/).filter(Boolean);
   const prefixes = patterns.map((pattern) => pattern.replace(/^\^|\.\*$/g, ""));

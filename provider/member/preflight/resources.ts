@@ -4,7 +4,7 @@ import type { PreflightCheck } from "./check";
  * Checks that a host has enough memory for the database. Otherwise the kernel kills the server, either at startup or in
  * the middle of a state transfer.
  */
-export const memory: PreflightCheck = ({ sight: status, needs }) => {
+export const checkMemory: PreflightCheck = ({ sight: status, needs }) => {
   if (!status.memory) return undefined;
   const { total, available } = status.memory;
   const { room, ...minimum } = needs.memory;
@@ -25,7 +25,7 @@ export const memory: PreflightCheck = ({ sight: status, needs }) => {
  * Checks that a host with swap has a low swappiness. Otherwise the kernel swaps out an idle buffer pool to grow the
  * page cache (MariaDB: Configuring Linux for MariaDB).
  */
-export const swap: PreflightCheck = ({ sight: { container, memory: hostMemory, swappiness = 0 } }) => {
+export const checkSwappiness: PreflightCheck = ({ sight: { container, memory: hostMemory, swappiness = 0 } }) => {
   const size = hostMemory?.swap ?? 0;
   if (container || size === 0 || swappiness <= 10) return undefined;
   return {
@@ -39,7 +39,7 @@ export const swap: PreflightCheck = ({ sight: { container, memory: hostMemory, s
  * Checks that the database may open as many files as it needs. The limit of its systemd unit applies, not the shell's
  * `ulimit` (MariaDB: Configuring MariaDB for systemd).
  */
-export const files: PreflightCheck = ({ sight: status, needs }) => {
+export const checkOpenFileLimit: PreflightCheck = ({ sight: status, needs }) => {
   if (!status.files) return undefined;
   const { wanted: desired, by, packaged } = needs.files;
   const limit = Math.min(status.files.most, status.files.unit ?? packaged);
@@ -59,7 +59,7 @@ const minLogSpaceMib = 500;
  * Checks that the root file system is writable and has space for the packages, their indexes and the files that the
  * installation writes. A disk failure can leave it read-only.
  */
-export const space: PreflightCheck = ({ newcomer, needs, sight: { readOnly, space: free } }) => {
+export const checkRootFileSystem: PreflightCheck = ({ newcomer, needs, sight: { readOnly, space: free } }) => {
   if (readOnly !== undefined)
     return {
       grave: true,
@@ -85,7 +85,7 @@ const minUsableFraction = 0.95;
  * Checks that a member's volume is writable and at least as large as requested. The volume is found by its ID, so a
  * smaller one is the cloud's fault. A larger one has been extended, which is fine.
  */
-export const volume: PreflightCheck = ({ sight: status, volumeSize, volume: id }) => {
+export const checkDataVolume: PreflightCheck = ({ sight: status, volumeSize, volume: id }) => {
   if (!status.volume) return undefined;
   const { mib, readOnly } = status.volume;
   if (readOnly)

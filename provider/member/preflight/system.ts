@@ -1,7 +1,7 @@
 import type { PreflightCheck } from "./check";
 
 /** Checks that a host has apt and systemd. Every step depends on them. */
-export const debian: PreflightCheck = ({ sight: { apt, init, title }, needs }) => {
+export const checkAptAndSystemd: PreflightCheck = ({ sight: { apt, init, title }, needs }) => {
   const hasOtherInit = init !== undefined && init !== "systemd";
   if (apt !== false && !hasOtherInit) return undefined;
   const problem = apt === false ? "without apt" : `with ${init} as process 1`;
@@ -17,7 +17,7 @@ export const debian: PreflightCheck = ({ sight: { apt, init, title }, needs }) =
  * Checks that a host runs the platform that the end-to-end tests ran on. Other releases have different versions of the
  * database, of systemd and of the tools that the steps use.
  */
-export const tested: PreflightCheck = ({ sight: { apt, release, title, architecture }, needs }) => {
+export const checkTestedPlatform: PreflightCheck = ({ sight: { apt, release, title, architecture }, needs }) => {
   if (apt === false || release === undefined) return undefined;
   const isTested = release === `debian ${needs.release}` && (architecture === undefined || architecture === "amd64");
   if (isTested) return undefined;
@@ -32,7 +32,7 @@ export const tested: PreflightCheck = ({ sight: { apt, release, title, architect
  * Checks that all members run the same OS release, because the release determines the database version. A state
  * transfer copies files that an older version cannot read (MariaDB: Upgrading Galera Cluster).
  */
-export const oneRelease: PreflightCheck = ({ sight: { apt, release, title } }, _, reference) => {
+export const checkSameOsRelease: PreflightCheck = ({ sight: { apt, release, title } }, _, reference) => {
   const desired = reference?.sight.release;
   if (apt === false || release === undefined || desired === undefined || release === desired) return undefined;
   return {
@@ -49,7 +49,7 @@ const essentialUnits =
   /\.(mount|swap)$|^(cloud-(init|init-local|init-main|init-network|config|final)|networking|systemd-networkd|NetworkManager|dbus|systemd-udevd)\.service$/;
 
 /** Checks that a host has booted successfully and is not shutting down. */
-export const booted: PreflightCheck = ({ sight: { state, failed } }) => {
+export const checkBootState: PreflightCheck = ({ sight: { state, failed } }) => {
   if (state === "stopping" || state === "maintenance")
     return {
       grave: true,
@@ -70,7 +70,7 @@ export const booted: PreflightCheck = ({ sight: { state, failed } }) => {
  * Checks that neither AppArmor nor SELinux confines the database. Its packages ship no profile, so an existing one was
  * written for another server and denies access to the data volume (Galera: System Configuration).
  */
-export const confined: PreflightCheck = ({ sight: { profile, selinux }, needs }) => {
+export const checkSecurityModules: PreflightCheck = ({ sight: { profile, selinux }, needs }) => {
   const rule = `${needs.server} should not be confined by a security policy that was not written for it`;
   if (profile !== undefined)
     return {
@@ -87,7 +87,7 @@ export const confined: PreflightCheck = ({ sight: { profile, selinux }, needs })
 };
 
 /** Checks that the kernel supports XFS, the data volume's file system. The packages provide only the XFS tools. */
-export const xfs: PreflightCheck = ({ sight: status }) => {
+export const checkXfsSupport: PreflightCheck = ({ sight: status }) => {
   if (status.xfs !== false) return undefined;
   return {
     grave: true,

@@ -1,6 +1,6 @@
 import { defaultAuthorities } from "../../../provider/security/authorities";
 import type { Step } from "../../../provider/planning/step";
-import { seedsAmong } from "../../../provider/datastores/cassandra/seeds";
+import { selectSeeds } from "../../../provider/datastores/cassandra/seeds";
 import { runningMembers, type Status } from "../../../provider/datastores/cassandra/status";
 import { after as simulated, upOf } from "../../provider/datastores/cassandra/model";
 import { cameWithBoot } from "../booted";
@@ -30,7 +30,7 @@ export function after(observed: Seen, step: Step, wanted: string[], authorities 
     true,
   );
   // A seed without data must not list itself, so `clean` outdates its options file. `join` writes that file again.
-  for (const name of seedsAmong(wanted).filter((seed) => step.on.includes(seed))) {
+  for (const name of selectSeeds(wanted).filter((seed) => step.on.includes(seed))) {
     const hadData = "hasHadData" in observed[name]! && observed[name].hasHadData;
     if (step.do === "clean" && hadData) Object.assign(expected[name]!, { configured: false });
     if (step.do === "join") Object.assign(expected[name]!, { configured: true });

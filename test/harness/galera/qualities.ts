@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import execa from "execa";
 import { exec, powerCut, powerOn } from "../../../devcloud";
-import { needsRestart } from "../../../provider/datastores/galera/settings/live";
+import { needsRestart } from "../../../provider/datastores/galera/settings/dynamic";
 import { until } from "../fixture";
 import type { GaleraFixture } from "./fixture";
 

@@ -1,5 +1,5 @@
 import { groupOf } from "../../../provider/datastores/mongodb/roles";
-import { serves, type Status } from "../../../provider/datastores/mongodb/status";
+import { isServing, type Status } from "../../../provider/datastores/mongodb/status";
 import type { Step } from "../../../provider/planning/step";
 import { defaultAuthorities } from "../../../provider/security/authorities";
 import { after as simulated } from "../../provider/datastores/mongodb/model";
@@ -46,7 +46,12 @@ function comparable(status: Status): object {
     ...view
   } = shown;
   const state = view.state === "primary" ? "secondary" : view.state;
-  return { ...view, state, voters: serves(shown) && [...view.voters].sort(), others: serves(shown) && view.others };
+  return {
+    ...view,
+    state,
+    voters: isServing(shown) && [...view.voters].sort(),
+    others: isServing(shown) && view.others,
+  };
 }
 
 export const alike = (statuses: Seen): Record<string, unknown> =>

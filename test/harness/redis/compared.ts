@@ -1,5 +1,5 @@
 import { defaultAuthorities } from "../../../provider/security/authorities";
-import { isAlive, type Status } from "../../../provider/datastores/redis/status";
+import { isUpOrStarting, type Status } from "../../../provider/datastores/redis/status";
 import type { Step } from "../../../provider/planning/step";
 import { after as simulated, type Seen } from "../../provider/datastores/redis/model";
 import { cameWithBoot } from "../booted";
@@ -26,7 +26,7 @@ export function untold(before: Seen, step: Step, expected: Seen, observed: Seen)
     const was = before[name];
     if (
       (was?.is === "starting" || was?.is === "silent" || (step.do === "start" && was?.is === "down" && was.data)) &&
-      isAlive(status)
+      isUpOrStarting(status)
     )
       expected[name] = status;
   }

@@ -1,8 +1,13 @@
 import { deepEqual, doesNotMatch, equal, match } from "node:assert/strict";
 import { randomBytes } from "node:crypto";
 import { join } from "node:path";
-import { accounts } from "../../../provider/datastores/redis/settings/configuration";
-import { nodesOf, isSelf, signature, type Node } from "../../../provider/datastores/redis/cluster/nodes";
+import { internalAccounts } from "../../../provider/datastores/redis/settings/configuration";
+import {
+  parseClusterNodes,
+  isSelf,
+  slotOwnershipSignature,
+  type Node,
+} from "../../../provider/datastores/redis/cluster/nodes";
 import { Fixture, until, type Lost } from "../fixture";
 import type { Database } from "../writer";
 import { Client, type Access } from "./client";
@@ -68,7 +73,7 @@ export class RedisFixture extends Fixture {
     this.password = password;
   }
 
-  nodes = async (name: string): Promise<Node[]> => nodesOf(await this.ask(name, "CLUSTER", "NODES"));
+  nodes = async (name: string): Promise<Node[]> => parseClusterNodes(await this.ask(name, "CLUSTER", "NODES"));
 
   /** Seconds in which members come to agree: with much data they read it first, and copy it from each other. */
   settles = 120;
@@ -97,7 +102,7 @@ export class RedisFixture extends Fixture {
               [],
               name,
             );
-            return signature(nodes);
+            return slotOwnershipSignature(nodes);
           }),
         );
         equal(new Set(signatures).size, 1);
@@ -219,7 +224,7 @@ export class RedisFixture extends Fixture {
     const primaries = await this.primaries();
     const [giver, taker] = [primaries[from]!, primaries[to]!];
     const id = async (name: string) => (await this.nodes(name)).find(isSelf)!.id;
-    const { name: user, password } = accounts(await this.authority()).administrator;
+    const { name: user, password } = internalAccounts(await this.authority()).administrator;
     const script = `export REDISCLI_AUTH="$(cat)"
 redis-cli --tls --cacert /etc/datastores/redis/ca.pem --user ${user} --cluster reshard ${this.cluster.address(giver)}:6379 --cluster-from ${await id(giver)} --cluster-to ${await id(taker)} --cluster-slots ${slots} --cluster-yes 2>&1 >/tmp/reshard || tail -n 5 /tmp/reshard`;
     const before = Number(await this.ask(giver, "DBSIZE"));

@@ -2,7 +2,7 @@ import { deepEqual, ok } from "node:assert/strict";
 import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { powerCut, powerOn, servePackages } from "../../../devcloud";
-import { vsql } from "../../../provider/datastores/vertica/vsql";
+import { vsqlCommand } from "../../../provider/datastores/vertica/vsql";
 import { verticaPackages, type Release } from "../../vertica/packages";
 import { Fixture, until, type Lost } from "../fixture";
 import type { Database } from "../writer";
@@ -73,7 +73,7 @@ export class VerticaFixture extends Fixture {
     const rows = Array.from({ length: mib * rowsPerMib }, (_, id) => `${id}|${"x".repeat(4096)}\n`).join("");
     const script = `CREATE TABLE ballast (id int, filler varchar(5000)) SEGMENTED BY HASH(id) ALL NODES;
 COPY ballast FROM STDIN ABORT ON ERROR;\n${rows}\\.\n`;
-    await this.cluster.guest(this.cluster.names[0]!).probe(`cd /; ${vsql.join(" ")}`, script);
+    await this.cluster.guest(this.cluster.names[0]!).probe(`cd /; ${vsqlCommand.join(" ")}`, script);
   }
 
   /** The table of `loadBallast` has each of its rows once. */

@@ -3,10 +3,10 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import execa from "execa";
-import { newAuthority, newLeaf } from "../../../provider/security/certificates";
-import { credentials } from "../../../provider/cloud/credentials";
-import { OpenStack } from "../../../provider/cloud/openstack";
-import type { Settings } from "../../../provider/cloud/settings";
+import { newAuthority, newLeafCertificate } from "../../../provider/security/certificates";
+import { resolveCredentials } from "../../../provider/cloud/credentials";
+import { OpenStackClient } from "../../../provider/cloud/openstack";
+import type { ProviderSettings } from "../../../provider/cloud/settings";
 import { buildPluginLogin } from "../../../tools/login";
 import { Keystone } from "../../support/keystone";
 import { logins, type Login } from "../../support/logins";
@@ -16,12 +16,12 @@ describe("a setting that is withheld", () => {
   const elsewhere = { OS_CLOUD: "", OS_CLIENT_CONFIG_FILE: "/none" };
 
   it("may come from the environment where it is the secret of a login", async () => {
-    await rejects(credentials(undefined, { ...anna, withheld: ["password"] }, elsewhere), {
+    await rejects(resolveCredentials(undefined, { ...anna, withheld: ["password"] }, elsewhere), {
       message:
         "password of the OpenStack provider is a secret, which is not handed over: set OS_PASSWORD where `pulumi` runs, or name an entry of clouds.yaml with the argument `cloud`",
     });
     deepEqual(
-      (await credentials(undefined, { ...anna, withheld: ["password"] }, { ...elsewhere, OS_PASSWORD: "hush" }))!
+      (await resolveCredentials(undefined, { ...anna, withheld: ["password"] }, { ...elsewhere, OS_PASSWORD: "hush" }))!
         .identity,
       { methods: ["password"], password: { user: { name: "anna", domain: { id: "default" }, password: "hush" } } },
     );
@@ -29,19 +29,26 @@ describe("a setting that is withheld", () => {
 
   it("is refused where without it another cloud could be asked", async () => {
     await rejects(
-      credentials(undefined, { ...anna, withheld: ["tenantName"] }, { OS_PROJECT_NAME: "other", OS_PASSWORD: "hush" }),
+      resolveCredentials(
+        undefined,
+        { ...anna, withheld: ["tenantName"] },
+        { OS_PROJECT_NAME: "other", OS_PASSWORD: "hush" },
+      ),
       /^Error: tenantName of the OpenStack provider is a secret.*give it as plain text/,
     );
-    await rejects(credentials("shop", { withheld: ["region"] }, elsewhere), /^Error: region of the OpenStack provider/);
     await rejects(
-      credentials(undefined, { withheld: ["provider"] }, { OS_CLOUD: "other" }),
+      resolveCredentials("shop", { withheld: ["region"] }, elsewhere),
+      /^Error: region of the OpenStack provider/,
+    );
+    await rejects(
+      resolveCredentials(undefined, { withheld: ["provider"] }, { OS_CLOUD: "other" }),
       /the explicit OpenStack provider cannot be read: name its cloud with the argument `cloud`/,
     );
   });
 
   it("is not missed where an entry of clouds.yaml says who logs in", async () => {
     for (const withheld of [["provider"], ["cloud"], ["password", "userName"]])
-      await rejects(credentials("no-such-cloud", { withheld }, elsewhere), /"no-such-cloud"/);
+      await rejects(resolveCredentials("no-such-cloud", { withheld }, elsewhere), /"no-such-cloud"/);
   });
 });
 
@@ -60,8 +67,8 @@ describe("a login is that of the OpenStack plugin", function () {
     plugin = await buildPluginLogin((line) => console.log(`    ${line}`));
     const authority = await newAuthority("cloud");
     const [server, client] = [
-      await newLeaf(authority, "cloud", "127.0.0.1"),
-      await newLeaf(authority, "anna", "127.0.0.1"),
+      await newLeafCertificate(authority, "cloud", "127.0.0.1"),
+      await newLeafCertificate(authority, "anna", "127.0.0.1"),
     ];
     const address = await secured.start({
       cert: server.certificate,
@@ -117,11 +124,11 @@ describe("a login is that of the OpenStack plugin", function () {
   };
   const ours = async (_place: string, { environment = {}, settings = {} }: Login): Promise<string | undefined> => {
     try {
-      const found = await credentials(undefined, settings as Settings, environment);
+      const found = await resolveCredentials(undefined, settings as ProviderSettings, environment);
       if (!found) return "nothing is given";
-      const openstack = new OpenStack(found);
-      await openstack.ask("compute", "/flavors");
-      await openstack.ask("image", "/images");
+      const openstack = new OpenStackClient(found);
+      await openstack.get("compute", "/flavors");
+      await openstack.get("image", "/images");
       return undefined;
     } catch (error) {
       return (error as Error).message;

@@ -3,8 +3,8 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { text } from "node:stream/consumers";
-import { cloudOf, type Cloud } from "../../../provider/cloud/nova";
-import { OpenStack } from "../../../provider/cloud/openstack";
+import { createNovaClient, type Cloud } from "../../../provider/cloud/nova";
+import { OpenStackClient } from "../../../provider/cloud/openstack";
 import { keysOf, StandIn } from "../../support/nova";
 import { shortPauses } from "../../support/clock";
 
@@ -15,7 +15,7 @@ describe("the cloud", () => {
   let url: string;
   const said: string[] = [];
   const login = (password = "the-password") =>
-    new OpenStack({
+    new OpenStackClient({
       authUrl: `${url}/identity/v3`,
       region: "one",
       interface: "public",
@@ -30,7 +30,7 @@ describe("the cloud", () => {
   });
   after(() => nova.stop());
   beforeEach(() => {
-    cloud = cloudOf(login());
+    cloud = createNovaClient(login());
     nova.asked.length = 0;
     nova.full = false;
     nova.servers.a = { status: "ACTIVE", task: null, flavor: "small", image: "debian" };
@@ -65,7 +65,7 @@ describe("the cloud", () => {
       name: "CloudFailed",
       message: "the cloud answers 404 to GET compute /servers/b: Instance b could not be found.",
     });
-    await rejects(cloudOf(login("hush-hush")).server("a"), ({ message }: Error) => {
+    await rejects(createNovaClient(login("hush-hush")).server("a"), ({ message }: Error) => {
       match(message, /^the cloud answers 401 to a login at http.*requires authentication/);
       ok(!message.includes("hush"));
       return true;
@@ -80,14 +80,14 @@ describe("the cloud", () => {
       );
       await once(gateway.listen(0, "127.0.0.1"), "listening");
       const { port } = gateway.address() as AddressInfo;
-      const through = new OpenStack({
+      const through = new OpenStackClient({
         authUrl: `http://127.0.0.1:${port}/v3`,
         interface: "public",
         secrets: [secret],
         identity: { methods: ["password"], password: { user: { name: "anna", password: secret } } },
       });
       return through
-        .ask("compute", "/flavors")
+        .get("compute", "/flavors")
         .then(
           () => "nothing",
           ({ message }: Error) => message,
@@ -113,9 +113,14 @@ describe("the cloud", () => {
   });
 
   it("says where it cannot be reached", async () => {
-    const nowhere = new OpenStack({ authUrl: "http://127.0.0.1:1/v3", interface: "public", secrets: [], identity: {} });
+    const nowhere = new OpenStackClient({
+      authUrl: "http://127.0.0.1:1/v3",
+      interface: "public",
+      secrets: [],
+      identity: {},
+    });
     await rejects(
-      nowhere.ask("compute", "/flavors"),
+      nowhere.get("compute", "/flavors"),
       /the cloud cannot be asked at http:\/\/127.0.0.1:1: .*ECONNREFUSED/,
     );
   });
@@ -217,10 +222,10 @@ describe("the cloud", () => {
   it("has a key pair hold another public key, and what is rebuilt after that lets it in; the same key is left alone, with another comment too", async () => {
     const [first, second] = ["ssh-ed25519 AAAAfirst made", "ssh-ed25519 AAAAsecond made"] as const;
     Object.assign(made(), { keyPair: "shop", key: first });
-    await cloud.giveKey("shop", first);
-    await cloud.giveKey("shop", "ssh-ed25519 AAAAfirst");
+    await cloud.setKeyPair("shop", first);
+    await cloud.setKeyPair("shop", "ssh-ed25519 AAAAfirst");
     deepEqual(nova.asked, ["login", "POST keypair shop"]);
-    await cloud.giveKey("shop", second);
+    await cloud.setKeyPair("shop", second);
     deepEqual([nova.keyPairs, nova.servers.a!.key], [{ shop: second }, first]);
     await rebuild();
     equal(nova.servers.a!.key, second);
@@ -228,7 +233,7 @@ describe("the cloud", () => {
 
   it("gives a key that a run which was cut had taken from Nova and not given yet", async () => {
     delete nova.keyPairs.shop;
-    await cloud.giveKey("shop", "ssh-ed25519 AAAAsecond");
+    await cloud.setKeyPair("shop", "ssh-ed25519 AAAAsecond");
     deepEqual(nova.keyPairs, { shop: "ssh-ed25519 AAAAsecond" });
   });
 

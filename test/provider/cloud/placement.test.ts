@@ -1,10 +1,10 @@
 import { deepEqual } from "node:assert/strict";
-import { broken, placesOf, type Place } from "../../../provider/cloud/placement";
+import { findPlacementViolations, readPlacements, type ServerPlacement } from "../../../provider/cloud/placement";
 import { member } from "../../support/cluster";
 
 const names = ["db-1", "db-2", "db-3"];
 /** `a/az1` is on host a, in the zone az1. */
-const at = (...words: (string | undefined)[]): Record<string, Place | undefined> =>
+const at = (...words: (string | undefined)[]): Record<string, ServerPlacement | undefined> =>
   Object.fromEntries(
     names.map((name, index) => {
       const [host = "", zone] = words[index]?.split("/") ?? [];
@@ -53,10 +53,10 @@ describe("where the servers are", () => {
     ],
     ["of none known", at(undefined, undefined, undefined), {}],
     ["not told by a server that has no host", at("", "", ""), {}],
-  ] as [string, Record<string, Place>, object, ...string[]][])
+  ] as [string, Record<string, ServerPlacement>, object, ...string[]][])
     it(what, () =>
       deepEqual(
-        broken(names, places, asked),
+        findPlacementViolations(names, places, asked),
         warnings.map(
           (warning) =>
             `${warning}. To have one moved, name it in \`replace\` and run \`pulumi up\`: Nova chooses anew where its server is`,
@@ -67,14 +67,18 @@ describe("where the servers are", () => {
   it("counts for each group by itself", () => {
     const on = (host: string) => ({ host });
     deepEqual(
-      broken(["db-1-1", "db-1-2", "db-2-1"], { "db-1-1": on("a"), "db-1-2": on("b"), "db-2-1": on("a") }, {}),
+      findPlacementViolations(
+        ["db-1-1", "db-1-2", "db-2-1"],
+        { "db-1-1": on("a"), "db-1-2": on("b"), "db-2-1": on("a") },
+        {},
+      ),
       [],
     );
   });
 
   it("is asked of each, and not known of who cannot be asked", async () => {
     deepEqual(
-      await placesOf([member("db-1"), member("db-2")], async (server) => {
+      await readPlacements([member("db-1"), member("db-2")], async (server) => {
         if (server === "server-of-db-2") throw new Error("404");
         return { host: "a" };
       }),

@@ -2,10 +2,10 @@ import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { createServer, request, type Server } from "node:http";
 import { connect, type AddressInfo } from "node:net";
 import execa from "execa";
-import { newAuthority, newLeaf } from "../../../provider/security/certificates";
+import { newAuthority, newLeafCertificate } from "../../../provider/security/certificates";
 import type { Credentials } from "../../../provider/cloud/credentials";
-import { OpenStack } from "../../../provider/cloud/openstack";
-import { proxyOf } from "../../../provider/cloud/proxy";
+import { OpenStackClient } from "../../../provider/cloud/openstack";
+import { proxyForUrl } from "../../../provider/cloud/proxy";
 import { buildPluginLogin } from "../../../tools/login";
 import { Keystone } from "../../support/keystone";
 
@@ -69,7 +69,7 @@ describe("the proxy of an address is that of the OpenStack plugin", function () 
       });
       const plain = (proxy = "") => proxy && new URL(proxy).href;
       deepEqual(
-        urls.map((url) => plain(proxyOf(url, environment))),
+        urls.map((url) => plain(proxyForUrl(url, environment))),
         (JSON.parse(stdout) as { proxies: string[] }).proxies.map(plain),
       );
     });
@@ -115,11 +115,11 @@ describe("a cloud behind a proxy", () => {
   });
   beforeEach(() => void (through.length = 0));
   const login = (authUrl: string, uri: string, tls?: Credentials["tls"]) =>
-    new OpenStack({ authUrl, identity: {}, interface: "public", tls, proxy: () => uri, secrets: [] });
+    new OpenStackClient({ authUrl, identity: {}, interface: "public", tls, proxy: () => uri, secrets: [] });
 
   it("is asked through it", async () => {
     const url = await cloud.start();
-    await login(`${url}/v3`, `http://${address}`).ask("compute", "/flavors");
+    await login(`${url}/v3`, `http://${address}`).get("compute", "/flavors");
     deepEqual(through, [
       `POST ${url}/v3/auth/tokens`,
       `GET ${url.replace("/identity", "")}/one/public/compute/v2.1/flavors`,
@@ -128,10 +128,10 @@ describe("a cloud behind a proxy", () => {
 
   it("has a certificate that is looked at, and a proxy that wants a password gets it", async () => {
     const authority = await newAuthority("cloud");
-    const { certificate: cert, key } = await newLeaf(authority, "cloud", "127.0.0.1");
+    const { certificate: cert, key } = await newLeafCertificate(authority, "cloud", "127.0.0.1");
     const url = await secured.start({ cert, key });
     const tls = { ca: authority.certificate, rejectUnauthorized: true, allowPartialTrustChain: true };
-    await login(`${url}/v3`, `http://anna:hush@${address}`, tls).ask("compute", "/flavors");
+    await login(`${url}/v3`, `http://anna:hush@${address}`, tls).get("compute", "/flavors");
     ok(
       through.every(
         (each) => each === `CONNECT ${new URL(url).host} Basic ${Buffer.from("anna:hush").toString("base64")}`,
@@ -140,14 +140,14 @@ describe("a cloud behind a proxy", () => {
     );
     equal(secured.asked.length, 2);
     await rejects(
-      login(`${url}/v3`, `http://${address}`, { ...tls, ca: undefined }).ask("compute", "/flavors"),
+      login(`${url}/v3`, `http://${address}`, { ...tls, ca: undefined }).get("compute", "/flavors"),
       /through the proxy 127/,
     );
   });
 
   it("that cannot be reached is named without its password", async () => {
     await rejects(
-      login("http://127.0.0.1:1/v3", "http://anna:hush@127.0.0.1:1").ask("compute", "/flavors"),
+      login("http://127.0.0.1:1/v3", "http://anna:hush@127.0.0.1:1").get("compute", "/flavors"),
       (error: Error) => {
         ok(error.message.includes("through the proxy 127.0.0.1:1") && !error.message.includes("hush"), error.message);
         return true;

@@ -2,7 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import { desiredState } from "../../../provider/core/desired";
 import { planCluster } from "../../../provider/core/plan";
 import { galera } from "../../../provider/datastores/galera";
-import { describe as lines } from "../../../provider/planning/step";
+import { describeSteps as lines } from "../../../provider/planning/step";
 import { all } from "../datastores/galera/model";
 
 const names = ["db-1", "db-2", "db-3"];

@@ -1,10 +1,16 @@
 import { deepEqual, doesNotThrow, ok, throws } from "node:assert/strict";
-import { byName } from "../../../provider/datastores";
-import { failures, inputs, optionsOf, outputs, parse } from "../../../provider/document/inputs";
+import { datastoreByName } from "../../../provider/datastores";
+import {
+  validationFailuresOf,
+  inputsSchema,
+  optionsWithDefaults,
+  outputsSchema,
+  parseOrThrow,
+} from "../../../provider/document/inputs";
 import { known, news } from "../../support/document";
 
 const without = (key: string) => Object.fromEntries(Object.entries(known).filter(([each]) => each !== key));
-const named = (value: unknown) => failures(inputs, value).map(({ property }) => property);
+const named = (value: unknown) => validationFailuresOf(inputsSchema, value).map(({ property }) => property);
 
 describe("inputs", () => {
   it("a whole document passes, and keys of the engine beside it", () => {
@@ -37,20 +43,20 @@ describe("inputs", () => {
   });
 
   it("options that a newer rule would refuse count as they were given, beside the defaults of what was left out", () => {
-    const options = byName("redis").options.schema;
-    deepEqual(optionsOf(options, { vendor: "redis" }), {
+    const options = datastoreByName("redis").options.schema;
+    deepEqual(optionsWithDefaults(options, { vendor: "redis" }), {
       vendor: "redis",
       persistence: "every-second",
       configuration: {},
     });
-    deepEqual(optionsOf(options, { vendor: "redis", maxMemory: "much", gone: 1 }), {
+    deepEqual(optionsWithDefaults(options, { vendor: "redis", maxMemory: "much", gone: 1 }), {
       vendor: "redis",
       persistence: "every-second",
       maxMemory: "much",
       configuration: {},
       gone: 1,
     });
-    deepEqual(optionsOf(options, { vendor: "redis", configuration: { port: 1 } }), {
+    deepEqual(optionsWithDefaults(options, { vendor: "redis", configuration: { port: 1 } }), {
       vendor: "redis",
       persistence: "every-second",
       configuration: { port: 1 },
@@ -59,14 +65,14 @@ describe("inputs", () => {
 
   it("an unknown part inside is refused, not ignored", () => {
     deepEqual(
-      failures(inputs, { ...known, access: { ...known.access, password: "x" } }).map(({ reason }) =>
+      validationFailuresOf(inputsSchema, { ...known, access: { ...known.access, password: "x" } }).map(({ reason }) =>
         /password/.test(reason),
       ),
       [true],
     );
     deepEqual(
-      failures(inputs, { ...known, members: [{ ...known.members[0], role: "x" }] }).map(({ reason }) =>
-        /role/.test(reason),
+      validationFailuresOf(inputsSchema, { ...known, members: [{ ...known.members[0], role: "x" }] }).map(
+        ({ reason }) => /role/.test(reason),
       ),
       [true],
     );
@@ -74,7 +80,7 @@ describe("inputs", () => {
 
   it("a failure says what was read, where, and the rule, and shows no secret", () => {
     throws(
-      () => parse(inputs, { ...known, rootPassword: "s3cr3t" }, "cluster"),
+      () => parseOrThrow(inputsSchema, { ...known, rootPassword: "s3cr3t" }, "cluster"),
       (error: Error) =>
         error.message.startsWith("cluster: ") &&
         error.message.includes("rootPassword") &&
@@ -84,14 +90,17 @@ describe("inputs", () => {
 
   it("outputs are inputs and what the runs leave", () => {
     const left = { stateVersion: 1, status: "failed", known: known.members, seen: {}, unreached: [], pins: {} };
-    doesNotThrow(() => parse(outputs, { ...known, ...left }, "state"));
-    throws(() => parse(outputs, { ...known, ...left, known: ["orders-1"] }, "state"), /known\[0\]/);
-    throws(() => parse(outputs, known, "state"), /stateVersion/);
+    doesNotThrow(() => parseOrThrow(outputsSchema, { ...known, ...left }, "state"));
+    throws(() => parseOrThrow(outputsSchema, { ...known, ...left, known: ["orders-1"] }, "state"), /known\[0\]/);
+    throws(() => parseOrThrow(outputsSchema, known, "state"), /stateVersion/);
   });
 
   it("a datastore is one that we know", () => {
-    throws(() => byName("oracle"), /"oracle" is not known; known are cassandra, galera, mongodb, redis, vertica/);
-    throws(() => byName("constructor"), /not known/);
-    doesNotThrow(() => byName(news.datastore));
+    throws(
+      () => datastoreByName("oracle"),
+      /"oracle" is not known; known are cassandra, galera, mongodb, redis, vertica/,
+    );
+    throws(() => datastoreByName("constructor"), /not known/);
+    doesNotThrow(() => datastoreByName(news.datastore));
   });
 });

@@ -1,10 +1,10 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { runtime } from "@pulumi/pulumi";
-import { movedArguments } from "../../../provider/document/moves";
-import { changedServers } from "../../../provider/document/servers";
-import { newSizeOf, volumeOf } from "../../../provider/document/volumes";
-import { exceeded } from "../../../provider/preview/quota";
-import { missing } from "../../../provider/preview/supply";
+import { changedPlacementArguments } from "../../../provider/document/placement";
+import { unsupportedServerChanges } from "../../../provider/document/servers";
+import { grownVolumeSize, volumeOf } from "../../../provider/document/volumes";
+import { checkQuotas } from "../../../provider/preview/quota";
+import { checkCloudResources } from "../../../provider/preview/supply";
 
 const members = ["db-config-1", "db-router-1", "db-1-1"];
 const servers = (config: object, volumeSize = 100) => ({
@@ -24,27 +24,32 @@ describe("volumes that differ by role", () => {
   });
 
   it("grow each by itself", () => {
-    const grown = (wanted: typeof was) => members.map((name) => newSizeOf(was, wanted, name));
+    const grown = (wanted: typeof was) => members.map((name) => grownVolumeSize(was, wanted, name));
     deepEqual(grown(servers({ size: 8 })), [8, undefined, undefined]);
     deepEqual(grown(servers({ size: 5 }, 200)), [undefined, undefined, 200]);
-    deepEqual(changedServers(was, servers({ size: 8 }), members), []);
+    deepEqual(unsupportedServerChanges(was, servers({ size: 8 }), members), []);
   });
 
   it("do not shrink", () =>
-    deepEqual(changedServers(was, servers({ size: 4 }), members), [
+    deepEqual(unsupportedServerChanges(was, servers({ size: 4 }), members), [
       { argument: "volumes", was: 5, why: "makes volumes smaller, which no cloud does" },
     ]));
 
   it("get another type as those of all do, and only one that the cloud has", () => {
     const wanted = servers({ size: 5, type: "fats" });
-    deepEqual(movedArguments(was, wanted, members), ["volumes"]);
-    const [wrong] = missing({ servers: wanted, come: members, others: [], facts: { ...facts, volumeTypes: ["fast"] } });
+    deepEqual(changedPlacementArguments(was, wanted, members), ["volumes"]);
+    const [wrong] = checkCloudResources({
+      servers: wanted,
+      created: members,
+      changed: [],
+      facts: { ...facts, volumeTypes: ["fast"] },
+    });
     equal(wrong?.property, "volumes");
   });
 
   it("count for the quota as they are, and routers not at all", () => {
     const quotas = { volumes: { limit: 1, used: 0 }, "GiB of volumes": { limit: 100, used: 0 } };
-    const [wrong] = exceeded({ cluster: "db", members, servers: was }, members, { ...facts, quotas }, undefined);
+    const [wrong] = checkQuotas({ cluster: "db", members, servers: was }, members, { ...facts, quotas }, undefined);
     match(wrong!.reason, /2 volumes, where 1 of 1 are left; 105 GiB of volumes/);
   });
 });

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
 import type { Guest } from "../../../provider/guest/guest";
-import { onlyUnder } from "../../../provider/guest/lease";
+import { requireLeaseScript } from "../../../provider/guest/lease";
 
 /**
  * A guest's shell on this machine: its commands run as root with a /run of their own, so that nothing is left behind.
@@ -46,7 +46,7 @@ export class Box {
     return {
       name: "db-1",
       probe,
-      run: (command, input) => probe(`${onlyUnder(run)}\n${command}`, input),
+      run: (command, input) => probe(`${requireLeaseScript(run)}\n${command}`, input),
       write: () => Promise.reject(new Error("not in a box")),
       log: (line) => {
         said.push(line);

@@ -4,10 +4,15 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { tellCertificates } from "../../../provider/member/observe";
-import { bundle, certificatesIn, each, ofThese } from "../../../provider/security/bundle";
-import { newAuthority, newLeaf } from "../../../provider/security/certificates";
-import { showsCertificate, writeCertificates } from "../../../provider/guest/certificates";
+import { printCertificatesScript } from "../../../provider/member/observe";
+import {
+  trustBundleOf,
+  splitCertificates,
+  listAuthorities,
+  combineAuthorities,
+} from "../../../provider/security/bundle";
+import { newAuthority, newLeafCertificate } from "../../../provider/security/certificates";
+import { waitUntilCertificateIsServed, writeCertificates } from "../../../provider/guest/certificates";
 import type { Guest } from "../../../provider/guest/guest";
 import type { Authority } from "../../../provider/document/inputs";
 import { fast } from "../../support/clock";
@@ -47,8 +52,8 @@ describe("a member's certificates", () => {
   const signedBy = (files: Record<string, string>, authority: Authority) =>
     new X509Certificate(files["server.pem"]!).verify(new X509Certificate(authority.certificate).publicKey);
   const had = async (authority: Authority) => {
-    const leaf = await newLeaf(authority, self.name, self.address);
-    return { "ca.pem": bundle(authority), "server.pem": leaf.certificate, "server.key": leaf.key };
+    const leaf = await newLeafCertificate(authority, self.name, self.address);
+    return { "ca.pem": trustBundleOf(authority), "server.pem": leaf.certificate, "server.key": leaf.key };
   };
 
   it("are seen to be missing, and written again, when its key or its certificate is gone", async () => {
@@ -58,7 +63,8 @@ describe("a member's certificates", () => {
     const guest = { probe: shell, run: shell, write } as never;
     const mend = async () =>
       (await writeCertificates(guest, self, { wanted: one, step: undefined }, { ...place, folder })).anew;
-    const isKeyless = async () => (await shell(tellCertificates(folder, "/dev/null", ""))).includes("keyless=yes");
+    const isKeyless = async () =>
+      (await shell(printCertificatesScript(folder, "/dev/null", ""))).includes("keyless=yes");
     try {
       await mend();
       for (const file of ["server.key", "server.pem"]) {
@@ -75,14 +81,14 @@ describe("a member's certificates", () => {
     const { authority, anew } = await writeCertificates(
       guest,
       self,
-      { wanted: ofThese([two, one]), step: "sign" },
+      { wanted: combineAuthorities([two, one]), step: "sign" },
       place,
     );
     deepEqual(
       [changed, anew],
       [["unread 644", "ca.pem 644", "rm -f /etc/db/server.pem", "server.key 600", "server.pem 644"], true],
     );
-    deepEqual([each(authority), certificatesIn(files["ca.pem"]!).length], [[two, one], 2]);
+    deepEqual([listAuthorities(authority), splitCertificates(files["ca.pem"]!).length], [[two, one], 2]);
     ok(
       signedBy(files, two) &&
         new X509Certificate(files["server.pem"]!).checkPrivateKey(
@@ -96,28 +102,30 @@ describe("a member's certificates", () => {
     const { authority, anew } = await writeCertificates(
       guest,
       self,
-      { wanted: ofThese([two, one]), step: "trust" },
+      { wanted: combineAuthorities([two, one]), step: "trust" },
       place,
     );
-    deepEqual([changed, anew, each(authority)], [["unread 644", "ca.pem 644"], false, [one, two]]);
+    deepEqual([changed, anew, listAuthorities(authority)], [["unread 644", "ca.pem 644"], false, [one, two]]);
     ok(signedBy(files, one));
   });
 
   it("are verified by an authority that this run does not know until all have others", async () => {
     const { guest, files } = guestWith(await had(lost));
-    const [first, second] = each(
+    const [first, second] = listAuthorities(
       (await writeCertificates(guest, self, { wanted: two, step: "trust" }, place)).authority,
     );
     deepEqual([first!.key, first!.certificate.trim(), second], ["", lost.certificate.trim(), two]);
     ok(signedBy(files, lost));
     deepEqual(
-      each((await writeCertificates(guest, self, { wanted: two, step: "sign" }, place)).authority).map(
+      listAuthorities((await writeCertificates(guest, self, { wanted: two, step: "sign" }, place)).authority).map(
         ({ key }) => key !== "",
       ),
       [true, false],
     );
     ok(signedBy(files, two));
-    deepEqual(each((await writeCertificates(guest, self, { wanted: two, step: "drop" }, place)).authority), [two]);
+    deepEqual(listAuthorities((await writeCertificates(guest, self, { wanted: two, step: "drop" }, place)).authority), [
+      two,
+    ]);
     equal(files["ca.pem"], two.certificate);
   });
 
@@ -126,7 +134,7 @@ describe("a member's certificates", () => {
       const wrong =
         "verify error:num=19:self-signed certificate in certificate chain\nVerification error: self-signed certificate in certificate chain\n";
       const shows = (...answers: string[]) =>
-        showsCertificate(guestWith({}, answers).guest, one, ["-connect 198.18.0.11:1"], place);
+        waitUntilCertificateIsServed(guestWith({}, answers).guest, one, ["-connect 198.18.0.11:1"], place);
       await shows(wrong, wrong, "Verification: OK\n");
       await rejects(shows(...Array.from({ length: 100 }, () => wrong)), (error: Error) => {
         match(

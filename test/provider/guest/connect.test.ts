@@ -1,9 +1,9 @@
 import { deepEqual, equal, match, notEqual, ok, rejects, throws } from "node:assert/strict";
 import { createPrivateKey } from "node:crypto";
 import { eventually } from "../../../provider/eventually";
-import { Guests } from "../../../provider/guest/guests";
+import { GuestConnections } from "../../../provider/guest/guests";
 import { connect, fingerprintsOf } from "../../../provider/guest/ssh";
-import type { Access } from "../../../provider/document/inputs";
+import type { SshAccess } from "../../../provider/document/inputs";
 import { newKey, publicHalf, Reachable, rsaKey, Sshd } from "./sshd";
 
 const host = "127.198.18.21";
@@ -126,8 +126,8 @@ describe("connect", () => {
   describe("guests of a run", () => {
     const member = { name: "db-1", address: host, server: "server-1", volume: "volume-1" };
     const gone = { name: "db-2", address: "127.198.18.99", server: "server-2", volume: "volume-2" };
-    const guests = (pins: Record<string, string> = {}, access: Partial<Access> = {}, members = [member, gone]) =>
-      new Guests(members, pins, {
+    const guests = (pins: Record<string, string> = {}, access: Partial<SshAccess> = {}, members = [member, gone]) =>
+      new GuestConnections(members, pins, {
         ...at.session,
         seconds: () => 1,
         access: { ...at.session.access, ...access },
@@ -155,7 +155,7 @@ describe("connect", () => {
     it("are pinned by server: what they showed now, or before when not reached", async () => {
       const all = guests({ "server-2": "SHA256:before", "server-gone": "SHA256:gone" });
       await all.reach("db-1");
-      deepEqual(await all.shown([member, gone]), { "server-1": mine, "server-2": "SHA256:before" });
+      deepEqual(await all.pinsToStore([member, gone]), { "server-1": mine, "server-2": "SHA256:before" });
       await all.close();
     });
 
@@ -195,7 +195,7 @@ describe("connect", () => {
       afterEach(() => bastion?.end());
       const through = (pins: Record<string, string> = {}, hostKey?: string) =>
         guests(pins, { bastion: { host: jump, user: "jump", port, hostKey } }, both);
-      const reached = async (all: Guests) => {
+      const reached = async (all: GuestConnections) => {
         const results = await Promise.all(
           both.map(({ name }) =>
             all.reach(name).then(
@@ -219,7 +219,7 @@ describe("connect", () => {
           `bastion: bastion shows the host key ${shown}; trusted on first use`,
           ...both.map(({ name }) => `${name}: ${name} shows the host key ${mine}; trusted on first use`),
         ]);
-        deepEqual(await all.shown(both), { "server-1": mine, "server-3": mine, [`${jump}:${port}`]: shown });
+        deepEqual(await all.pinsToStore(both), { "server-1": mine, "server-3": mine, [`${jump}:${port}`]: shown });
       });
 
       it("are not reached when it shows another key than before, or than the given one, which says the argument", async () => {
@@ -252,7 +252,7 @@ describe("connect", () => {
             at.said.some((line) => line.startsWith("bastion: ")),
             trusts,
           );
-          equal((await all.shown(both))[place], shown);
+          equal((await all.pinsToStore(both))[place], shown);
         }
       });
 
@@ -260,7 +260,7 @@ describe("connect", () => {
         await bastion.end();
         const all = through({ [`${jump}:${port}`]: shown });
         for (const message of await reached(all)) match(message, /^waited 1 s for SSH to bastion/);
-        deepEqual(await all.shown(both), { [`${jump}:${port}`]: shown });
+        deepEqual(await all.pinsToStore(both), { [`${jump}:${port}`]: shown });
       });
 
       it("say what may keep them out where it is the bastion, and where it is behind it", async () => {
@@ -287,7 +287,7 @@ describe("connect", () => {
         const all = through();
         await all.reach("db-1");
         bastion.forwardTo = { address: gone.address, port: 22, family: "IPv4" };
-        const booted = all.again("db-1");
+        const booted = all.reconnectAfterBoot("db-1");
         await eventually("a tunnel", { seconds: 5, every: 5 }, async () => bastion.forwarded.length > 1 || "none");
         bastion.cut();
         bastion.forwardTo = undefined;

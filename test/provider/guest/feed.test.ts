@@ -4,7 +4,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Readable, Writable } from "node:stream";
 import { setTimeout as sleep } from "node:timers/promises";
-import { lease } from "../../../provider/guest/lease";
+import { acquireLeases } from "../../../provider/guest/lease";
 import { Reachable } from "./sshd";
 
 describe("what a command is fed", () => {
@@ -12,7 +12,7 @@ describe("what a command is fed", () => {
   const fed = async (command: string, from: Readable) => {
     const told: string[] = [];
     const { guest, feed } = await at.reach();
-    const held = await lease([guest], at.session.run, "test");
+    const held = await acquireLeases([guest], at.session.run, "test");
     await feed(
       command,
       from,

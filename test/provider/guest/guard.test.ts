@@ -1,5 +1,11 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
-import { guardUnit, letStart, signed, take as takePath, transferred } from "../../../provider/guest/guard";
+import {
+  installStartGuard,
+  allowStartScript,
+  recordDataVersionScript,
+  claimDataScriptPath as takePath,
+  transferSyncedCondition,
+} from "../../../provider/guest/guard";
 import type { Guest } from "../../../provider/guest/guest";
 import { needsRoot, withPrivateMounts } from "./box";
 
@@ -30,7 +36,7 @@ describe("the guard of a datastore's unit", () => {
       log: () => undefined,
       write: (path, content) => Promise.resolve(written.push([path, content]) > 0),
     };
-    await guardUnit(guest, "db.service", {
+    await installStartGuard(guest, "db.service", {
       server: "db-server",
       user: "nobody",
       configured: "/var/lib/configured",
@@ -91,7 +97,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups /bin/sh -c "$0"`,
         configured ? "yes" : "",
         typeof marker === "string" ? marker : marker ? JSON.stringify(marker) : "",
         data ? "yes" : "",
-        isLet ? letStart : "",
+        isLet ? allowStartScript : "",
         transfer ?? "",
         settle,
         by,
@@ -111,7 +117,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups /bin/sh -c "$0"`,
 told() { TZ=$1 /bin/sh -c "$0" 2>/dev/null && echo yes || echo no; cat .transferred; }
 told UTC; told Asia/Tokyo
 dd if=/dev/zero of=full bs=4k 2>/dev/null || true
-told UTC; touch data/another 2>/dev/null; mv data/another data/space; told UTC; ${transferred("data/space", ".")} && echo whole || echo cut`,
+told UTC; touch data/another 2>/dev/null; mv data/another data/space; told UTC; ${transferSyncedCondition("data/space", ".")} && echo whole || echo cut`,
       settle,
     ]);
     const lines = stdout.split("\n");
@@ -208,7 +214,7 @@ describe("what takes a member's data", () => {
         return Promise.resolve(true);
       },
     };
-    await guardUnit(guest as unknown as Guest, "db.service", {
+    await installStartGuard(guest as unknown as Guest, "db.service", {
       server: "db-server",
       user: "daemon",
       configured: "/var/lib/configured",
@@ -251,7 +257,7 @@ ${first}
 mount -t tmpfs none /usr/local/lib; mkdir ${takePath.replace(/\/[^/]+$/, "")}; printf '#!/bin/sh\necho 11.8 >/var/lib/datastore/.written-by\n' >${takePath}; chmod 755 ${takePath}
 ${before}
 eval "$0"; cat .written-by`,
-          signed,
+          recordDataVersionScript,
         ])
       ).stdout;
     deepEqual([await written(":"), await written("echo 10.11 >.written-by")], ["11.8", "10.11"]);

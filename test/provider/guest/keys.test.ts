@@ -1,7 +1,7 @@
 import { equal, rejects } from "node:assert/strict";
 import { existsSync, mkdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { admit, dismiss } from "../../../provider/guest/keys";
+import { authorizeKey, revokeKeys } from "../../../provider/guest/keys";
 import type { Guest } from "../../../provider/guest/guest";
 import { Box, needsRoot } from "./box";
 
@@ -39,24 +39,24 @@ describe("keys on a guest", () => {
   it("come beside those that are there, and are not written again", async () => {
     mkdirSync(join(home, ".ssh"));
     writeFileSync(file(), `# of the cloud\n${first}`);
-    await admit(guest, "root", second);
-    await admit(guest, "root", second);
+    await authorizeKey(guest, "root", second);
+    await authorizeKey(guest, "root", second);
     equal(readFileSync(file(), "utf8"), `# of the cloud\n${first}\n${second} pulumi-openstack-datastores\n`);
     equal(written.join(), "600 root:root");
-    await dismiss(guest, "root", [first], second);
+    await revokeKeys(guest, "root", [first], second);
     equal(readFileSync(file(), "utf8"), `# of the cloud\n${second} pulumi-openstack-datastores\n`);
-    await dismiss(guest, "root", [first], second);
+    await revokeKeys(guest, "root", [first], second);
     equal(written.length, 2);
   });
 
   it("come to a user who has none yet, in a folder of their own alone", async () => {
-    await admit(guest, "root", second);
+    await authorizeKey(guest, "root", second);
     equal(readFileSync(file(), "utf8"), `${second} pulumi-openstack-datastores\n`);
     equal(statSync(join(home, ".ssh")).mode & 0o777, 0o700);
   });
 
   it("stay where the present one is not among them", async () => {
-    await rejects(dismiss(guest, "root", [first], second), /the former key is kept/);
+    await rejects(revokeKeys(guest, "root", [first], second), /the former key is kept/);
     equal(existsSync(file()), false);
   });
 });

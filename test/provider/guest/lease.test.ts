@@ -4,7 +4,7 @@ import { readdirSync } from "node:fs";
 import timers from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
-import { holder, lease } from "../../../provider/guest/lease";
+import { readLeaseHolder, acquireLeases } from "../../../provider/guest/lease";
 import { Box, needsRoot } from "./box";
 
 describe("lease", () => {
@@ -37,7 +37,7 @@ describe("lease", () => {
   it("a run that holds it may change a guest, another may only look", async () => {
     const [first, second] = [box.guest("run-1"), box.guest("run-2")];
     await rejects(first.run("true"), /this run no longer holds the lease/);
-    await lease([first], "run-1", "shop/test: create 3 members");
+    await acquireLeases([first], "run-1", "shop/test: create 3 members");
     equal(await first.run("echo done"), "done\n");
     equal(await second.probe("echo seen"), "seen\n");
     await rejects(second.run("touch /run/changed"), /this run no longer holds the lease/);
@@ -45,7 +45,7 @@ describe("lease", () => {
   });
 
   it("says whose it is, what that run does, on which host, and since when", async () => {
-    await lease([box.guest("run-1")], "run-1", "shop/test: create 3 members");
+    await acquireLeases([box.guest("run-1")], "run-1", "shop/test: create 3 members");
     const [run, until, title] = box.held;
     equal(run, "run-1");
     ok(Number(until) > 0);
@@ -54,30 +54,30 @@ describe("lease", () => {
 
   it("tells who only looks whose it is, for as long as that run lives", async () => {
     const guest = box.guest("run-2");
-    equal(await holder(guest), "");
+    equal(await readLeaseHolder(guest), "");
     deepEqual(readdirSync(`${box.folder}/run`), []);
     box.hold("run-1", 20);
-    equal(await holder(guest), "shop/test: create 3 members, on laptop");
+    equal(await readLeaseHolder(guest), "shop/test: create 3 members, on laptop");
     box.hold("run-1", -1);
-    equal(await holder(guest), "");
+    equal(await readLeaseHolder(guest), "");
   });
 
   it("is free after its release, and may be released twice", async () => {
     const said: string[] = [];
-    const held = await lease([box.guest("run-1", said)], "run-1", "first");
+    const held = await acquireLeases([box.guest("run-1", said)], "run-1", "first");
     await held.release();
     await held.release();
     renew();
     await sleep(300);
     deepEqual([box.held, said], [[], []]);
-    await lease([box.guest("run-2")], "run-2", "second");
+    await acquireLeases([box.guest("run-2")], "run-2", "second");
     equal(box.held[0], "run-2");
   });
 
   it("a run that comes second is told whose turn it is, waits, and is refused when that run lives", async () => {
     const said: string[] = [];
     box.hold("run-1", 30);
-    const taken = lease([box.guest("run-2", said)], "run-2", "second");
+    const taken = acquireLeases([box.guest("run-2", said)], "run-2", "second");
     const untilTold = setInterval(() => {
       if (said.length > 0) Date.now = () => now() + 60_000;
     }, 20);
@@ -96,12 +96,12 @@ describe("lease", () => {
 
   it("that of a dead run ends by itself", async () => {
     box.hold("run-1", 1);
-    await lease([box.guest("run-2")], "run-2", "second");
+    await acquireLeases([box.guest("run-2")], "run-2", "second");
     equal(box.held[0], "run-2");
   });
 
   it("is renewed while the run lives", async () => {
-    await lease([box.guest("run-1")], "run-1", "first");
+    await acquireLeases([box.guest("run-1")], "run-1", "first");
     box.hold("run-1", 3);
     const [, before] = box.held;
     renew();
@@ -112,7 +112,7 @@ describe("lease", () => {
   it("once lost stays lost: it is not renewed, nor taken again when the other run has ended", async () => {
     const said: string[] = [];
     const guest = box.guest("run-1", said);
-    await lease([guest], "run-1", "first");
+    await acquireLeases([guest], "run-1", "first");
     box.hold("run-2", 30);
     await rejects(guest.run("touch /run/changed"), /this run no longer holds the lease/);
     renew();
@@ -127,7 +127,7 @@ describe("lease", () => {
   });
 
   it("a release leaves the lease of another run", async () => {
-    const held = await lease([box.guest("run-1")], "run-1", "first");
+    const held = await acquireLeases([box.guest("run-1")], "run-1", "first");
     box.hold("run-2", 30);
     await held.release();
     equal(box.held[0], "run-2");
@@ -158,7 +158,7 @@ describe("lease", () => {
     const three = () => ["db-1", "db-2", "db-3"].map(named);
 
     it("is taken side by side", async () => {
-      const taken = lease(three(), "run-1", "first");
+      const taken = acquireLeases(three(), "run-1", "first");
       deepEqual(asked, ["db-1", "db-2", "db-3"]);
       await (await taken).release();
       deepEqual(
@@ -172,7 +172,7 @@ describe("lease", () => {
 
     it("is taken in the order given when another run holds one, and what was taken before is given back", async () => {
       held = { "db-2": 2 };
-      await lease(three(), "run-1", "first");
+      await acquireLeases(three(), "run-1", "first");
       deepEqual(asked, ["db-1", "db-2", "db-3", "db-1", "db-2", "db-2", "db-3"]);
       deepEqual(gone, ["db-1", "db-3"]);
     });
@@ -180,7 +180,7 @@ describe("lease", () => {
     it("is renewed of those that have it while another is slow to answer", async () => {
       let answer: (said: string) => void = () => undefined;
       const [first, second] = three() as [ReturnType<typeof named>, ReturnType<typeof named>];
-      const taken = lease(
+      const taken = acquireLeases(
         [
           first,
           {
@@ -204,7 +204,7 @@ describe("lease", () => {
 
     it("is given back when one of them fails", async () => {
       held = { "db-3": -200 };
-      await rejects(lease(three(), "run-1", "first"), /db-3 is gone/);
+      await rejects(acquireLeases(three(), "run-1", "first"), /db-3 is gone/);
       deepEqual(gone, ["db-1", "db-2"]);
     });
   });
@@ -213,7 +213,7 @@ describe("lease", () => {
     box.hold("run-0", 0);
     const busy = execa("flock", [`${box.folder}/run/datastores/lock`, "sh", "-c", "echo locked; sleep 0.7"]);
     await once(busy.stdout!, "data");
-    const taken = lease([box.guest("run-1")], "run-1", "first");
+    const taken = acquireLeases([box.guest("run-1")], "run-1", "first");
     await Promise.race([taken, sleep(400)]);
     equal(box.held[0], "run-0");
     await Promise.all([taken, busy]);
@@ -221,7 +221,7 @@ describe("lease", () => {
   });
 
   it("words of the title are words, not shell", async () => {
-    await lease([box.guest("run-1")], "run-1", "$(touch /run/evil); `id` 'x' \"y\"");
+    await acquireLeases([box.guest("run-1")], "run-1", "$(touch /run/evil); `id` 'x' \"y\"");
     match(box.held[2]!, /^\$\(touch \/run\/evil\); `id` 'x' "y", on /);
     deepEqual(readdirSync(`${box.folder}/run`), ["datastores"]);
   });

@@ -1,8 +1,8 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import execa from "execa";
-import { gripOf, letGo } from "../../../provider/guest/lockHolder";
-import { lease, onlyUnder } from "../../../provider/guest/lease";
+import { readLockHolder, forceUnlock } from "../../../provider/guest/lockHolder";
+import { acquireLeases, requireLeaseScript } from "../../../provider/guest/lease";
 import { Box, needsRoot } from "./box";
 
 describe("the grip on a guest", function () {
@@ -25,7 +25,14 @@ describe("the grip on a guest", function () {
   /** A command of a run that holds the lease, once it has begun: it prints a line then. */
   const runs = async (command: string) => {
     const child = execa(
-      ...box.inside("/bin/bash", "--norc", "-euo", "pipefail", "-c", `${onlyUnder("run-1")}\necho begun; ${command}`),
+      ...box.inside(
+        "/bin/bash",
+        "--norc",
+        "-euo",
+        "pipefail",
+        "-c",
+        `${requireLeaseScript("run-1")}\necho begun; ${command}`,
+      ),
       { stdin: "ignore", reject: false, detached: true },
     );
     begun.push(child);
@@ -34,14 +41,14 @@ describe("the grip on a guest", function () {
   };
 
   it("is nobody's where no run ever was", async () => {
-    deepEqual(await gripOf(box.guest("run-2")), { commands: [] });
+    deepEqual(await readLockHolder(box.guest("run-2")), { commands: [] });
     deepEqual(box.held, []);
   });
 
   it("is told, and stays: the lease, and the commands of that run with their own words", async () => {
     box.hold("run-1", 20);
     await runs("sleep 20; true");
-    const { lease: of, commands } = await gripOf(box.guest("run-2"));
+    const { lease: of, commands } = await readLockHolder(box.guest("run-2"));
     deepEqual([of!.title, of!.seconds > 15 && of!.seconds <= 20], ["shop/test: create 3 members, on laptop", true]);
     deepEqual(
       commands.map(({ words, ended }) => [words, ended]),
@@ -52,14 +59,14 @@ describe("the grip on a guest", function () {
     );
     for (const { elapsed } of commands) match(elapsed, /^[\d:-]+$/);
     equal(box.held[0], "run-1");
-    equal((await gripOf(box.guest("run-2"))).commands.length, 2);
+    equal((await readLockHolder(box.guest("run-2"))).commands.length, 2);
   });
 
   it("is that of a dead run for as long as a command of it runs", async () => {
     box.hold("run-1", 20);
     await runs("sleep 20; true");
     box.hold("run-1", -7);
-    const { lease: of, commands } = await gripOf(box.guest("run-2"));
+    const { lease: of, commands } = await readLockHolder(box.guest("run-2"));
     deepEqual([of!.seconds <= -7, commands.length], [true, 2]);
   });
 
@@ -68,7 +75,7 @@ describe("the grip on a guest", function () {
     begun.push(bystander);
     box.hold("run-1", 20);
     const command = await runs("sleep 20; true");
-    const { lease: of, commands } = await letGo(box.guest("run-2"));
+    const { lease: of, commands } = await forceUnlock(box.guest("run-2"));
     equal(of!.title, "shop/test: create 3 members, on laptop");
     deepEqual(
       commands.map(({ ended }) => ended),
@@ -77,21 +84,21 @@ describe("the grip on a guest", function () {
     ok((await command.ended()).exitCode !== 0);
     deepEqual([box.held, bystander.exitCode], [[], null]);
     await rejects(box.guest("run-1").run("touch /run/changed"), /this run no longer holds the lease/);
-    await lease([box.guest("run-3")], "run-3", "next").then(({ release }) => release());
+    await acquireLeases([box.guest("run-3")], "run-3", "next").then(({ release }) => release());
   });
 
   it("kills what does not end when it is told to", async () => {
     box.hold("run-1", 20);
     await runs("trap '' TERM; sleep 40; true");
     deepEqual(
-      (await letGo(box.guest("run-2"))).commands.map(({ ended }) => ended),
+      (await forceUnlock(box.guest("run-2"))).commands.map(({ ended }) => ended),
       ["KILL", "KILL"],
     );
-    deepEqual(await gripOf(box.guest("run-2")), { commands: [] });
+    deepEqual(await readLockHolder(box.guest("run-2")), { commands: [] });
   });
 
   it("is ended twice as well as once", async () => {
-    await letGo(box.guest("run-2"));
-    deepEqual(await letGo(box.guest("run-2")), { commands: [] });
+    await forceUnlock(box.guest("run-2"));
+    deepEqual(await forceUnlock(box.guest("run-2")), { commands: [] });
   });
 });

@@ -3,10 +3,10 @@ import { once } from "node:events";
 import { chmodSync, mkdirSync, writeFileSync } from "node:fs";
 import { createServer, type AddressInfo } from "node:net";
 import { join } from "node:path";
-import { needs } from "../../../provider/datastores/galera/requirements";
+import { hostRequirements } from "../../../provider/datastores/galera/requirements";
 import type { Guest } from "../../../provider/guest/guest";
-import { lookAtMachine, type Asked } from "../../../provider/guest/machine";
-import { assignments, sh } from "../../../provider/guest/shell";
+import { observeMachine, type MachineProbeOptions } from "../../../provider/guest/machine";
+import { parseKeyValues, sh } from "../../../provider/guest/shell";
 import { member } from "../../support/cluster";
 import { answer } from "../../support/machine";
 import { Box, needsRoot } from "./box";
@@ -36,9 +36,9 @@ describe("a look at a machine, in a real shell", function () {
     }
     process.env.PATH = `${folder}:${path}`;
   };
-  const galera = needs({ vendor: "mariadb", configuration: {} });
+  const galera = hostRequirements({ vendor: "mariadb", configuration: {} });
   /** `before` is done in the guest, on a network of its own, before it is looked at. */
-  const probe = async (asked: Partial<Asked> = {}, before = "") => {
+  const probe = async (asked: Partial<MachineProbeOptions> = {}, before = "") => {
     const guest: Guest = {
       ...box.guest("run-1"),
       probe: async (text) => {
@@ -48,7 +48,7 @@ describe("a look at a machine, in a real shell", function () {
           .probe(before === "" ? text : sh`unshare --net /bin/bash -euo pipefail -c ${`${before}\n${text}`}`));
       },
     };
-    return lookAtMachine(guest, {
+    return observeMachine(guest, {
       member: { ...member("db-1"), address: "127.0.0.1" },
       needs: galera,
       others: [],
@@ -74,8 +74,8 @@ END`,
     });
     const status = await probe({ others: [{ name: "localhost", address: "127.0.0.1", ports: [9] }] });
     deepEqual(
-      Object.keys(assignments(told)).sort(),
-      Object.keys(assignments(answer(command, "db-1")))
+      Object.keys(parseKeyValues(told)).sort(),
+      Object.keys(parseKeyValues(answer(command, "db-1")))
         .filter((key) => key !== "xfs" || status.xfs !== undefined)
         .sort(),
     );

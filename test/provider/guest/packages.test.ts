@@ -4,18 +4,18 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
 import { mariadb } from "../../../provider/datastores/galera/vendors/vendor";
-import { needs } from "../../../provider/datastores/galera/requirements";
-import { ofAll, type Machine } from "../../../provider/member/preflight";
+import { hostRequirements } from "../../../provider/datastores/galera/requirements";
+import { allHostChecks, type PreflightHost } from "../../../provider/member/preflight";
 import type { Guest } from "../../../provider/guest/guest";
 import {
   holdPackages,
-  installedMajor,
-  installedVersion,
+  printMajorVersionScript,
+  printInstalledVersionScript,
   installPackages,
-  offeredVersion,
-  sparePackages,
-  spareUnit,
-  unheld,
+  printCandidateVersionScript,
+  excludeFromUnattendedUpgrades,
+  excludeFromNeedrestart,
+  listUnheldPackagesScript,
 } from "../../../provider/guest/packages";
 
 /** What is written to spare packages, and where. */
@@ -27,7 +27,7 @@ async function written(beginnings: string[]): Promise<[path: string, content: st
       return true;
     },
   };
-  await sparePackages(guest as Guest, beginnings);
+  await excludeFromUnattendedUpgrades(guest as Guest, beginnings);
   deepEqual(files.length, 1);
   return files[0]!;
 }
@@ -41,7 +41,7 @@ describe("the version that package sources offer", () => {
         "pipefail",
         "-c",
         `apt-cache() { [ "$*" = "policy mariadb-server" ] && printf '%s\\n' mariadb-server: '  Installed: (none)' '  Candidate: ${candidate}' '  Version table:' '     1:10.11.19-0+deb12u1 500'; }
-${offeredVersion("mariadb-server")}`,
+${printCandidateVersionScript("mariadb-server")}`,
       ])
     ).stdout;
 
@@ -66,19 +66,22 @@ apt-mark() { echo "$@" >&2; }`;
   it("are installed, as others are", async () => {
     deepEqual(
       [
-        (await shell(installedVersion("galera-4"))).stdout,
-        (await shell(`${installedVersion("galera-3")} || true`)).stdout,
+        (await shell(printInstalledVersionScript("galera-4"))).stdout,
+        (await shell(`${printInstalledVersionScript("galera-3")} || true`)).stdout,
       ],
       ["26.4.22-0+deb12u1", ""],
     );
     deepEqual(
-      [(await shell(installedMajor("mariadb-server"))).stdout, (await shell(installedMajor("galera-3"))).stdout],
+      [
+        (await shell(printMajorVersionScript("mariadb-server"))).stdout,
+        (await shell(printMajorVersionScript("galera-3"))).stdout,
+      ],
       ["10.11", ""],
     );
   });
 
   it("are told from those that are not, and these are held alone", async () => {
-    deepEqual((await shell(unheld(["mariadb", "galera", "valkey"]))).stdout, "mariadb-server");
+    deepEqual((await shell(listUnheldPackagesScript(["mariadb", "galera", "valkey"]))).stdout, "mariadb-server");
     let told = "";
     await holdPackages(
       {
@@ -159,10 +162,12 @@ describe("packages that unattended-upgrades is to leave alone", () => {
 
   it("are the same that a person is told to spare on a member that was made before", async () => {
     const machine = {
-      needs: needs({ vendor: "mariadb", configuration: {} }),
+      needs: hostRequirements({ vendor: "mariadb", configuration: {} }),
       sight: { upgrades: true, reboots: false, spared: "" },
-    } as unknown as Machine;
-    const { wayForward } = ofAll.find(({ name }) => name === "restarts")!(machine, []) as { wayForward: string };
+    } as unknown as PreflightHost;
+    const { wayForward } = allHostChecks.find(({ name }) => name === "restarts")!(machine, []) as {
+      wayForward: string;
+    };
     const [path, content] = await written(mariadb.families);
     const [, told, to] = /echo '(.*)' \| sudo tee (.*)`/.exec(wayForward)!;
     deepEqual([content.split("\n").slice(1), path], [[told, ""], to]);
@@ -172,7 +177,7 @@ describe("packages that unattended-upgrades is to leave alone", () => {
 describe("a unit that needrestart is to leave running", () => {
   it("is the datastore's own alone, as needrestart reads its settings", async () => {
     let text = "";
-    await spareUnit(
+    await excludeFromNeedrestart(
       {
         run: async () => "",
         write: async (_: string, content: string) => {

@@ -1,7 +1,7 @@
 import { deepEqual, equal, throws } from "node:assert/strict";
 import execa from "execa";
 import fc from "fast-check";
-import { assignments, sh } from "../../../provider/guest/shell";
+import { parseKeyValues, sh } from "../../../provider/guest/shell";
 
 const words = async (command: string) =>
   (await execa("/bin/bash", ["--norc", "-c", command], { stripFinalNewline: false })).stdout.split("\0").slice(0, -1);
@@ -40,7 +40,7 @@ describe("shell", () => {
     throws(() => sh`sed 's/\(a\)/\1/' ${"file"}`, /a backslash in a command is written twice: sed 's/));
 
   it("assignments are read up to the first equals sign, other lines are left out", () => {
-    deepEqual(assignments("a=1\n  b=x=y \nnoise\nc=\n"), { a: "1", b: "x=y", c: "" });
-    deepEqual(assignments(""), {});
+    deepEqual(parseKeyValues("a=1\n  b=x=y \nnoise\nc=\n"), { a: "1", b: "x=y", c: "" });
+    deepEqual(parseKeyValues(""), {});
   });
 });

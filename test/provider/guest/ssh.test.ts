@@ -7,7 +7,7 @@ import { mock } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import type { CommandFailed } from "../../../provider/errors";
-import { lease } from "../../../provider/guest/lease";
+import { acquireLeases } from "../../../provider/guest/lease";
 import type { Session } from "../../../provider/guest/session";
 import { fast } from "../../support/clock";
 import { newKey, Reachable } from "./sshd";
@@ -157,7 +157,7 @@ describe("ssh", () => {
         code: 75,
         message: /^db-1: `touch \/run\/changed` failed .*this run no longer holds the lease of this guest$/,
       });
-      await lease([it], "run-1", "test").then(async ({ release }) => {
+      await acquireLeases([it], "run-1", "test").then(async ({ release }) => {
         equal(await it.run("touch /run/changed; echo done"), "done\n");
         await release();
       });

@@ -1,24 +1,24 @@
 import { deepEqual, ok } from "node:assert/strict";
 import execa from "execa";
 import type { Guest } from "../../../provider/guest/guest";
-import { traffic } from "../../../provider/guest/traffic";
+import { measureVolumeIo } from "../../../provider/guest/traffic";
 
 describe("what goes over a data volume", () => {
   const guest = (probe: (command: string) => Promise<string>) => ({ probe }) as unknown as Guest;
 
   it("is counted in steps, of reads and writes together", async () => {
     const answers = async (sectorsRead: number, sectorsWritten: number) =>
-      traffic(guest(async () => `  214 0 ${sectorsRead} 60 99 3 ${sectorsWritten} 12 0 80 72\n`));
+      measureVolumeIo(guest(async () => `  214 0 ${sectorsRead} 60 99 3 ${sectorsWritten} 12 0 80 72\n`));
     deepEqual(await answers(2048 * 100, 2048 * 27), { "MiB read and written there": 64 });
     deepEqual(await answers(2048 * 100, 2048 * 28), { "MiB read and written there": 128 });
   });
 
   it("is nothing where the kernel does not tell", async () => {
-    deepEqual(await traffic(guest(async () => "")), {});
+    deepEqual(await measureVolumeIo(guest(async () => "")), {});
   });
 
   it("is what this machine's kernel counts of a disk", async () => {
-    const observed = await traffic(
+    const observed = await measureVolumeIo(
       guest(
         async (command) =>
           (await execa("bash", ["-euo", "pipefail", "-c", command.replace("/var/lib/datastore", "/")])).stdout,

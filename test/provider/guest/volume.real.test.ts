@@ -1,6 +1,6 @@
 import { deepEqual, equal } from "node:assert/strict";
 import type { Guest } from "../../../provider/guest/guest";
-import { usage } from "../../../provider/guest/volume";
+import { readVolumeUsage } from "../../../provider/guest/volume";
 import { needsRoot, withPrivateMounts } from "./box";
 
 describe("the usage of a volume", () => {
@@ -25,7 +25,7 @@ describe("the usage of a volume", () => {
 
   it("is told in bytes", async () =>
     deepEqual(
-      await usage(
+      await readVolumeUsage(
         within(
           "mount -t tmpfs -o size=1m none /var/lib/datastore; head -c 262144 /dev/zero >/var/lib/datastore/ibdata1",
         ),
@@ -33,5 +33,6 @@ describe("the usage of a volume", () => {
       { used: 262144, size: 1048576 },
     ));
 
-  it("is not that of the disk below while it is not mounted", async () => equal(await usage(within(":")), undefined));
+  it("is not that of the disk below while it is not mounted", async () =>
+    equal(await readVolumeUsage(within(":")), undefined));
 });

@@ -1,6 +1,6 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import type { Guest } from "../../../provider/guest/guest";
-import { isReady, lookAtVolume, mountVolume } from "../../../provider/guest/volume";
+import { isVolumeReady, observeDataVolume, mountVolume } from "../../../provider/guest/volume";
 import { fast } from "../../support/clock";
 import { cluster, member } from "../../support/cluster";
 
@@ -70,8 +70,8 @@ describe("a mount", () => {
   ] as const)
     it(`is ${ready ? "done" : "to be done"} of ${what}`, async () => {
       const { guest, owner } = grown(gib, blocks);
-      const [status] = await lookAtVolume(guest, owner, member("db-1"), ":");
-      equal(isReady(status, wanted), ready);
+      const [status] = await observeDataVolume(guest, owner, member("db-1"), ":");
+      equal(isVolumeReady(status, wanted), ready);
     });
 
   it("lets the file system grow once the guest sees that its volume did, and not before", () =>

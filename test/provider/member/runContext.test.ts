@@ -1,5 +1,5 @@
 import { deepEqual } from "node:assert/strict";
-import { once } from "../../../provider/member/runContext";
+import { oncePerStep } from "../../../provider/member/runContext";
 import { cluster, member } from "../../support/cluster";
 
 describe("a step that is one act on several members", () => {
@@ -9,7 +9,7 @@ describe("a step that is one act on several members", () => {
       leaving: [member("db-3")],
     };
     const calls: string[][] = [];
-    const step = once(async (_, members) => void calls.push(members.map(({ name }) => name)));
+    const step = oncePerStep(async (_, members) => void calls.push(members.map(({ name }) => name)));
     const on = ["db-3", "db-2"];
     await Promise.all(on.map((name) => step(db, member(name), { on })));
     deepEqual(calls, [["db-2", "db-3"]]);

@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { isVersion } from "../../../provider/member/versions";
+import { matchesMajorVersion } from "../../../provider/member/versions";
 
 describe("a member's version", () => {
   it("is known by that of its package", () => {
@@ -11,6 +11,6 @@ describe("a member's version", () => {
       ["10.1", "1:10.11.6-0+deb12u1", false],
       [undefined, "5:8.0.2-3", true],
     ] as const)
-      equal(isVersion({ version }, debian), is, debian);
+      equal(matchesMajorVersion({ version }, debian), is, debian);
   });
 });

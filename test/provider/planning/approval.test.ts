@@ -1,13 +1,13 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { byName } from "../../../provider/datastores";
+import { datastoreByName } from "../../../provider/datastores";
 import { unapprovedSteps } from "../../../provider/planning/approval";
-import { describe as lines, type Step } from "../../../provider/planning/step";
+import { describeSteps as lines, type Step } from "../../../provider/planning/step";
 import { parseSteps as steps } from "../../support/steps";
 
 const unapproved = (plan: Step[], listed: Step[], { datastore = "galera", resuming = false } = {}) =>
-  lines(unapprovedSteps(plan, { steps: listed, resuming }, byName(datastore).actions.approval));
+  lines(unapprovedSteps(plan, { steps: listed, resuming }, datastoreByName(datastore).actions.approval));
 
 describe("approval of steps", () => {
   const listed = steps("install db-1 db-2", "bootstrap db-1", "join db-2");
@@ -71,7 +71,7 @@ describe("approval of steps", () => {
     it(`is documented in docs/checks.md for every step of ${datastore}`, () => {
       const page = readFileSync(join(__dirname, "../../../docs/checks.md"), "utf8");
       const labels = { always: "always", unlessResuming: "unless the run resumes", never: "never" };
-      for (const [step, { required }] of Object.entries(byName(datastore).actions.approval)) {
+      for (const [step, { required }] of Object.entries(datastoreByName(datastore).actions.approval)) {
         const row = page.split("\n").find((line) => line.startsWith(`| ${labels[required]}`))!;
         equal(row.split("|")[2]!.includes(`\`${step}\``), true, `${step} is missing from: ${row}`);
       }

@@ -1,6 +1,12 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { inBatches, describe as lines, mostAway, oneByOne, together } from "../../../provider/planning/step";
-import { names } from "../../../provider/planning/spec";
+import {
+  inBatches,
+  describeSteps as lines,
+  maxUnavailableForQuorum,
+  sequentialSteps,
+  parallelSteps,
+} from "../../../provider/planning/step";
+import { memberNamesOf } from "../../../provider/planning/spec";
 import { member } from "../../support/cluster";
 
 const steps = (...texts: string[]) =>
@@ -11,11 +17,11 @@ const steps = (...texts: string[]) =>
 
 describe("plan", () => {
   it("has no step when there is nobody to do it on", () => {
-    deepEqual([...together("install", []), ...oneByOne("join", [])], []);
+    deepEqual([...parallelSteps("install", []), ...sequentialSteps("join", [])], []);
   });
 
   it("reads as one line a step", () => {
-    deepEqual(lines([...together("install", ["a", "b"]), ...oneByOne("join", ["a", "b"])]), [
+    deepEqual(lines([...parallelSteps("install", ["a", "b"]), ...sequentialSteps("join", ["a", "b"])]), [
       "install a b",
       "join a",
       "join b",
@@ -57,16 +63,16 @@ describe("plan", () => {
 
   it("takes as many away as leave a majority with one more that fails, and one at any rate", () => {
     for (let count = 1; count <= 40; count++) {
-      const { most } = mostAway(count);
+      const { most } = maxUnavailableForQuorum(count);
       for (let away = 1; away <= count; away++)
         equal(away <= most, away === 1 || count - away - 1 > count / 2, `${away} of ${count}`);
     }
     deepEqual(
-      [5, 6, 7, 8, 9, 11].map((count) => mostAway(count).most),
+      [5, 6, 7, 8, 9, 11].map((count) => maxUnavailableForQuorum(count).most),
       [1, 1, 2, 2, 3, 4],
     );
   });
 
   it("names members in their order", () =>
-    deepEqual(names({ members: [member("db-2"), member("db-1")] }), ["db-2", "db-1"]));
+    deepEqual(memberNamesOf({ members: [member("db-2"), member("db-1")] }), ["db-2", "db-1"]));
 });

@@ -2,7 +2,13 @@ import { deepEqual, equal, ok, throws } from "node:assert/strict";
 import { upgradePaths as ofGalera } from "../../../provider/datastores/galera/upgrade/upgradePaths";
 import { options as optionsOfGalera } from "../../../provider/datastores/galera/options";
 import { upgradePaths as ofRedis } from "../../../provider/datastores/redis/upgradePaths";
-import { hopsOf, isOlder, withHops, type UpgradePaths, type Versioned } from "../../../provider/planning/versions";
+import {
+  planMajorUpgrades,
+  isOlderVersion,
+  withUpgradeNotes,
+  type UpgradePaths,
+  type MemberVersions,
+} from "../../../provider/planning/versions";
 import { noServerChanges, type PendingServerChanges } from "../../../provider/planning/spec";
 
 const all: Record<string, UpgradePaths> = { ...ofGalera, ...ofRedis };
@@ -11,11 +17,11 @@ describe("major versions", () => {
   it("are compared by number", () =>
     deepEqual(
       [
-        isOlder("9.1", "10.11"),
-        isOlder("10.11", "11.4"),
-        isOlder("11.4", "11.8"),
-        isOlder("11.8", "11.8"),
-        isOlder("11.8", "10.11"),
+        isOlderVersion("9.1", "10.11"),
+        isOlderVersion("10.11", "11.4"),
+        isOlderVersion("11.4", "11.8"),
+        isOlderVersion("11.8", "11.8"),
+        isOlderVersion("11.8", "10.11"),
       ],
       [true, true, true, false, false],
     ));
@@ -25,7 +31,7 @@ describe("major versions", () => {
       ok(document.startsWith("https://"));
       for (const [from, others] of Object.entries(to))
         for (const other of others) {
-          ok(isOlder(from, other), `${from} to ${other}`);
+          ok(isOlderVersion(from, other), `${from} to ${other}`);
           ok(optionsOfGalera.shape.version.safeParse(other).success, other);
         }
     }
@@ -35,8 +41,8 @@ describe("major versions", () => {
 describe("what becomes of members' major version", () => {
   const hops: UpgradePaths = { document: "https://example.com", to: { "1.0": ["2.0"], "2.0": ["3.0"] } };
   const every: PendingServerChanges = { resize: {}, rebuild: { a: "next", b: "next" } };
-  const planned = (wanted: string | undefined, a: Versioned, b: Versioned = a, pending = every) =>
-    hopsOf(
+  const planned = (wanted: string | undefined, a: MemberVersions, b: MemberVersions = a, pending = every) =>
+    planMajorUpgrades(
       wanted,
       [
         ["a", a],
@@ -45,7 +51,7 @@ describe("what becomes of members' major version", () => {
       pending,
       hops,
     );
-  const is = (version: string): Versioned => ({ version, writtenBy: version });
+  const is = (version: string): MemberVersions => ({ version, writtenBy: version });
 
   it("is nothing where it is as wanted, nothing is known, or nothing is wanted", () => {
     for (const [wanted, status] of [
@@ -101,10 +107,10 @@ describe("what becomes of members' major version", () => {
   });
 
   it("is said with the image that brings it", () => {
-    deepEqual(withHops(every, { a: { from: "1.0", to: "2.0" } }), {
+    deepEqual(withUpgradeNotes(every, { a: { from: "1.0", to: "2.0" } }), {
       resize: {},
       rebuild: { a: "next, 1.0 to 2.0", b: "next" },
     });
-    equal(withHops(noServerChanges, {}).rebuild.a, undefined);
+    equal(withUpgradeNotes(noServerChanges, {}).rebuild.a, undefined);
   });
 });

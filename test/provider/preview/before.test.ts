@@ -1,6 +1,6 @@
 import { equal, match } from "node:assert/strict";
 import { runArgumentsOf } from "../../../provider/document/journal";
-import { refusedChange, unguardedMembers } from "../../../provider/preview/before";
+import { checkChangeEarly, checkRemovalOfUnguardedMembers } from "../../../provider/preview/before";
 import { running } from "../datastores/cassandra/model";
 import { all } from "../datastores/galera/model";
 import { known as orders, news } from "../../support/document";
@@ -24,7 +24,7 @@ const { members: _, servers: wanted, ...document } = news;
 
 /** What is refused of a change, when the state is as given. */
 const refused = (change: object, { before = {}, asked = {} }: { before?: object; asked?: object } = {}) =>
-  refusedChange(
+  checkChangeEarly(
     { resource: "invoices", cluster, servers, volumes, ...before },
     { cluster: "invoices", members: names(1, 2, 3), servers: wanted, ...asked },
     { ...document, ...change },
@@ -122,7 +122,11 @@ describe("a change after an interrupted run", () => {
     const asking = (members: string[]) => ({ cluster: "invoices", members, servers: wanted });
     const [three, five] = [names(1, 2, 3), names(1, 2, 3, 4, 5)];
     const refusal = (attached: string[] | undefined, members: string[]) =>
-      unguardedMembers({ resource: "invoices", cluster, servers, volumes, attached }, asking(five), asking(members));
+      checkRemovalOfUnguardedMembers(
+        { resource: "invoices", cluster, servers, volumes, attached },
+        asking(five),
+        asking(members),
+      );
 
     it("cannot drop the members of the killed run until that run is finished", () => {
       match(refusal(five, three)!, /^members: cannot delete invoices-4, invoices-5, because/);

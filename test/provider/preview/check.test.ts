@@ -2,7 +2,7 @@ import { deepEqual, equal, notEqual, ok } from "node:assert/strict";
 import { X509Certificate } from "node:crypto";
 import { runtime } from "@pulumi/pulumi";
 import fc from "fast-check";
-import { each } from "../../../provider/security/bundle";
+import { listAuthorities } from "../../../provider/security/bundle";
 import type { Authority } from "../../../provider/document/inputs";
 import { check } from "../../../provider/lifecycle";
 import { anna, withAccess } from "../../support/access";
@@ -78,7 +78,7 @@ describe("check", () => {
 
   describe("authorities", () => {
     const certificatesOf = ({ authority }: { authority: Authority }) =>
-      each(authority).map(({ certificate }) => certificate);
+      listAuthorities(authority).map(({ certificate }) => certificate);
     const next = async (olds: object, authorities?: string[]) =>
       unwrapped((await check(olds as never, changed({ authorities }) as never)).inputs);
 

@@ -1,16 +1,16 @@
 import { deepEqual } from "node:assert/strict";
 import { mock } from "node:test";
-import { needs } from "../../../provider/datastores/galera/requirements";
+import { hostRequirements } from "../../../provider/datastores/galera/requirements";
 import {
-  ofAll,
-  ofNewcomers,
+  allHostChecks,
+  newHostChecks,
   type PreflightCheck,
-  type Machine,
+  type PreflightHost,
   type Severity,
 } from "../../../provider/member/preflight";
-import { findings } from "../../../provider/run/findings";
+import { collectFindings } from "../../../provider/run/findings";
 import type { Guest } from "../../../provider/guest/guest";
-import { lookAtMachine } from "../../../provider/guest/machine";
+import { observeMachine } from "../../../provider/guest/machine";
 import { member } from "../../support/cluster";
 import { answer, well, type Told } from "../../support/machine";
 
@@ -31,8 +31,8 @@ async function machines({
   newcomer = "error",
   configuration = {},
   volumeSize = 10,
-}: Membership): Promise<Machine[]> {
-  const wanted = needs({ vendor: "mariadb", configuration });
+}: Membership): Promise<PreflightHost[]> {
+  const wanted = hostRequirements({ vendor: "mariadb", configuration });
   return Promise.all(
     names.map(member).map(async (self) => {
       const guest: Guest = {
@@ -46,7 +46,7 @@ async function machines({
         .map(member)
         .filter(({ name }) => name !== self.name)
         .map((each) => ({ ...each, ports: [4567, 4444] }));
-      const status = await lookAtMachine(guest, { member: self, needs: wanted, others });
+      const status = await observeMachine(guest, { member: self, needs: wanted, others });
       return {
         ...self,
         needs: wanted,
@@ -326,7 +326,7 @@ describe("what is found of machines", () => {
     it(name, async () => {
       const observed = await machines(membership);
       const first = observed.find(({ newcomer: is }) => !is) ?? observed[0];
-      for (const demand of [...ofNewcomers, ...ofAll])
+      for (const demand of [...newHostChecks, ...allHostChecks])
         if (
           observed.some((each) =>
             demand(
@@ -338,7 +338,7 @@ describe("what is found of machines", () => {
         )
           used.add(demand);
       deepEqual(
-        findings(observed).map(
+        collectFindings(observed).map(
           ({ severity, rule, saw, wayForward }) => `${severity}: ${rule}. Seen: ${saw}. Way forward: ${wayForward}.`,
         ),
         expected,
@@ -347,7 +347,7 @@ describe("what is found of machines", () => {
 
   it("holds each demand in a case", () =>
     deepEqual(
-      [...ofNewcomers, ...ofAll].filter((demand) => !used.has(demand)).map(({ name }) => name),
+      [...newHostChecks, ...allHostChecks].filter((demand) => !used.has(demand)).map(({ name }) => name),
       [],
     ));
 });

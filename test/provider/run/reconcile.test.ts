@@ -2,13 +2,13 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Datastore } from "../../../provider/datastores/datastore";
 import type { RunContext } from "../../../provider/member/runContext";
-import { defaultModel, prepared, unreachable } from "../../../provider/member/model";
-import type { UnknownStatus, Prepared } from "../../../provider/member/status";
-import { needs } from "../../../provider/datastores/galera/requirements";
+import { defaultModel, readyHostStatus, unreachableStatus } from "../../../provider/member/model";
+import type { UnknownStatus, CommonHostStatus } from "../../../provider/member/status";
+import { hostRequirements } from "../../../provider/datastores/galera/requirements";
 import { options, type Options } from "../../../provider/datastores/galera/options";
 import { StepFailed } from "../../../provider/errors";
 import { disruptive, unrestricted } from "../../../provider/planning/approval";
-import { oneByOne, together, type Step } from "../../../provider/planning/step";
+import { sequentialSteps, parallelSteps, type Step } from "../../../provider/planning/step";
 import { observe, reconcile } from "../../../provider/run/reconcile";
 import { cluster } from "../../support/cluster";
 import { parseSteps } from "../../support/steps";
@@ -16,11 +16,13 @@ import { parseSteps } from "../../support/steps";
 type Action = "prepare" | "clean" | "join" | "leave";
 type Word = "new" | "prepared" | "in" | "gone" | `unreachable: ${string}`;
 type Status =
-  UnknownStatus | ({ is: "down"; data: boolean } & Prepared) | ({ is: "up"; current: boolean; word: Word } & Prepared);
+  | UnknownStatus
+  | ({ is: "down"; data: boolean } & CommonHostStatus)
+  | ({ is: "up"; current: boolean; word: Word } & CommonHostStatus);
 
 const sightOf = (word: Word): Status => {
   const why = /^unreachable: (.*)/.exec(word)?.[1];
-  return why === undefined ? { is: "up", current: true, ...prepared, word } : unreachable(why);
+  return why === undefined ? { is: "up", current: true, ...readyHostStatus, word } : unreachableStatus(why);
 };
 function wordOf(status: Status) {
   if (status.is === "down") return "prepared";
@@ -52,7 +54,7 @@ function memory(start: Record<string, Word>) {
       immutable: [],
       withPendingChange: (status) => status,
     },
-    requirements: needs,
+    requirements: hostRequirements,
     model: {
       ...defaultModel,
       newServer: sightOf("new"),
@@ -74,19 +76,19 @@ function memory(start: Record<string, Word>) {
         Object.keys(statuses).filter((name) => members.includes(name) === is && !forget.includes(name)),
       ) as [string[], string[]];
       return [
-        ...together<Action>(
+        ...parallelSteps<Action>(
           "clean",
           wanted.filter((name) => statuses[name]!.startsWith("unreachable")),
         ),
-        ...together<Action>(
+        ...parallelSteps<Action>(
           "prepare",
           wanted.filter((name) => statuses[name] === "new"),
         ),
-        ...oneByOne<Action>(
+        ...sequentialSteps<Action>(
           "join",
           wanted.filter((name) => statuses[name] !== "in"),
         ),
-        ...oneByOne<Action>(
+        ...sequentialSteps<Action>(
           "leave",
           leaving.filter((name) => statuses[name] !== "gone"),
         ),

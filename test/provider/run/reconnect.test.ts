@@ -5,15 +5,15 @@ import timers from "node:timers";
 import { setTimeout as sleep } from "node:timers/promises";
 import { galera } from "../../../provider/datastores/galera";
 import type { Outputs } from "../../../provider/document/inputs";
-import { reason } from "../../../provider/errors";
+import { errorMessage } from "../../../provider/errors";
 import { eventually } from "../../../provider/eventually";
 import type { Guest } from "../../../provider/guest/guest";
-import { onlyUnder } from "../../../provider/guest/lease";
+import { requireLeaseScript } from "../../../provider/guest/lease";
 import * as ssh from "../../../provider/guest/ssh";
 import { update } from "../../../provider/lifecycle";
 import type { RunContext } from "../../../provider/member/runContext";
 import { limits } from "../../../provider/run/reconnect";
-import { isSameKey } from "../../../provider/security/keys";
+import { isSameKey } from "../../../provider/security/sshKeys";
 import { withAccess, withFakeNova } from "../../support/access";
 import { known } from "../../support/document";
 import { Fleet } from "../../support/fleet";
@@ -165,7 +165,9 @@ describe("a run whose SSH connection drops", () => {
     hooks["restart orders-1"] = [
       async (guest) => {
         await drop("orders-1");
-        await eventually("an answer", { seconds: 3600 }, () => guest.probe("true").then(() => true as const, reason));
+        await eventually("an answer", { seconds: 3600 }, () =>
+          guest.probe("true").then(() => true as const, errorMessage),
+        );
       },
     ];
     await up();
@@ -206,7 +208,7 @@ describe("a run whose SSH connection drops", () => {
         return dropAndLook(guest, cluster);
       },
       async (guest) => {
-        await rejects(guest.probe(onlyUnder(late.id)), /this run no longer holds the lease/);
+        await rejects(guest.probe(requireLeaseScript(late.id)), /this run no longer holds the lease/);
         await rejects(late.cluster.guest("orders-2"), /this attempt of the run has ended/);
       },
     ];
@@ -370,7 +372,7 @@ describe("a run whose SSH connection drops around a change in the cloud", () => 
   for (const [when, write] of Object.entries({ "is added": 2, "is removed": 5 }))
     it(`while a key ${when} finishes the change of keys`, async () => {
       const keys = [newKey(), newKey()];
-      const [old, present] = (await Promise.all(keys.map(ssh.publicHalf))) as [string, string];
+      const [old, present] = (await Promise.all(keys.map(ssh.toPublicKey))) as [string, string];
       const [olds, news] = [old, present].map((publicKey, index) => ({
         ...known,
         access: { ...known.access, privateKey: keys[index]! },

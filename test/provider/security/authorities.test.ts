@@ -2,19 +2,25 @@ import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import { createHash } from "node:crypto";
 import fc from "fast-check";
 import {
-  configures,
-  kept,
+  planConfigureSteps,
+  omitDefaultAuthorities,
   defaultAuthorities,
-  recalled,
-  wrongStep,
-  type Certified,
+  restoreAuthorities,
+  checkAuthorityChange,
+  type CertificateStatus,
 } from "../../../provider/security/authorities";
-import { afterStep, bundle, certificatesIn, certified, each } from "../../../provider/security/bundle";
+import {
+  authoritiesAfterStage,
+  trustBundleOf,
+  splitCertificates,
+  certificateStatusOf,
+  listAuthorities,
+} from "../../../provider/security/bundle";
 import { newAuthority } from "../../../provider/security/certificates";
 import { plan as galera } from "../../../provider/datastores/galera/plan";
 import { plan as redis } from "../../../provider/datastores/redis/plan";
 import type { Authority } from "../../../provider/document/inputs";
-import { describe as lines, type Step } from "../../../provider/planning/step";
+import { describeSteps as lines, type Step } from "../../../provider/planning/step";
 import { named as galeraNames, sight } from "../datastores/galera/model";
 import { blank, named as redisNames, running as redisRunning } from "../datastores/redis/model";
 
@@ -27,7 +33,7 @@ const ofIds = (ids: string[]): Authority => {
   return { ...first!, ...(trusted.length > 0 && { trusted }) };
 };
 const idOf = new Map<string, string>();
-const idsIn = (text: string) => certificatesIn(text).map((each) => idOf.get(each)!);
+const idsIn = (text: string) => splitCertificates(text).map((each) => idOf.get(each)!);
 
 /** Whom a server trusts, and who signed what it shows. */
 interface Shows {
@@ -45,7 +51,7 @@ interface Member {
 /** One datastore's plan for members whose certificates these are. */
 interface Planner {
   names: string[];
-  plan(wanted: string[], members: Record<string, Member>, told: (member: Member) => Certified): Step[];
+  plan(wanted: string[], members: Record<string, Member>, told: (member: Member) => CertificateStatus): Step[];
 }
 
 const upOrDown = (up: object, down: object, { runs }: Member) => structuredClone(runs ? up : down);
@@ -105,17 +111,17 @@ function acts(step: Step, wanted: Authority, member: Member): (() => void)[] {
   };
   if (["join", "start", "recover", "bootstrap", "restart"].includes(step.do)) return [start];
   if (step.do !== "configure") return [];
-  const then = afterStep(step.argument, wanted, member.bundle);
-  const [signer] = idsIn(bundle(then));
+  const then = authoritiesAfterStage(step.argument, wanted, member.bundle);
+  const [signer] = idsIn(trustBundleOf(then));
   return [
     () => {
-      if (member.bundle !== bundle(then)) member.record = "";
+      if (member.bundle !== trustBundleOf(then)) member.record = "";
     },
     () => {
-      member.bundle = bundle(then);
+      member.bundle = trustBundleOf(then);
     },
     () => {
-      if (member.leaf !== signer) member.leaf = then.key === "" ? idsIn(bundle(wanted))[0]! : signer!;
+      if (member.leaf !== signer) member.leaf = then.key === "" ? idsIn(trustBundleOf(wanted))[0]! : signer!;
     },
     () => {
       if (member.runs) start();
@@ -178,14 +184,14 @@ describe("authorities", () => {
           let generation = 0;
           let success = [{ name: "1", id: "1" }];
           let last: string[] | undefined;
-          const at = { bundle: bundle(ofIds(["1"])), leaf: "1", record: sum(bundle(ofIds(["1"]))) };
+          const at = { bundle: trustBundleOf(ofIds(["1"])), leaf: "1", record: sum(trustBundleOf(ofIds(["1"]))) };
           const members: Record<string, Member> = Object.fromEntries(
             names.map((name) => [name, { ...at, runs: { trusts: ["1"], by: "1" } }]),
           );
           for (const { wanted: some, again, cut, order, power } of runs) {
             const asked = again && last ? last : some;
             if (
-              wrongStep(
+              checkAuthorityChange(
                 success.map(({ name }) => name),
                 asked,
               ) !== undefined
@@ -198,9 +204,9 @@ describe("authorities", () => {
                 success.find((each) => each.name === name) ?? { name, id: `${name}/${generation++ % generations}` },
             );
             const wanted = ofIds(now.map(({ id }) => id));
-            const told = (member: Member): Certified & { configured: boolean } => ({
-              ...certified(asked, wanted, member),
-              configured: member.record === sum(bundle(wanted)),
+            const told = (member: Member): CertificateStatus & { configured: boolean } => ({
+              ...certificateStatusOf(asked, wanted, member),
+              configured: member.record === sum(trustBundleOf(wanted)),
             });
             let left = cut ?? Infinity;
             const numbers = order[Symbol.iterator]();
@@ -249,10 +255,15 @@ describe("authorities", () => {
     ]);
   const told = (wanted: string[], statuses: [string, never][]) =>
     lines(
-      configures(wanted, statuses, (holds) => statuses.filter(([, status]) => holds(status)).map(([name]) => name), {
-        settings: undefined,
-        evidence: "db-1 is up; db-2 is up",
-      }),
+      planConfigureSteps(
+        wanted,
+        statuses,
+        (holds) => statuses.filter(([, status]) => holds(status)).map(([name]) => name),
+        {
+          settings: undefined,
+          evidence: "db-1 is up; db-2 is up",
+        },
+      ),
     );
 
   it("come in three steps, each of which says what happens", () => {
@@ -303,19 +314,29 @@ describe("authorities", () => {
 
   it("are told by a guest's bundle, by name, and whether its server has taken it", () => {
     const authority = ofIds(["1", "2"]);
-    deepEqual(certified(["1", "2"], authority, { bundle: bundle(authority), record: sum(bundle(authority)) }), {
-      authorities: ["1", "2"],
-    });
     deepEqual(
-      certified(["1", "2"], authority, { bundle: bundle(ofIds(["2", "3", "1/1", "2/1"])), record: "", dropped: "" }),
+      certificateStatusOf(["1", "2"], authority, {
+        bundle: trustBundleOf(authority),
+        record: sum(trustBundleOf(authority)),
+      }),
+      {
+        authorities: ["1", "2"],
+      },
+    );
+    deepEqual(
+      certificateStatusOf(["1", "2"], authority, {
+        bundle: trustBundleOf(ofIds(["2", "3", "1/1", "2/1"])),
+        record: "",
+        dropped: "",
+      }),
       { authorities: ["2", "3", "1 of another run", "2 of another run"], unloaded: true },
     );
-    deepEqual(certified(defaultAuthorities, authority, { bundle: "" }), {});
+    deepEqual(certificateStatusOf(defaultAuthorities, authority, { bundle: "" }), {});
   });
 
   it("that a server was to drop it is seen to remember until it starts, unless they are wanted again", () => {
     const at = (wanted: string[], ...dropped: string[]) =>
-      certified(wanted, ofIds(wanted), {
+      certificateStatusOf(wanted, ofIds(wanted), {
         bundle: pem("2"),
         record: sum(pem("2")),
         dropped: dropped.map((id) => sum(pem(id).trim())).join(" "),
@@ -327,10 +348,10 @@ describe("authorities", () => {
   });
 
   it("one alone makes the bundle that it is, whatever its end", () => {
-    equal(bundle({ certificate: "as it is" }), "as it is");
-    deepEqual(idsIn(bundle(ofIds(["1", "2", "3"]))), ["1", "2", "3"]);
+    equal(trustBundleOf({ certificate: "as it is" }), "as it is");
+    deepEqual(idsIn(trustBundleOf(ofIds(["1", "2", "3"]))), ["1", "2", "3"]);
     deepEqual(
-      each(ofIds(["1", "2"])).map(({ key }) => key),
+      listAuthorities(ofIds(["1", "2"])).map(({ key }) => key),
       ["key of 1", "key of 2"],
     );
   });
@@ -341,26 +362,29 @@ describe("authorities", () => {
       { configured: true, authorities: ["2", "1"] },
     ];
     deepEqual(
-      [kept(old), kept(other), kept({ ...old, unloaded: true })],
+      [omitDefaultAuthorities(old), omitDefaultAuthorities(other), omitDefaultAuthorities({ ...old, unloaded: true })],
       [{ configured: true }, other, { ...old, unloaded: true }],
     );
     deepEqual(
       [
-        recalled({ configured: true }, { configured: true }, ["2"]),
-        recalled({ configured: true }, undefined, ["2"]),
-        recalled({ configured: false }, undefined, ["2"]),
-        recalled(other, other, ["2"]),
+        restoreAuthorities({ configured: true }, { configured: true }, ["2"]),
+        restoreAuthorities({ configured: true }, undefined, ["2"]),
+        restoreAuthorities({ configured: false }, undefined, ["2"]),
+        restoreAuthorities(other, other, ["2"]),
       ],
       [old, { configured: true, authorities: ["2"] }, { configured: false }, other],
     );
   });
 
   it("that cannot be had in one step are refused with the step before", () => {
-    equal(wrongStep(["1"], ["1", "2"]), undefined);
-    equal(wrongStep(["1", "2"], ["2", "1"]), undefined);
-    equal(wrongStep(["2", "1"], ["2"]), undefined);
-    equal(wrongStep(["2", "1"], ["1", "2"]), undefined);
-    match(wrongStep(["1"], ["2"])!, /^cannot begin with "2", which nobody trusts yet.*\["1","2"\]/);
-    match(wrongStep(["1", "2"], ["2"])!, /^cannot drop "1", which signs until now, in the same change.*\["2","1"\]/);
+    equal(checkAuthorityChange(["1"], ["1", "2"]), undefined);
+    equal(checkAuthorityChange(["1", "2"], ["2", "1"]), undefined);
+    equal(checkAuthorityChange(["2", "1"], ["2"]), undefined);
+    equal(checkAuthorityChange(["2", "1"], ["1", "2"]), undefined);
+    match(checkAuthorityChange(["1"], ["2"])!, /^cannot begin with "2", which nobody trusts yet.*\["1","2"\]/);
+    match(
+      checkAuthorityChange(["1", "2"], ["2"])!,
+      /^cannot drop "1", which signs until now, in the same change.*\["2","1"\]/,
+    );
   });
 });

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { createPrivateKey, X509Certificate } from "node:crypto";
-import { isLeaf, newAuthority, newLeaf } from "../../../provider/security/certificates";
+import { isValidLeafCertificate, newAuthority, newLeafCertificate } from "../../../provider/security/certificates";
 import type { Authority } from "../../../provider/document/inputs";
 
 const day = 24 * 60 * 60 * 1000;
@@ -11,7 +11,7 @@ describe("certificates", () => {
   let leaf: { certificate: string; key: string };
   before(async () => {
     [authority, other] = await Promise.all([newAuthority("orders"), newAuthority("orders")]);
-    leaf = await newLeaf(authority, "orders-1", "198.18.0.11");
+    leaf = await newLeafCertificate(authority, "orders-1", "198.18.0.11");
   });
 
   it("an authority signs itself and may sign leaves only", () => {
@@ -59,22 +59,22 @@ describe("certificates", () => {
   });
 
   it("serial numbers are positive and never the same", async () => {
-    const serials = (await Promise.all([1, 2, 3].map(() => newLeaf(authority, "orders-1", "198.18.0.11")))).map(
-      ({ certificate }) => new X509Certificate(certificate).serialNumber,
-    );
+    const serials = (
+      await Promise.all([1, 2, 3].map(() => newLeafCertificate(authority, "orders-1", "198.18.0.11")))
+    ).map(({ certificate }) => new X509Certificate(certificate).serialNumber);
     equal(new Set(serials).size, 3);
     ok(serials.every((serial) => !serial.startsWith("-") && serial.length <= 40));
   });
 
   it("a leaf is known as such", async () =>
-    equal(await isLeaf(leaf.certificate, authority, "orders-1", "198.18.0.11"), true));
+    equal(await isValidLeafCertificate(leaf.certificate, authority, "orders-1", "198.18.0.11"), true));
 
   it("a leaf of another authority, name or address is none, nor is any other text", async () => {
-    equal(await isLeaf(leaf.certificate, other, "orders-1", "198.18.0.11"), false);
-    equal(await isLeaf(leaf.certificate, authority, "orders-2", "198.18.0.11"), false);
-    equal(await isLeaf(leaf.certificate, authority, "orders-1", "198.18.0.12"), false);
-    equal(await isLeaf("", authority, "orders-1", "198.18.0.11"), false);
-    equal(await isLeaf(authority.certificate, authority, "orders-1", "198.18.0.11"), false);
+    equal(await isValidLeafCertificate(leaf.certificate, other, "orders-1", "198.18.0.11"), false);
+    equal(await isValidLeafCertificate(leaf.certificate, authority, "orders-2", "198.18.0.11"), false);
+    equal(await isValidLeafCertificate(leaf.certificate, authority, "orders-1", "198.18.0.12"), false);
+    equal(await isValidLeafCertificate("", authority, "orders-1", "198.18.0.11"), false);
+    equal(await isValidLeafCertificate(authority.certificate, authority, "orders-1", "198.18.0.11"), false);
   });
 
   it("a leaf that ends within a year is made anew", async () => {
@@ -82,12 +82,12 @@ describe("certificates", () => {
     const made = async (yearsAgo: number) => {
       Date.now = () => now() - yearsAgo * 365 * day;
       try {
-        return await newLeaf(authority, "orders-1", "198.18.0.11");
+        return await newLeafCertificate(authority, "orders-1", "198.18.0.11");
       } finally {
         Date.now = now;
       }
     };
-    equal(await isLeaf((await made(8.9)).certificate, authority, "orders-1", "198.18.0.11"), true);
-    equal(await isLeaf((await made(9.1)).certificate, authority, "orders-1", "198.18.0.11"), false);
+    equal(await isValidLeafCertificate((await made(8.9)).certificate, authority, "orders-1", "198.18.0.11"), true);
+    equal(await isValidLeafCertificate((await made(9.1)).certificate, authority, "orders-1", "198.18.0.11"), false);
   });
 });

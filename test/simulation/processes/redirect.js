@@ -24,17 +24,17 @@ function remote(url, service) {
 /** `load` returns a module of the provider by its path below `provider/`. */
 module.exports = function redirect(load, url) {
   const guests = remote(url, "guests");
-  load("cloud/nova").cloudOf = () => remote(url, "nova");
+  load("cloud/nova").createNovaClient = () => remote(url, "nova");
   redirectSsh(load, guests);
   for (const name of ["cassandra", "galera", "mongodb", "redis", "vertica"])
-    redirectDatastore(load("datastores").byName(name), guests);
+    redirectDatastore(load("datastores").datastoreByName(name), guests);
 };
 
 function redirectSsh(load, guests) {
   const ssh = load("guest/ssh");
   const { WrongHostKey = Error } = load("errors");
   ssh.connect = async ({ name, address, pins }, { access, former = [] }) => {
-    const keys = await Promise.all([access.privateKey, ...former].map(ssh.publicHalf));
+    const keys = await Promise.all([access.privateKey, ...former].map(ssh.toPublicKey));
     const { hostKey, accepted } = await guests.connect(address, keys);
     const [fingerprint] = ssh.fingerprintsOf(hostKey, "the simulated host key");
     if (pins && !pins.includes(fingerprint))

@@ -1,6 +1,6 @@
 import type { Guest } from "../../../guest/guest";
-import { storedAs, type Passwords } from "./logins";
-import { clientOn } from "../sql";
+import { nativePasswordHash, type Passwords } from "./logins";
+import { rootClientCommand } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
@@ -11,8 +11,10 @@ import { vendorOf } from "../vendors/vendor";
  * A single statement creates the administrator or changes its passwords. Replication can be interrupted between two
  * statements, which would leave the account without a working password or without privileges.
  */
-export function ownAccounts(passwords: Passwords): string[] {
-  const authMethods = passwords.map((password) => `mysql_native_password USING '${storedAs(password)}'`).join(" OR ");
+export function managedAccountStatements(passwords: Passwords): string[] {
+  const authMethods = passwords
+    .map((password) => `mysql_native_password USING '${nativePasswordHash(password)}'`)
+    .join(" OR ");
   return [
     `GRANT ALL PRIVILEGES ON *.* TO root@'%' IDENTIFIED VIA ${authMethods} REQUIRE SSL WITH GRANT OPTION`,
     "GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, REPLICA MONITOR, CONNECTION ADMIN ON *.* TO mysql@localhost IDENTIFIED VIA unix_socket",
@@ -23,7 +25,7 @@ export function ownAccounts(passwords: Passwords): string[] {
 }
 
 /** Returns the statements that restore passwordless login for root@localhost through the Unix socket. */
-export const rootOn = (guest: Guest): string[] =>
+export const localRootStatements = (guest: Guest): string[] =>
   vendorOf(guest).name === "percona"
     ? [
         "CREATE USER IF NOT EXISTS root@localhost IDENTIFIED WITH auth_socket",
@@ -39,14 +41,14 @@ export const rootOn = (guest: Guest): string[] =>
  * A statement that grants root@localhost the PROXY privilege, which it has in a default Debian installation. An account
  * that lacks this privilege cannot grant it, but the server can at startup.
  */
-export const proxyForAll = "GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT OPTION";
+export const grantProxyToRoot = "GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT OPTION";
 
 /**
  * Returns a shell command that runs the SQL statements on its standard input. Error messages are truncated, because the
  * client quotes the failed statement, which may contain a password hash.
  */
-export const tellStatements = (guest: Guest): string =>
-  `answer=$(${clientOn(guest)} --connect-timeout=5 2>&1) || { sed -n "s/ near '.*//; /^ERROR/p" <<<"$answer" >&2; exit 1; }; printf %s "$answer"`;
+export const runStatementsScript = (guest: Guest): string =>
+  `answer=$(${rootClientCommand(guest)} --connect-timeout=5 2>&1) || { sed -n "s/ near '.*//; /^ERROR/p" <<<"$answer" >&2; exit 1; }; printf %s "$answer"`;
 
 const formatStatements = (statements: string[]): string => statements.map((statement) => `  ${statement};\n`).join("");
 
@@ -56,9 +58,13 @@ const formatStatements = (statements: string[]): string => statements.map((state
  * With a password validation plugin, MariaDB rejects password hashes (`strict_password_validation`). Only the member
  * that receives the statements checks this, so the check is turned off there while they run.
  */
-export async function changeAccounts(guest: Guest, statements: string[], optional: string[] = []): Promise<string[]> {
+export async function runAccountStatements(
+  guest: Guest,
+  statements: string[],
+  optional: string[] = [],
+): Promise<string[]> {
   const output = await guest.run(
-    tellStatements(guest),
+    runStatementsScript(guest),
     `DELIMITER //
 BEGIN NOT ATOMIC
   DECLARE was BOOLEAN DEFAULT @@GLOBAL.strict_password_validation;

@@ -3,11 +3,11 @@ import { namesWhere } from "../../../member/status";
 import type { Step } from "../../../planning/step";
 import {
   describeMembers,
-  historiesOf,
+  stateUuidsOf,
   isLockedOut,
   isPrepared,
-  mayRun,
-  runs,
+  isRunningOrStartsAtBoot,
+  isServing,
   type Status,
   type Statuses,
 } from "../status";
@@ -19,15 +19,15 @@ import {
  * last resort: the first locked one, while the others keep running. If a member is down, for example because that
  * restart was interrupted, it is started instead. Any remaining work is planned afterwards.
  */
-export function letIn(statuses: Statuses, locked: string[], unit: string): Step<"secure" | "restart">[] {
-  const [runningMember] = namesWhere(statuses, runs);
+export function planLockoutRecovery(statuses: Statuses, locked: string[], unit: string): Step<"secure" | "restart">[] {
+  const [runningMember] = namesWhere(statuses, isServing);
   if (runningMember !== undefined)
     return [secureStep(runningMember), ...locked.map((name) => restartStep(name, "if it still rejects logins"))];
 
-  const notRunning = namesWhere(statuses, (status) => mayRun(status) && !isLockedOut(status));
+  const notRunning = namesWhere(statuses, (status) => isRunningOrStartsAtBoot(status) && !isLockedOut(status));
   if (notRunning.length === 0) return [restartStep(locked[0]!, "if it still rejects logins"), secureStep(locked[0]!)];
 
-  const [startable] = historiesOf(statuses).size > 1 ? [] : namesWhere(statuses, isStartable);
+  const [startable] = stateUuidsOf(statuses).size > 1 ? [] : namesWhere(statuses, isStartable);
   if (startable !== undefined)
     return [restartStep(startable, "it is down, and the other members reject logins"), secureStep(startable)];
   throw new Refused(
@@ -52,4 +52,4 @@ const restartStep = (name: string, note: string): Step<"restart"> => ({
 
 const isStartable = (status: Status): boolean =>
   status.is === "starting" ||
-  (status.is === "down" && status.data.is === "whole" && mayRun(status) && isPrepared(status));
+  (status.is === "down" && status.data.is === "whole" && isRunningOrStartsAtBoot(status) && isPrepared(status));

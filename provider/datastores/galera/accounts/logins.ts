@@ -2,16 +2,16 @@ import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
-import { cnf } from "../../../member/template";
+import { escapeMariadbValue } from "../../../member/template";
 import type { RunContext } from "../../../member/runContext";
-import { certificates, sha256 } from "../settings/configuration";
-import { clientOn } from "../sql";
+import { certificateDirectory, sha256 } from "../settings/configuration";
+import { rootClientCommand } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 export type Passwords = RunContext<unknown>["passwords"];
 
 /** The observed state of a member's accounts: the ones that clients and state transfers need, and any others. */
-export interface Accounts {
+export interface AccountStatus {
   /**
    * True if the administrator can log in over TLS with the current password, as the stack outputs promise, the server
    * stores exactly the desired passwords, and the state transfer account has the privileges that a donor needs.
@@ -44,7 +44,7 @@ const allAccountsQuery =
  * The file that lists accounts which exist on only some members and could not be created on the others. These accounts
  * are ignored when members are compared.
  */
-export const apartFile = `${certificates}/accounts-apart`;
+export const ignoredAccountsFile = `${certificateDirectory}/accounts-apart`;
 
 /** The queries that inspect the accounts. Outside the cluster, a member can read its tables only with dirty reads. */
 const accountQueries = `SET SESSION wsrep_dirty_reads = ON;
@@ -55,41 +55,44 @@ SELECT 'accounts', who FROM (${allAccountsQuery}) AS everybody`;
 const statements = sh`-e ${accountQueries}`;
 const observeAccountsScript = (
   guest: Guest,
-): string => `${clientOn(guest)} --connect-timeout=5 --raw ${statements} 2>&1 </dev/null || true
+): string => `${rootClientCommand(guest)} --connect-timeout=5 --raw ${statements} 2>&1 </dev/null || true
 echo ---
 ${vendorOf(guest).client} --defaults-file=/dev/stdin ${vendorOf(guest).verify} --batch --skip-column-names -e 'SELECT 1' 2>/dev/null || true
 echo ---
-cat ${apartFile} 2>/dev/null || true`;
+cat ${ignoredAccountsFile} 2>/dev/null || true`;
 
 /** Observes the accounts of a running member, and tests whether the administrator can log in. */
-export async function accountsOf(guest: Guest, passwords: Passwords): Promise<Accounts> {
-  const output = await guest.probe(observeAccountsScript(guest), asAdministrator(guest, passwords[0]));
+export async function observeMariadbAccounts(guest: Guest, passwords: Passwords): Promise<AccountStatus> {
+  const output = await guest.probe(observeAccountsScript(guest), administratorClientOptions(guest, passwords[0]));
   const [rows = "", loggedIn = "", ignored = ""] = output.split(/^---\n/m);
   const valuesOf = (key: string) =>
     [...rows.matchAll(new RegExp(`^${key}\t(.*)$`, "gm"))].map(([, value = ""]) => value);
   const [administrator = ""] = valuesOf("administrator");
   const [hasDonorPrivileges] = valuesOf("copies");
   const accounts = valuesOf("accounts");
-  const hasDesiredPasswords = isDeepStrictEqual(parseAuthMethods(administrator).sort(), passwords.map(storedAs).sort());
+  const hasDesiredPasswords = isDeepStrictEqual(
+    parseAuthMethods(administrator).sort(),
+    passwords.map(nativePasswordHash).sort(),
+  );
   const onAllMembers = accounts.filter((account) => !ignored.split("\n").includes(account)).sort();
   const error = /^ERROR .*/m.exec(rows)?.[0] ?? "";
   return {
     secured: loggedIn.trim() === "1" && hasDonorPrivileges === "1" && hasDesiredPasswords,
-    ...(saysLockedOut(error) && { keptOut: error }),
+    ...(isLockoutError(error) && { keptOut: error }),
     ...(accounts.length > 0 && { accounts: sha256(onAllMembers.join("\n")).slice(0, 12) }),
   };
 }
 
 /** Returns an options file with which a local client logs in as the administrator, the way a remote client does. */
-export const asAdministrator = (guest: Guest, password: string): string =>
+export const administratorClientOptions = (guest: Guest, password: string): string =>
   [
     "[client]",
     "user=root",
-    `password=${cnf(password)}`,
+    `password=${escapeMariadbValue(password)}`,
     "host=127.0.0.1",
-    `ssl-ca=${certificates}/ca.pem`,
+    `ssl-ca=${certificateDirectory}/ca.pem`,
     "connect-timeout=5",
-    `init-command=${cnf(vendorOf(guest).sessionStart)}`,
+    `init-command=${escapeMariadbValue(vendorOf(guest).sessionStart)}`,
     "",
   ].join("\n");
 
@@ -117,7 +120,7 @@ function parseAuthMethods(privilegesJson: string): string[] {
  * Returns the hash that MariaDB stores for a password. Statements contain the hash instead of the password, because
  * they are replicated and written to disk.
  */
-export function storedAs(password: string): string {
+export function nativePasswordHash(password: string): string {
   const sha1 = (data: string | Buffer) => createHash("sha1").update(data).digest();
   return `*${sha1(sha1(password)).toString("hex").toUpperCase()}`;
 }
@@ -127,24 +130,29 @@ export function storedAs(password: string): string {
  * when a full dump is restored, which replaces all accounts. The check uses error numbers, because the messages can be
  * in any language (`lc_messages`).
  */
-export const saysLockedOut = (errorText: string): boolean =>
+export const isLockoutError = (errorText: string): boolean =>
   /ERROR (1044|1045|1130|1142|1227|1524|1698|4151)\b/.test(errorText);
 
 /**
  * Checks whether root@localhost is locked out, by reading the table of accounts. Reading the cluster status would prove
  * nothing, because every account may read it.
  */
-export async function keepsRootOut(guest: Guest): Promise<boolean> {
+export async function isRootLockedOut(guest: Guest): Promise<boolean> {
   const statements = `SET SESSION wsrep_dirty_reads = ON; SELECT User FROM ${vendorOf(guest).users} LIMIT 0`;
-  return saysLockedOut(await guest.probe(`${clientOn(guest)} --connect-timeout=2 -e "${statements}" 2>&1 || true`));
+  return isLockoutError(
+    await guest.probe(`${rootClientCommand(guest)} --connect-timeout=2 -e "${statements}" 2>&1 || true`),
+  );
 }
 
 /**
  * Returns the names of the accounts on a member. With `waitForReplication`, it first waits until the member has applied
  * all earlier writes, which can take long if the member lags.
  */
-export async function accountsIn(guest: Guest, waitForReplication = false): Promise<string[]> {
+export async function listAccounts(guest: Guest, waitForReplication = false): Promise<string[]> {
   const wait = waitForReplication ? "SET SESSION wsrep_sync_wait = 1; " : "";
-  const output = await guest.probe(`${clientOn(guest)} --connect-timeout=5 --raw`, `${wait}${allAccountsQuery}`);
+  const output = await guest.probe(
+    `${rootClientCommand(guest)} --connect-timeout=5 --raw`,
+    `${wait}${allAccountsQuery}`,
+  );
   return output.split("\n").filter(Boolean);
 }

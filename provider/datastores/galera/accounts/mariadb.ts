@@ -2,11 +2,11 @@ import { TimedOut } from "../../../errors";
 import { eventually } from "../../../eventually";
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
-import { changeAccounts, ownAccounts, rootOn } from "./grants";
-import { accountsIn, apartFile, keepsRootOut, type Passwords } from "./logins";
-import { wayInFiles } from "./rescue";
-import { spreadAccounts } from "./spread";
-import { ask } from "../sql";
+import { runAccountStatements, managedAccountStatements, localRootStatements } from "./grants";
+import { listAccounts, ignoredAccountsFile, isRootLockedOut, type Passwords } from "./logins";
+import { rootResetFiles } from "./rootAccess";
+import { replicateMissingAccounts } from "./replicate";
+import { queryWsrepStatus } from "../sql";
 
 /**
  * Accounts from old installations that prevent the administrator from logging in locally, because MariaDB picks the
@@ -23,16 +23,19 @@ const replicationSeconds = 60;
  * Finally, copies the accounts that exist on only some members, as after a restored dump, to all members.
  */
 export async function secureAccounts(guest: Guest, others: Guest[], passwords: Passwords): Promise<void> {
-  const locked = await filterGuests(others, keepsRootOut);
+  const locked = await filterGuests(others, isRootLockedOut);
   const accessible = [guest, ...others.filter((other) => !locked.includes(other))];
-  const accounts = (await Promise.all(accessible.map((each) => accountsIn(each)))).flat();
+  const accounts = (await Promise.all(accessible.map((each) => listAccounts(each)))).flat();
   const toDrop = [...new Set(accounts)].filter((account) => conflictingAccounts.includes(account));
-  const statements = [...ownAccounts(passwords), ...toDrop.map((account) => `DROP USER IF EXISTS ${account}`)];
-  await changeAccounts(guest, locked.length > 0 ? [...rootOn(guest), ...statements] : statements);
+  const statements = [
+    ...managedAccountStatements(passwords),
+    ...toDrop.map((account) => `DROP USER IF EXISTS ${account}`),
+  ];
+  await runAccountStatements(guest, locked.length > 0 ? [...localRootStatements(guest), ...statements] : statements);
   const stillLocked = await filterGuests(locked, async (other) => !(await waitForRootAccess(other)));
   const unlocked = [guest, ...others.filter((other) => !stillLocked.includes(other))];
-  await Promise.all(unlocked.map((each) => each.run(sh`rm -f ${apartFile} ${wayInFiles(each)}`)));
-  await spreadAccounts(unlocked);
+  await Promise.all(unlocked.map((each) => each.run(sh`rm -f ${ignoredAccountsFile} ${rootResetFiles(each)}`)));
+  await replicateMissingAccounts(unlocked);
 }
 
 /** Returns the guests that pass an asynchronous check. The checks run in parallel. */
@@ -47,7 +50,7 @@ async function waitForRootAccess(guest: Guest): Promise<boolean> {
     await eventually(
       `${guest.name} to accept logins from root`,
       { seconds: replicationSeconds, log: guest.log },
-      async () => ((await keepsRootOut(guest)) ? (await ask(guest)).why : true),
+      async () => ((await isRootLockedOut(guest)) ? (await queryWsrepStatus(guest)).why : true),
     );
     return true;
   } catch (error) {

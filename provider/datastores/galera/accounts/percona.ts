@@ -1,8 +1,8 @@
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
-import { rootOn, tellStatements } from "./grants";
-import { asAdministrator, type Accounts, type Passwords } from "./logins";
-import { clientOn, quote } from "../sql";
+import { localRootStatements, runStatementsScript } from "./grants";
+import { administratorClientOptions, type AccountStatus, type Passwords } from "./logins";
+import { rootClientCommand, quoteSqlString } from "../sql";
 
 const administrator = "root@'%'";
 
@@ -16,8 +16,8 @@ const administratorQuery = `SELECT plugin = 'caching_sha2_password' AND ssl_type
 const queryArguments = sh`-e ${administratorQuery}`;
 
 /** Observes the administrator account of a running member, and tests a login with each password. */
-export async function accountsOf(guest: Guest, passwords: Passwords): Promise<Accounts> {
-  const row = await guest.probe(`${clientOn(guest)} --connect-timeout=5 ${queryArguments} 2>&1 || true`);
+export async function observePerconaAccounts(guest: Guest, passwords: Passwords): Promise<AccountStatus> {
+  const row = await guest.probe(`${rootClientCommand(guest)} --connect-timeout=5 ${queryArguments} 2>&1 || true`);
   const [isConfigured, hasSecondPassword] = row.trim().split("\t");
   const desired = passwords.slice(0, 2);
   const loginResults = await Promise.all(desired.map((password) => acceptsPassword(guest, password)));
@@ -29,7 +29,7 @@ export async function accountsOf(guest: Guest, passwords: Passwords): Promise<Ac
 const acceptsPassword = async (guest: Guest, password: string): Promise<boolean> =>
   (await guest.probe(
     "mysql --defaults-file=/dev/stdin --ssl-mode=VERIFY_CA --batch --skip-column-names -e 'SELECT 1' 2>/dev/null || true",
-    asAdministrator(guest, password),
+    administratorClientOptions(guest, password),
   )) === "1\n";
 
 /**
@@ -39,15 +39,15 @@ const acceptsPassword = async (guest: Guest, password: string): Promise<boolean>
  */
 export async function secureAccounts(guest: Guest, [current, previous]: Passwords): Promise<void> {
   const setPasswordStatement = (password: string) =>
-    `ALTER USER ${administrator} IDENTIFIED BY ${quote(password)} RETAIN CURRENT PASSWORD`;
+    `ALTER USER ${administrator} IDENTIFIED BY ${quoteSqlString(password)} RETAIN CURRENT PASSWORD`;
   const statements = [
-    ...rootOn(guest),
-    `CREATE USER IF NOT EXISTS ${administrator} IDENTIFIED WITH caching_sha2_password BY ${quote(current)}`,
+    ...localRootStatements(guest),
+    `CREATE USER IF NOT EXISTS ${administrator} IDENTIFIED WITH caching_sha2_password BY ${quoteSqlString(current)}`,
     `ALTER USER ${administrator} REQUIRE SSL PASSWORD EXPIRE NEVER ACCOUNT UNLOCK`,
     `GRANT ALL PRIVILEGES ON *.* TO ${administrator} WITH GRANT OPTION`,
     previous !== undefined && setPasswordStatement(previous),
     setPasswordStatement(current),
     previous === undefined && `ALTER USER ${administrator} DISCARD OLD PASSWORD`,
   ].filter(Boolean);
-  await guest.run(tellStatements(guest), statements.map((statement) => `${statement};\n`).join(""));
+  await guest.run(runStatementsScript(guest), statements.map((statement) => `${statement};\n`).join(""));
 }

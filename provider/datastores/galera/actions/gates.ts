@@ -1,18 +1,18 @@
 import { eventually, type WaitOptions, type Progress } from "../../../eventually";
 import type { Guest } from "../../../guest/guest";
-import { assignments } from "../../../guest/shell";
-import { traffic } from "../../../guest/traffic";
-import { mountPoint, usage } from "../../../guest/volume";
+import { parseKeyValues } from "../../../guest/shell";
+import { measureVolumeIo } from "../../../guest/traffic";
+import { mountPoint, readVolumeUsage } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { RunContext } from "../../../member/runContext";
-import { busyWrite, wordsOf, type BusyWrite } from "../report/busy";
+import { findSlowWrite, describeSlowWrite, type SlowWrite } from "../report/slowWrites";
 import type { Options } from "../options";
-import { inCluster } from "../status";
-import { ask, receives, unitState, wsrep, type Wsrep } from "../sql";
-import { whyNotGiven } from "../join/transfer";
+import { isServingState } from "../status";
+import { queryWsrepStatus, isReceivingStateTransfer, databaseUnitState, wsrepStatusOf, type WsrepStatus } from "../sql";
+import { describeDonorErrors } from "../join/transfer";
 import { vendorOf } from "../vendors/vendor";
 
-export type Galera = RunContext<Options>;
+export type GaleraContext = RunContext<Options>;
 
 /**
  * Seconds without progress allowed for an operation that may take hours, such as a state transfer. The wait fails
@@ -20,17 +20,17 @@ export type Galera = RunContext<Options>;
  */
 const stallTimeoutSeconds = 1800;
 /** Seconds without progress allowed for an operation that transfers no data. */
-export const startSeconds = 300;
+export const startTimeoutSeconds = 300;
 /** Seconds allowed for a server to stop, which includes flushing a large buffer pool. systemd has the same limit. */
-export const stopSeconds = 930;
+export const stopTimeoutSeconds = 930;
 /** Seconds allowed for a starting server to abort its start. */
-export const abortSeconds = 30;
+export const abortStartTimeoutSeconds = 30;
 
 /** Seconds allowed for a started server to begin responding. */
 const responseTimeoutSeconds = 60;
 
 /** Returns wait options that extend the deadline for as long as there is activity on the member's volume. */
-export const whileItMoves = (guest: Guest): WaitOptions => ({
+export const diskActivityWaitOptions = (guest: Guest): WaitOptions => ({
   seconds: stallTimeoutSeconds,
   log: guest.log,
   progress: () => trafficUntilServing(guest),
@@ -41,15 +41,17 @@ export const whileItMoves = (guest: Guest): WaitOptions => ({
  * from clients and never ends, so it does not count.
  */
 const trafficUntilServing = async (guest: Guest): Promise<Progress> => {
-  const view = await wsrep(guest);
-  return inCluster(view?.cluster_status === "Primary", view?.local_state_comment) ? {} : traffic(guest);
+  const view = await wsrepStatusOf(guest);
+  return isServingState(view?.cluster_status === "Primary", view?.local_state_comment) ? {} : measureVolumeIo(guest);
 };
 
 /** Returns those of the given members that are serving in the cluster. Unreachable members are left out. */
-export async function running(cluster: Galera, memberNames: string[]): Promise<string[]> {
-  const views = await Promise.all(memberNames.map(async (name) => cluster.guest(name).then(wsrep, () => undefined)));
+export async function findServingMembers(cluster: GaleraContext, memberNames: string[]): Promise<string[]> {
+  const views = await Promise.all(
+    memberNames.map(async (name) => cluster.guest(name).then(wsrepStatusOf, () => undefined)),
+  );
   return memberNames.filter((_, index) =>
-    inCluster(views[index]?.cluster_status === "Primary", views[index]?.local_state_comment),
+    isServingState(views[index]?.cluster_status === "Primary", views[index]?.local_state_comment),
   );
 }
 
@@ -68,8 +70,8 @@ interface SyncWaitOptions {
 /**
  * Waits until every member in `on` reports, several times in a row, that it is Synced in the same primary component.
  */
-export async function gate(
-  cluster: Galera,
+export async function waitUntilSynced(
+  cluster: GaleraContext,
   on: string[],
   starting: Guest,
   { seconds = stallTimeoutSeconds, exactly = false, started = true }: SyncWaitOptions = {},
@@ -79,18 +81,18 @@ export async function gate(
   const throwIfUnresponsive = createResponseCheck(starting);
   const startedAt = Date.now();
   let views: MemberView[] = [];
-  let busyWrites: [string, BusyWrite][] = [];
+  let busyWrites: [string, SlowWrite][] = [];
   const progress = async (): Promise<Progress> => {
     busyWrites = await findBusyWrites(cluster, views);
     return { ...(started && (await trafficUntilServing(starting))), ...catchUpProgress(views, busyWrites) };
   };
   const check = async (): Promise<true | string> => {
-    if (started) await failedToStart(starting, () => readDonorErrors(cluster, donors, startedAt));
-    views = await Promise.all(on.map(async (name) => [name, await wsrep(await cluster.guest(name))] as const));
+    if (started) await throwIfStartFailed(starting, () => readDonorErrors(cluster, donors, startedAt));
+    views = await Promise.all(on.map(async (name) => [name, await wsrepStatusOf(await cluster.guest(name))] as const));
     if (started) await throwIfUnresponsive(views);
     const disagreement = describeDisagreement(views, maxSize);
     if (disagreement === undefined) return true;
-    return [disagreement, ...busyWrites.map(([name, write]) => wordsOf(name, write))].join("; ");
+    return [disagreement, ...busyWrites.map(([name, write]) => describeSlowWrite(name, write))].join("; ");
   };
   const description = `${on.join(", ")} to be Synced in one cluster`;
   await eventually(description, { seconds, steady: 3, log: starting.log, progress }, check);
@@ -100,10 +102,10 @@ export async function gate(
  * Waits until the cluster consists of exactly these members, none of which is being started. Progress is logged through
  * `logGuest`.
  */
-export const onlyThese = (cluster: Galera, members: string[], logGuest: Guest): Promise<void> =>
-  gate(cluster, members, logGuest, { seconds: startSeconds, exactly: true, started: false });
+export const waitForExactMembers = (cluster: GaleraContext, members: string[], logGuest: Guest): Promise<void> =>
+  waitUntilSynced(cluster, members, logGuest, { seconds: startTimeoutSeconds, exactly: true, started: false });
 
-type MemberView = readonly [name: string, view: Wsrep | undefined];
+type MemberView = readonly [name: string, view: WsrepStatus | undefined];
 
 /**
  * Returns a check to call on every poll of a wait. The check throws once the server has been active for too long
@@ -113,11 +115,11 @@ function createResponseCheck(starting: Guest): (views: MemberView[]) => Promise<
   let silentSince: number | undefined;
   return async (views) => {
     const isSilent =
-      views.some(([name, view]) => name === starting.name && !view) && (await unitState(starting)) === "active";
+      views.some(([name, view]) => name === starting.name && !view) && (await databaseUnitState(starting)) === "active";
     silentSince = isSilent ? (silentSince ?? Date.now()) : undefined;
     if (silentSince === undefined || Date.now() - silentSince <= responseTimeoutSeconds * 1000) return;
     throw new Error(
-      `${vendorOf(starting).title} on ${starting.name} has started but does not respond to root: ${(await ask(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
+      `${vendorOf(starting).title} on ${starting.name} has started but does not respond to root: ${(await queryWsrepStatus(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
     );
   };
 }
@@ -127,7 +129,7 @@ function createResponseCheck(starting: Guest): (views: MemberView[]) => Promise<
  * Returns undefined if they are.
  */
 function describeDisagreement(views: MemberView[], maxSize: number): string | undefined {
-  const isOutOfSync = (view: Wsrep): boolean =>
+  const isOutOfSync = (view: WsrepStatus): boolean =>
     view.cluster_status !== "Primary" ||
     view.local_state_comment !== "Synced" ||
     view.ready !== "ON" ||
@@ -139,22 +141,22 @@ function describeDisagreement(views: MemberView[], maxSize: number): string | un
   return viewIds.size === 1 ? undefined : `the members report different cluster views: ${[...viewIds].join(" and ")}`;
 }
 
-const describeView = (view: Wsrep | undefined): string =>
+const describeView = (view: WsrepStatus | undefined): string =>
   view ? `${view.local_state_comment}, ${view.cluster_status}, size ${view.cluster_size}` : "not responding yet";
 
 /** Returns the writes that are blocking members. A failed query, as when the write has just ended, is ignored. */
-async function findBusyWrites(cluster: Galera, views: MemberView[]): Promise<[string, BusyWrite][]> {
+async function findBusyWrites(cluster: GaleraContext, views: MemberView[]): Promise<[string, SlowWrite][]> {
   const writes = await Promise.all(
-    views.map(async ([name, view]) => view && busyWrite(await cluster.guest(name)).catch(() => undefined)),
+    views.map(async ([name, view]) => view && findSlowWrite(await cluster.guest(name)).catch(() => undefined)),
   );
-  return views.flatMap(([name], index): [string, BusyWrite][] => (writes[index] ? [[name, writes[index]]] : []));
+  return views.flatMap(([name], index): [string, SlowWrite][] => (writes[index] ? [[name, writes[index]]] : []));
 }
 
 /**
  * Returns the progress of the members that are catching up. Commits on the other members do not count, because clients
  * can write to them at any time.
  */
-function catchUpProgress(views: MemberView[], busyWrites: [string, BusyWrite][]): Progress {
+function catchUpProgress(views: MemberView[], busyWrites: [string, SlowWrite][]): Progress {
   const newestViewId = Math.max(...views.map(([, view]) => Number(view?.cluster_conf_id ?? 0)));
   const behind = views.flatMap(([name, view]) =>
     view && (/^Join/.test(view.local_state_comment) || Number(view.cluster_conf_id) < newestViewId)
@@ -168,20 +170,26 @@ function catchUpProgress(views: MemberView[], busyWrites: [string, BusyWrite][])
 }
 
 /** Returns the state transfer errors that the donors have logged since the given time. */
-async function readDonorErrors(cluster: Galera, names: string[], since: number): Promise<string> {
+async function readDonorErrors(cluster: GaleraContext, names: string[], since: number): Promise<string> {
   const minutes = Math.ceil((Date.now() - since) / 60_000) + 1;
   return (
-    await Promise.all(names.map(async (name) => whyNotGiven(await cluster.guest(name), minutes).catch(() => "")))
+    await Promise.all(
+      names.map(async (name) => describeDonorErrors(await cluster.guest(name), minutes).catch(() => "")),
+    )
   ).join("");
 }
 
 /** Throws if the server has failed to start. `donorErrors` returns the donors' errors to add to the message. */
-export async function failedToStart(guest: Guest, donorErrors: () => Promise<string> = async () => ""): Promise<void> {
-  const { ActiveState, Result, Job, NRestarts } = assignments(
+export async function throwIfStartFailed(
+  guest: Guest,
+  donorErrors: () => Promise<string> = async () => "",
+): Promise<void> {
+  const { ActiveState, Result, Job, NRestarts } = parseKeyValues(
     await guest.probe(`systemctl show -p ActiveState -p Result -p Job -p NRestarts ${vendorOf(guest).unit}`),
   );
   const wasSkipped = ActiveState === "inactive" && Result === "exec-condition" && !Job;
-  const isInRestartLoop = ActiveState === "activating" && Number(NRestarts) >= 2 && !(await receives(guest));
+  const isInRestartLoop =
+    ActiveState === "activating" && Number(NRestarts) >= 2 && !(await isReceivingStateTransfer(guest));
   if (ActiveState !== "failed" && !wasSkipped && !isInRestartLoop) return;
   // The root cause is logged first. Lines written before the server opens its log have no timestamp. The error about
   // the plugin table is left out, because every server that has not received its data yet logs it.
@@ -203,7 +211,7 @@ const corruptionAdvice = ({ name }: Guest, cause: string): string =>
 
 /** Returns advice if the member's volume is full. The server's own errors rarely name that as the cause. */
 async function fullVolumeAdvice(guest: Guest): Promise<string> {
-  const { used = 0, size = Infinity } = (await usage(guest).catch(() => undefined)) ?? {};
+  const { used = 0, size = Infinity } = (await readVolumeUsage(guest).catch(() => undefined)) ?? {};
   const toMib = (bytes: number) => Math.floor(bytes / 2 ** 20);
   return used / size < 0.99
     ? ""
@@ -214,7 +222,7 @@ async function fullVolumeAdvice(guest: Guest): Promise<string> {
  * Waits until the data that a member received is flushed to disk. This ends the unit's start, possibly long after the
  * member became Synced. Clients are writing by then, so only a new minimum of unflushed data counts as progress.
  */
-export async function onDisk(guest: Guest): Promise<void> {
+export async function waitUntilFlushed(guest: Guest): Promise<void> {
   let initialMib: number | undefined;
   const progress = async (): Promise<Progress> => {
     const remainingMib = await unflushedMib(guest);
@@ -223,14 +231,14 @@ export async function onDisk(guest: Guest): Promise<void> {
   };
   await eventually(
     `${guest.name} to flush the received data to disk`,
-    { seconds: stopSeconds, log: guest.log, progress },
-    async () => ((await unitState(guest)) === "activating" ? "the flush is still running" : true),
+    { seconds: stopTimeoutSeconds, log: guest.log, progress },
+    async () => ((await databaseUnitState(guest)) === "activating" ? "the flush is still running" : true),
   );
 }
 
 /** Returns the MiB that a guest has not yet flushed to disk, rounded up to a multiple of 64 to hide noise. */
 async function unflushedMib(guest: Guest): Promise<number> {
-  const { Dirty = "0", Writeback = "0" } = assignments(
+  const { Dirty = "0", Writeback = "0" } = parseKeyValues(
     await guest.probe("grep -E '^(Dirty|Writeback):' /proc/meminfo | sed 's/: */=/; s/ kB$//'"),
   );
   return Math.ceil((Number(Dirty) + Number(Writeback)) / 1024 / 64) * 64;

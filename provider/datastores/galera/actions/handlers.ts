@@ -1,48 +1,48 @@
 import type { Guest } from "../../../guest/guest";
-import { sh, startedAtBoots } from "../../../guest/shell";
-import { mark } from "../../../guest/volume";
+import { sh, enableUnitScript } from "../../../guest/shell";
+import { writeMarker } from "../../../guest/volume";
 import { otherGuests } from "../../../member/runContext";
-import { mount } from "../../../member/prepare";
-import { names } from "../../../planning/spec";
+import { mountDataVolume } from "../../../member/prepare";
+import { memberNamesOf } from "../../../planning/spec";
 import { secureAccounts } from "../accounts/secure";
 import { enableRecovery } from "../recovery/agent";
-import { setAside } from "../join/aside";
-import { dataPath, unsecured } from "../settings/configuration";
-import { gate, onDisk, startSeconds, type Galera } from "./gates";
+import { moveDataAside } from "../join/moveAside";
+import { dataPath, unsecuredMarkerFile } from "../settings/configuration";
+import { waitUntilSynced, waitUntilFlushed, startTimeoutSeconds, type GaleraContext } from "./gates";
 import { hold } from "./hold";
 import { join } from "../join/join";
 import { leave } from "./leave";
-import { saysLockedOut } from "../accounts/logins";
+import { isLockoutError } from "../accounts/logins";
 import type { Action } from "../plan";
 import { configure, install, type ActionHandler } from "./prepare";
 import { rebuild, resize, restart } from "./restart";
-import { ask } from "../sql";
+import { queryWsrepStatus } from "../sql";
 import { bootstrap, recover } from "./start";
 import { stop } from "./stop";
-import { settleSystemTables, upgradeSystemTables } from "../upgrade/tables";
+import { repairAndSyncSystemTables, upgradeSystemTables } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
 /** Creates the managed accounts on one member, which replicates them to the others. Clients can then log in. */
 const secure: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
   await secureAccounts(guest, await otherServingGuests(cluster, name), cluster.passwords);
-  await guest.run(sh`rm -f ${dataPath}/${unsecured}; sync -f ${dataPath}`);
+  await guest.run(sh`rm -f ${dataPath}/${unsecuredMarkerFile}; sync -f ${dataPath}`);
 };
 
 /** Returns the other members that are in the primary component, or that may be but reject root's login. */
-async function otherServingGuests(cluster: Galera, name: string): Promise<Guest[]> {
+async function otherServingGuests(cluster: GaleraContext, name: string): Promise<Guest[]> {
   const guests = await Promise.all(otherGuests(cluster, name));
-  const statuses = await Promise.all(guests.map(ask));
+  const statuses = await Promise.all(guests.map(queryWsrepStatus));
   return guests.filter((_, index) => {
     const { view, why } = statuses[index]!;
-    return view?.cluster_status === "Primary" || saysLockedOut(why);
+    return view?.cluster_status === "Primary" || isLockoutError(why);
   });
 }
 
 /** Moves aside a member's data that the cluster no longer uses. */
 const clean: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
-  await setAside(guest, cluster, member, step?.argument === "given-up" ? step.argument : "left");
+  await moveDataAside(guest, cluster, member, step?.argument === "given-up" ? step.argument : "left");
 };
 
 /** Upgrades the system tables of a running member. */
@@ -54,19 +54,19 @@ const upgrade: ActionHandler = async (cluster, { name }) => upgradeSystemTables(
  */
 const verify: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  await gate(cluster, names(cluster.spec), guest, { seconds: startSeconds, exactly: true });
+  await waitUntilSynced(cluster, memberNamesOf(cluster.spec), guest, { seconds: startTimeoutSeconds, exactly: true });
   // An interrupted join leaves its temporary server options behind. A leave that was interrupted and then reverted
   // leaves the unit disabled at boot.
-  await guest.run(`systemctl unset-environment MYSQLD_OPTS; ${startedAtBoots(vendorOf(guest).unit)}`);
-  await onDisk(guest);
-  await settleSystemTables(guest);
-  await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+  await guest.run(`systemctl unset-environment MYSQLD_OPTS; ${enableUnitScript(vendorOf(guest).unit)}`);
+  await waitUntilFlushed(guest);
+  await repairAndSyncSystemTables(guest);
+  await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await enableRecovery(guest, cluster.spec, member);
 };
 
 export const handlers: Record<Action, ActionHandler> = {
   install,
-  mount,
+  mount: mountDataVolume,
   configure,
   bootstrap,
   recover,

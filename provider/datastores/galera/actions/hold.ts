@@ -1,8 +1,8 @@
-import { hold as holdVolume, isHeld } from "../../../guest/volume";
+import { markStopped, isMarkedStopped } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
-import { names } from "../../../planning/spec";
-import { onlyThese, running, type Galera } from "./gates";
-import { guarded, type ActionHandler } from "./prepare";
+import { memberNamesOf } from "../../../planning/spec";
+import { waitForExactMembers, findServingMembers, type GaleraContext } from "./gates";
+import { installUnitGuards, type ActionHandler } from "./prepare";
 import { stop } from "./stop";
 
 /**
@@ -13,18 +13,20 @@ import { stop } from "./stop";
  */
 export const hold: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  const serving = await running(cluster, allMemberNames(cluster));
+  const serving = await findServingMembers(cluster, allMemberNames(cluster));
   const isMemberServing = serving.includes(member.name);
-  if (isMemberServing) await onlyThese(cluster, await membersNotYetHeld(cluster, serving), guest);
-  await guarded(guest);
-  await holdVolume(guest, cluster.spec.owner, member);
+  if (isMemberServing) await waitForExactMembers(cluster, await membersNotYetHeld(cluster, serving), guest);
+  await installUnitGuards(guest);
+  await markStopped(guest, cluster.spec.owner, member);
   await stop(cluster, member);
   const others = serving.filter((name) => name !== member.name);
-  if (isMemberServing && others.length > 0) await onlyThese(cluster, others, guest);
+  if (isMemberServing && others.length > 0) await waitForExactMembers(cluster, others, guest);
 };
 
 /** Returns the desired members that should still be in the cluster: all except those that are held and stopped. */
-async function membersNotYetHeld(cluster: Galera, serving: string[]): Promise<string[]> {
-  const held = await Promise.all(names(cluster.spec).map(async (name) => isHeld(await cluster.guest(name))));
-  return names(cluster.spec).filter((name, index) => !held[index] || serving.includes(name));
+async function membersNotYetHeld(cluster: GaleraContext, serving: string[]): Promise<string[]> {
+  const held = await Promise.all(
+    memberNamesOf(cluster.spec).map(async (name) => isMarkedStopped(await cluster.guest(name))),
+  );
+  return memberNamesOf(cluster.spec).filter((name, index) => !held[index] || serving.includes(name));
 }

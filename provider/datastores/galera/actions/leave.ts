@@ -1,7 +1,7 @@
-import { lookAtVolume, mark } from "../../../guest/volume";
+import { observeDataVolume, writeMarker } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
-import { names } from "../../../planning/spec";
-import { onlyThese, running } from "./gates";
+import { memberNamesOf } from "../../../planning/spec";
+import { waitForExactMembers, findServingMembers } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { stop } from "./stop";
 import { vendorOf } from "../vendors/vendor";
@@ -15,8 +15,8 @@ import { vendorOf } from "../vendors/vendor";
  */
 export const leave: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  const desired = names(cluster.spec);
-  const serving = await running(cluster, allMemberNames(cluster));
+  const desired = memberNamesOf(cluster.spec);
+  const serving = await findServingMembers(cluster, allMemberNames(cluster));
   const staying = allMemberNames(cluster).filter(
     (name) => name !== member.name && (serving.includes(name) || desired.includes(name)),
   );
@@ -24,10 +24,10 @@ export const leave: ActionHandler = async (cluster, member) => {
   // The cluster also counts a member that is still receiving a state transfer, which may take hours. If all remaining
   // members are serving, such a member is stopped without waiting.
   if (isMemberServing || !desired.every((name) => serving.includes(name)))
-    await onlyThese(cluster, isMemberServing ? [...staying, member.name] : staying, guest);
+    await waitForExactMembers(cluster, isMemberServing ? [...staying, member.name] : staying, guest);
   await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);
   await stop(cluster, member);
-  await onlyThese(cluster, staying, guest);
-  const [{ disk, hasHadData }] = await lookAtVolume(guest, cluster.spec.owner, member, ":");
-  if (disk === "ours") await mark(guest, cluster.spec.owner, member, { hasHadData, left: true });
+  await waitForExactMembers(cluster, staying, guest);
+  const [{ disk, hasHadData }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");
+  if (disk === "ours") await writeMarker(guest, cluster.spec.owner, member, { hasHadData, left: true });
 };

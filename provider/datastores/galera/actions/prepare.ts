@@ -1,52 +1,75 @@
 import { posix } from "node:path";
-import { drops, defaultAuthorities } from "../../../security/authorities";
-import { bundle, certificatesIn, certified, sumOf } from "../../../security/bundle";
-import { reason, Refused } from "../../../errors";
-import { noteRead, presentBundle, showsCertificate, writeCertificates } from "../../../guest/certificates";
+import { trustsUndesiredAuthority, defaultAuthorities } from "../../../security/authorities";
+import { trustBundleOf, splitCertificates, certificateStatusOf, certificateChecksum } from "../../../security/bundle";
+import { errorMessage, Refused } from "../../../errors";
+import {
+  markCertificatesLoaded,
+  readCaBundle,
+  waitUntilCertificateIsServed,
+  writeCertificates,
+} from "../../../guest/certificates";
 import type { Authority } from "../../../document/inputs";
 import { eventually } from "../../../eventually";
-import { guardUnit } from "../../../guest/guard";
+import { installStartGuard } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { majorAmong, offeredVersion, preferVersion, sparePackages, spareUnit } from "../../../guest/packages";
+import {
+  findInstalledMajorVersion,
+  printCandidateVersionScript,
+  pinPackageVersion,
+  excludeFromUnattendedUpgrades,
+  excludeFromNeedrestart,
+} from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
-import { addSource } from "../../../guest/sources";
-import { isDown } from "../../../guest/unit";
+import { addAptSource } from "../../../guest/aptSources";
+import { isUnitDown } from "../../../guest/unit";
 import { allMemberNames } from "../../../member/runContext";
-import { installVersion } from "../../../member/prepare";
+import { installDatabasePackages } from "../../../member/prepare";
 import { versionToInstall } from "../../../member/versions";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
-import { noteMembershipChange } from "../recovery/agent";
-import { makeAlike } from "../upgrade/alike";
+import { disableRecoveryIfMembersChange } from "../recovery/agent";
+import { alignVersionDefaults } from "../upgrade/versionDefaults";
 import {
-  certificates,
+  certificateDirectory,
   dataDirectory,
-  droppedFile,
-  hostsText,
-  noHistory,
-  ofVersion,
-  ownPackages,
-  optionsText,
-  positionFile,
-  runningFile,
+  removedAuthoritiesFile,
+  renderHostsFile,
+  noStateUuidCondition,
+  packagesForVersion,
+  serverPackagesOf,
+  renderOptionsFile,
+  recoveredPositionFile,
+  runningOptionsFile,
   sha256,
-  transferFile,
+  stateTransferIndicatorFile,
 } from "../settings/configuration";
-import { exclusionGuard, exclusionNote } from "../join/exclusion";
-import { gate, running, startSeconds, whileItMoves, type Galera } from "./gates";
-import { judgeOptions } from "../settings/judge";
+import { evictionGuardLines, evictionStopHook } from "../join/eviction";
+import {
+  waitUntilSynced,
+  findServingMembers,
+  startTimeoutSeconds,
+  diskActivityWaitOptions,
+  type GaleraContext,
+} from "./gates";
+import { validateOptionsOnServer } from "../settings/validate";
 import type { Action } from "../plan";
-import { readCertificates, readCertificatesInPercona } from "../settings/replication";
-import { differing, fixedOf, setLive, withoutFixed, withPlugins } from "../settings/settings";
-import { execute, unitState, wsrep } from "../sql";
-import { provideFor } from "./surroundings";
-import { tablesGuard } from "../upgrade/tables";
-import { mostFiles } from "../join/transfer";
-import { unitOf } from "../vendors/perconaUnit";
+import { reloadCertificatesInMariadb, reloadCertificatesInPercona } from "../settings/providerOptions";
+import {
+  changedSettings,
+  settingsNeedingRestart,
+  applyDynamicSettings,
+  optionsAfterLiveChanges,
+  withInstalledPlugins,
+} from "../settings/settings";
+import { execute, databaseUnitState, wsrepStatusOf } from "../sql";
+import { ensureSettingPrerequisites } from "./settingPrerequisites";
+import { outdatedTablesGuard } from "../upgrade/tables";
+import { maxOpenFiles } from "../join/transfer";
+import { systemdUnitAdditions } from "../vendors/perconaUnit";
 import { vendorOf, vendors } from "../vendors/vendor";
 
 /** A function that performs a step on one member. */
-export type ActionHandler = (cluster: Galera, member: Member, step?: Step<Action>) => Promise<void>;
+export type ActionHandler = (cluster: GaleraContext, member: Member, step?: Step<Action>) => Promise<void>;
 
 /**
  * Installs the database. The unit's guards are installed before the package, which would otherwise start the server.
@@ -59,21 +82,22 @@ export type ActionHandler = (cluster: Galera, member: Member, step?: Step<Action
 export const install: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await refuseOtherVendor(guest);
-  const servingBefore = (await unitState(guest)) === "active" ? await running(cluster, allMemberNames(cluster)) : [];
+  const servingBefore =
+    (await databaseUnitState(guest)) === "active" ? await findServingMembers(cluster, allMemberNames(cluster)) : [];
   const vendor = vendorOf(guest);
-  const serverPackages = ownPackages(guest);
+  const serverPackages = serverPackagesOf(guest);
   await guest.run(sh`systemctl mask --quiet ${vendor.masked}`);
-  await sparePackages(guest, serverPackages.families);
-  await spareUnit(guest, serverPackages.unit);
-  await guarded(guest);
+  await excludeFromUnattendedUpgrades(guest, serverPackages.families);
+  await excludeFromNeedrestart(guest, serverPackages.unit);
+  await installUnitGuards(guest);
   await addVendorRepository(cluster, member);
-  await installVersion(cluster, member, {
+  await installDatabasePackages(cluster, member, {
     ...serverPackages,
-    packages: (version) => ofVersion(vendor, version),
-    prefer: (target, version) => preferVersion(target, vendor.related, `1:${version}.*`),
-    offers: async (source) => [(await source.probe(offeredVersion(vendor.server))).trim()].filter(Boolean),
+    packages: (version) => packagesForVersion(vendor, version),
+    prefer: (target, version) => pinPackageVersion(target, vendor.related, `1:${version}.*`),
+    offers: async (source) => [(await source.probe(printCandidateVersionScript(vendor.server))).trim()].filter(Boolean),
   });
-  if (servingBefore.length > 0) await gate(cluster, servingBefore, guest, { seconds: startSeconds });
+  if (servingBefore.length > 0) await waitUntilSynced(cluster, servingBefore, guest, { seconds: startTimeoutSeconds });
 };
 
 /**
@@ -91,74 +115,86 @@ async function refuseOtherVendor(guest: Guest): Promise<void> {
 }
 
 /** Adds the vendor's apt repository, unless the user or the image already provides a package source. */
-async function addVendorRepository(cluster: Galera, member: Member): Promise<void> {
+async function addVendorRepository(cluster: GaleraContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   const { repository, server } = vendorOf(guest);
-  if (!repository || cluster.spec.options.packages || (await guest.probe(offeredVersion(server))).trim() !== "") return;
+  if (
+    !repository ||
+    cluster.spec.options.packages ||
+    (await guest.probe(printCandidateVersionScript(server))).trim() !== ""
+  )
+    return;
   const suite = (await guest.probe("sed -n 's/^VERSION_CODENAME=//p' /etc/os-release")).trim();
-  await addSource(guest, repository(await versionToInstall(cluster, member, { name: server }), suite));
+  await addAptSource(guest, repository(await versionToInstall(cluster, member, { name: server }), suite));
 }
 
 /**
  * Installs the guards that prevent unsafe starts of the database's unit. The scripts that they call are written first.
  */
-export async function guarded(guest: Guest): Promise<void> {
+export async function installUnitGuards(guest: Guest): Promise<void> {
   const vendor = vendorOf(guest);
-  const { before, after, programs } = unitOf(vendor);
-  await guest.run(sh`mkdir -p ${posix.dirname(tablesGuard.path)}`);
-  for (const { path, text } of [tablesGuard, exclusionNote(guest), ...programs])
+  const { before, after, programs } = systemdUnitAdditions(vendor);
+  await guest.run(sh`mkdir -p ${posix.dirname(outdatedTablesGuard.path)}`);
+  for (const { path, text } of [outdatedTablesGuard, evictionStopHook(guest), ...programs])
     await guest.write(path, text, { mode: "0755" });
-  const conditions = vendor.upgradesItself ? [] : [`ExecCondition=+${tablesGuard.path}`];
-  await guardUnit(guest, `${vendor.unit}.service`, {
+  const conditions = vendor.upgradesItself ? [] : [`ExecCondition=+${outdatedTablesGuard.path}`];
+  await installStartGuard(guest, `${vendor.unit}.service`, {
     server: vendor.server,
     user: "mysql",
     configured: vendor.optionsFile,
     data: dataDirectory,
-    transfers: { file: transferFile, anew: noHistory },
+    transfers: { file: stateTransferIndicatorFile, anew: noStateUuidCondition },
     before,
     // mariadb-backup, which the server starts for a state transfer, keeps every table's file open.
-    service: [...conditions, ...exclusionGuard, `LimitNOFILE=${mostFiles}`, ...after],
-    first: `/bin/sh -c "rm -f ${positionFile} ${droppedFile}; mkdir -p /run/datastores; cp ${vendor.optionsFile} ${runningFile}"`,
+    service: [...conditions, ...evictionGuardLines, `LimitNOFILE=${maxOpenFiles}`, ...after],
+    first: `/bin/sh -c "rm -f ${recoveredPositionFile} ${removedAuthoritiesFile}; mkdir -p /run/datastores; cp ${vendor.optionsFile} ${runningOptionsFile}"`,
   });
 }
 
 /** Writes a member's certificates and options. */
-export const configure: ActionHandler = async (cluster, member, step) => void (await configured(cluster, member, step));
+export const configure: ActionHandler = async (cluster, member, step) =>
+  void (await applyConfiguration(cluster, member, step));
 
 /**
  * Writes a member's certificates and options. Returns whether they were also applied to the running server, which is
  * not the case if it is down or unresponsive. The option file is written last, so an up-to-date file proves that
  * everything else was done.
  */
-export async function configured(cluster: Galera, member: Member, step?: Step<Action>): Promise<boolean> {
+export async function applyConfiguration(
+  cluster: GaleraContext,
+  member: Member,
+  step?: Step<Action>,
+): Promise<boolean> {
   const { spec } = cluster;
   const guest = await cluster.guest(member.name);
-  await eventually("the server to finish starting", whileItMoves(guest), async () =>
-    (await unitState(guest)) === "activating" && !(await wsrep(guest)) ? `${vendorOf(guest).title} is starting` : true,
+  await eventually("the server to finish starting", diskActivityWaitOptions(guest), async () =>
+    (await databaseUnitState(guest)) === "activating" && !(await wsrepStatusOf(guest))
+      ? `${vendorOf(guest).title} is starting`
+      : true,
   );
-  await guest.run(sh`mkdir -p ${certificates} /etc/cloud/cloud.cfg.d /run/datastores`);
-  await noteMembershipChange(guest, spec, member);
+  await guest.run(sh`mkdir -p ${certificateDirectory} /etc/cloud/cloud.cfg.d /run/datastores`);
+  await disableRecoveryIfMembersChange(guest, spec, member);
   if (step?.argument === "drop") await recordDroppedAuthorities(guest, cluster);
   const trust = await writeCertificates(
     guest,
     member,
     { wanted: cluster.authority, step: step?.argument },
     {
-      folder: certificates,
+      folder: certificateDirectory,
       owner: "mysql:mysql",
     },
   );
   await guest.write("/etc/cloud/cloud.cfg.d/99-datastore.cfg", "manage_etc_hosts: false\n");
-  await guest.write("/etc/hosts", hostsText(spec));
+  await guest.write("/etc/hosts", renderHostsFile(spec));
   const { optionsFile } = vendorOf(guest);
   const before = await readFileOrEmpty(guest, optionsFile);
-  const options = optionsText(spec, member, trust.authority, before);
-  await provideFor(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
-  await makeAlike(cluster, member, (await wsrep(guest)) !== undefined);
-  await judge(cluster, guest, before, options);
+  const options = renderOptionsFile(spec, member, trust.authority, before);
+  await ensureSettingPrerequisites(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
+  await alignVersionDefaults(cluster, member, (await wsrepStatusOf(guest)) !== undefined);
+  await throwIfOptionsAreInvalid(cluster, guest, before, options);
   const wasApplied = await applyToRunningServer(guest, member, { before, options, ...trust });
   await writeOptions(guest, optionsFile, options);
-  await noteRead(guest, certificates);
+  await markCertificatesLoaded(guest, certificateDirectory);
   return wasApplied;
 }
 
@@ -181,17 +217,17 @@ async function applyToRunningServer(
   member: Member,
   { before, options, authority, anew }: ConfigurationChange,
 ): Promise<boolean> {
-  const state = await unitState(guest);
-  const running = (await readFileOrEmpty(guest, runningFile)) || before;
-  if (!(await wsrep(guest))) {
-    if (!isDown(state)) await writeOptions(guest, runningFile, running);
+  const state = await databaseUnitState(guest);
+  const running = (await readFileOrEmpty(guest, runningOptionsFile)) || before;
+  if (!(await wsrepStatusOf(guest))) {
+    if (!isUnitDown(state)) await writeOptions(guest, runningOptionsFile, running);
     return false;
   }
-  await execute(guest, vendorOf(guest).name === "percona" ? readCertificatesInPercona : readCertificates);
+  await execute(guest, vendorOf(guest).name === "percona" ? reloadCertificatesInPercona : reloadCertificatesInMariadb);
   await applyRuntimeSettings(guest, running, options);
   const endpoints = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
-  if (anew || !before.includes(sha256(bundle(authority))))
-    await showsCertificate(guest, authority, endpoints, { folder: certificates });
+  if (anew || !before.includes(sha256(trustBundleOf(authority))))
+    await waitUntilCertificateIsServed(guest, authority, endpoints, { folder: certificateDirectory });
   return true;
 }
 
@@ -201,20 +237,23 @@ async function applyToRunningServer(
  */
 async function recordDroppedAuthorities(
   guest: Guest,
-  { authority, spec: { authorities: desiredAuthorities = defaultAuthorities } }: Galera,
+  { authority, spec: { authorities: desiredAuthorities = defaultAuthorities } }: GaleraContext,
 ): Promise<void> {
-  const present = certificatesIn(await presentBundle(guest, { folder: certificates }));
+  const present = splitCertificates(await readCaBundle(guest, { folder: certificateDirectory }));
   const dropped = present.filter((certificate) =>
-    drops(desiredAuthorities, certified(desiredAuthorities, authority, { bundle: certificate })),
+    trustsUndesiredAuthority(
+      desiredAuthorities,
+      certificateStatusOf(desiredAuthorities, authority, { bundle: certificate }),
+    ),
   );
-  const recorded = (await readFileOrEmpty(guest, droppedFile)).split("\n").filter(Boolean);
-  const checksums = [...new Set([...recorded, ...dropped.map(sumOf)])];
-  await guest.write(droppedFile, `${checksums.join("\n")}\n`);
+  const recorded = (await readFileOrEmpty(guest, removedAuthoritiesFile)).split("\n").filter(Boolean);
+  const checksums = [...new Set([...recorded, ...dropped.map(certificateChecksum)])];
+  await guest.write(removedAuthoritiesFile, `${checksums.join("\n")}\n`);
 }
 
 /** Returns the option file of another serving member, or an empty string if there is none. */
-async function readPeerOptions(cluster: Galera, { name }: Member): Promise<string> {
-  const [peer] = await running(
+async function readPeerOptions(cluster: GaleraContext, { name }: Member): Promise<string> {
+  const [peer] = await findServingMembers(
     cluster,
     allMemberNames(cluster).filter((each) => each !== name),
   );
@@ -233,14 +272,14 @@ const writeOptions = (guest: Guest, file: string, text: string): Promise<boolean
  * setting may block all further connections. The record then shows which setting has to be reverted.
  */
 async function applyRuntimeSettings(guest: Guest, running: string, options: string): Promise<void> {
-  const restartOnlySettings = await fixedOf(guest, differing(running, options));
-  await writeOptions(guest, runningFile, withoutFixed(running, options, restartOnlySettings));
-  await setLive(guest, running, options).catch((error) => {
+  const restartOnlySettings = await settingsNeedingRestart(guest, changedSettings(running, options));
+  await writeOptions(guest, runningOptionsFile, optionsAfterLiveChanges(running, options, restartOnlySettings));
+  await applyDynamicSettings(guest, running, options).catch((error) => {
     if (restartOnlySettings.length === 0)
       throw new Error(
-        `cannot apply a setting while ${vendorOf(guest).title} is running on ${guest.name}: ${reason(error)}. Fix the setting in \`configuration\`. Or also change \`restartTrigger\`, to apply it with a restart`,
+        `cannot apply a setting while ${vendorOf(guest).title} is running on ${guest.name}: ${errorMessage(error)}. Fix the setting in \`configuration\`. Or also change \`restartTrigger\`, to apply it with a restart`,
       );
-    guest.log(`${reason(error)}. The setting takes effect after the restart`);
+    guest.log(`${errorMessage(error)}. The setting takes effect after the restart`);
   });
 }
 
@@ -249,12 +288,22 @@ async function applyRuntimeSettings(guest: Guest, running: string, options: stri
  * checked before the start: a server exits on an unknown option, but by then its data counts as opened by the new
  * version. The check loads the other member's plugins, because their options would otherwise be unknown too.
  */
-async function versionLacksOption(cluster: Galera, guest: Guest, peer: string, options: string): Promise<boolean> {
+async function versionLacksOption(
+  cluster: GaleraContext,
+  guest: Guest,
+  peer: string,
+  options: string,
+): Promise<boolean> {
   const versions = await Promise.all(
-    [guest, await cluster.guest(peer)].map((each) => majorAmong([Promise.resolve(each)], vendorOf(each).server)),
+    [guest, await cluster.guest(peer)].map((each) =>
+      findInstalledMajorVersion([Promise.resolve(each)], vendorOf(each).server),
+    ),
   );
   if (versions[0] === versions[1]) return false;
-  const rejection = await judgeOptions(guest, await withPlugins(await cluster.guest(peer), options));
+  const rejection = await validateOptionsOnServer(
+    guest,
+    await withInstalledPlugins(await cluster.guest(peer), options),
+  );
   return rejection !== undefined && /unknown (variable|option)/.test(rejection);
 }
 
@@ -263,15 +312,20 @@ async function versionLacksOption(cluster: Galera, guest: Guest, peer: string, o
  * only logged if the member's current options cause the same one, or if a new member is joining a running cluster. The
  * server may recognize more options once it has its data, which lists its plugins.
  */
-export async function judge(cluster: Galera, guest: Guest, before: string, options: string): Promise<void> {
-  const rejection = await judgeOptions(guest, options);
+export async function throwIfOptionsAreInvalid(
+  cluster: GaleraContext,
+  guest: Guest,
+  before: string,
+  options: string,
+): Promise<void> {
+  const rejection = await validateOptionsOnServer(guest, options);
   if (rejection === undefined) return;
-  const others = before === "" ? await running(cluster, allMemberNames(cluster)) : [];
+  const others = before === "" ? await findServingMembers(cluster, allMemberNames(cluster)) : [];
   if (others.length > 0 && (await versionLacksOption(cluster, guest, others[0]!, options)))
     throw new Error(
       `${rejection}. Or revert \`version\` and \`image\`, because the new version has not opened the data yet`,
     );
-  const isTolerated = before === "" ? others.length > 0 : (await judgeOptions(guest, before)) === rejection;
+  const isTolerated = before === "" ? others.length > 0 : (await validateOptionsOnServer(guest, before)) === rejection;
   if (!isTolerated) throw new Error(rejection);
   guest.log(rejection);
 }

@@ -1,24 +1,35 @@
 import { TimedOut } from "../../../errors";
-import { signed } from "../../../guest/guard";
+import { recordDataVersionScript } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { tookSettings } from "../../../guest/silent";
+import { appliedSettingsWithoutRestart } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
-import { inTurn, once } from "../../../member/turns";
+import { runOneAtATime, memoizePerStep } from "../../../member/stepCoordination";
 import { fetchUpgrade } from "../../../member/upgrade";
 import type { Step } from "../../../planning/step";
-import { names, type Member } from "../../../planning/spec";
-import { ownPackages } from "../settings/configuration";
-import { gate, onlyThese, running, startSeconds, type Galera } from "./gates";
-import { changesVersion, refuseToHaveMissed, refuseToMissMore, tellWhatItMayMiss } from "../join/incremental";
+import { memberNamesOf, type Member } from "../../../planning/spec";
+import { serverPackagesOf } from "../settings/configuration";
+import {
+  waitUntilSynced,
+  waitForExactMembers,
+  findServingMembers,
+  startTimeoutSeconds,
+  type GaleraContext,
+} from "./gates";
+import {
+  needsMajorUpgrade,
+  refuseIfMissedWritesNotCached,
+  refuseIfWriteCacheTooSmall,
+  logWriteCacheCapacity,
+} from "../join/incremental";
 import { join } from "../join/join";
-import { observe, reformSeconds } from "../observe";
+import { observe, quorumRecoverySeconds } from "../observe";
 import type { Action } from "../plan";
-import { configured, guarded, type ActionHandler } from "./prepare";
-import { letsRootIn, withWayIn } from "../accounts/rescue";
-import { unitState, wsrep } from "../sql";
-import { startAsAtBoot, startOnlyMember } from "./start";
+import { applyConfiguration, installUnitGuards, type ActionHandler } from "./prepare";
+import { tryRestoreRootLogin, restartWithRootReset } from "../accounts/rootAccess";
+import { databaseUnitState, wsrepStatusOf } from "../sql";
+import { normalStartScript, startSingleMemberCluster } from "./start";
 import { stop } from "./stop";
-import { noteTables } from "../upgrade/tables";
+import { recordTableVersionScript } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
 /**
@@ -28,7 +39,8 @@ import { vendorOf } from "../vendors/vendor";
 export const restart: ActionHandler = async (cluster, member, step) => {
   if (step?.argument !== "locked") return stopAndStart(cluster, member, step);
   const guest = await cluster.guest(member.name);
-  if (!(await letsRootIn(guest, cluster.passwords))) await withWayIn(guest, () => stopAndStart(cluster, member, step));
+  if (!(await tryRestoreRootLogin(guest, cluster.passwords)))
+    await restartWithRootReset(guest, () => stopAndStart(cluster, member, step));
 };
 
 /** Changes the flavor of a member's server during a restart, or directly if its database is not running. */
@@ -48,12 +60,12 @@ const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restar
   const isSilent = step.argument === "silent" || (await isUnresponsive(guest));
   const present = isSilent
     ? await waitForServingMembers(cluster, guest)
-    : await once(step, "serving members", () => waitForAllMembers(cluster, guest));
-  await tellWhatItMayMiss(cluster, member);
+    : await memoizePerStep(step, "serving members", () => waitForAllMembers(cluster, guest));
+  await logWriteCacheCapacity(cluster, member);
   // The unit may be from an older release, which does not record the options that the server starts with.
-  await guarded(guest);
+  await installUnitGuards(guest);
   // Repairing an unresponsive server must not depend on a package repository, so a later restart upgrades it.
-  const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, ownPackages(guest));
+  const upgrade = isSilent ? undefined : await fetchUpgrade(cluster, member, serverPackagesOf(guest));
   await stop(cluster, member);
   const failure = await upgrade?.();
   if (step.do === "resize") await resizeStoppedServer(cluster, member);
@@ -63,19 +75,19 @@ const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restar
 
 /** Starts a member that was just stopped, and waits until it is back in the cluster with the `present` members. */
 async function rejoinCluster(
-  cluster: Galera,
+  cluster: GaleraContext,
   member: Member,
   step: Step<Action>,
   { present, isSilent }: { present: string[]; isSilent: boolean },
 ): Promise<void> {
   const others = present.filter((name) => name !== member.name);
   if (others.length === 0 && allMemberNames(cluster).length > 1) return startWithoutServingPeers(cluster, member);
-  if (others.length === 0) await startOnlyMember(cluster, member);
-  else await inTurn(step, member.name, () => join(cluster, member));
+  if (others.length === 0) await startSingleMemberCluster(cluster, member);
+  else await runOneAtATime(step, member.name, () => join(cluster, member));
   // In a batch, the last member to rejoin has already waited for all the others.
   if (step.on.length > 1) return;
-  await gate(cluster, isSilent ? [...present, member.name] : present, await cluster.guest(member.name), {
-    seconds: startSeconds,
+  await waitUntilSynced(cluster, isSilent ? [...present, member.name] : present, await cluster.guest(member.name), {
+    seconds: startTimeoutSeconds,
     exactly: !isSilent,
   });
 }
@@ -85,23 +97,24 @@ async function rejoinCluster(
  * its settings at runtime. A server near the limit that made it unresponsive responds intermittently. If it did not
  * apply the settings, it is restarted even if it responds again a moment later.
  */
-async function needsNoRestart(cluster: Galera, member: Member): Promise<boolean> {
+async function needsNoRestart(cluster: GaleraContext, member: Member): Promise<boolean> {
   const guest = await cluster.guest(member.name);
-  if ((await wsrep(guest)) && (await tookSettings(guest, configured(cluster, member)))) return true;
-  return (await unitState(guest)) !== "active";
+  if ((await wsrepStatusOf(guest)) && (await appliedSettingsWithoutRestart(guest, applyConfiguration(cluster, member))))
+    return true;
+  return (await databaseUnitState(guest)) !== "active";
 }
 
 /** Checks whether a server is running but does not respond to root. */
 const isUnresponsive = async (guest: Guest): Promise<boolean> =>
-  (await unitState(guest)) === "active" && !(await wsrep(guest));
+  (await databaseUnitState(guest)) === "active" && !(await wsrepStatusOf(guest));
 
 /**
  * Waits until all members are in the cluster, and returns those that were serving before the wait. Progress is logged
  * through `logGuest`.
  */
-async function waitForAllMembers(cluster: Galera, logGuest: Guest): Promise<string[]> {
-  const present = await running(cluster, allMemberNames(cluster));
-  await onlyThese(cluster, [...new Set([...present, ...names(cluster.spec)])], logGuest);
+async function waitForAllMembers(cluster: GaleraContext, logGuest: Guest): Promise<string[]> {
+  const present = await findServingMembers(cluster, allMemberNames(cluster));
+  await waitForExactMembers(cluster, [...new Set([...present, ...memberNamesOf(cluster.spec)])], logGuest);
   return present;
 }
 
@@ -109,9 +122,10 @@ async function waitForAllMembers(cluster: Galera, logGuest: Guest): Promise<stri
  * Waits until the serving members form one cluster, and returns them. This is enough to restart an unresponsive member:
  * its old options may be the cause, and the restart leaves the other members no worse off.
  */
-async function waitForServingMembers(cluster: Galera, logGuest: Guest): Promise<string[]> {
-  const present = await running(cluster, allMemberNames(cluster));
-  if (present.length > 0) await gate(cluster, present, logGuest, { seconds: startSeconds, started: false });
+async function waitForServingMembers(cluster: GaleraContext, logGuest: Guest): Promise<string[]> {
+  const present = await findServingMembers(cluster, allMemberNames(cluster));
+  if (present.length > 0)
+    await waitUntilSynced(cluster, present, logGuest, { seconds: startTimeoutSeconds, started: false });
   return present;
 }
 
@@ -119,7 +133,7 @@ async function waitForServingMembers(cluster: Galera, logGuest: Guest): Promise<
  * Changes the flavor of a stopped member's server. The unit is disabled first, so that the reboot does not start the
  * database: a single member has to bootstrap the cluster instead.
  */
-async function resizeStoppedServer(cluster: Galera, member: Member): Promise<void> {
+async function resizeStoppedServer(cluster: GaleraContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
   await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);
   await cluster.resize!(member);
@@ -129,14 +143,14 @@ async function resizeStoppedServer(cluster: Galera, member: Member): Promise<voi
  * Starts a member as at boot, while no other member is serving. It either finds the cluster of the unresponsive
  * members, or stays non-Primary, which shows that they have none.
  */
-async function startWithoutServingPeers(cluster: Galera, { name }: Member): Promise<void> {
+async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member): Promise<void> {
   // A resize reboots the server, so the earlier connection to the guest is no longer valid.
   const guest = await cluster.guest(name);
-  await guest.run(startAsAtBoot(guest));
+  await guest.run(normalStartScript(guest));
   try {
-    await gate(cluster, [name], guest, { seconds: reformSeconds });
+    await waitUntilSynced(cluster, [name], guest, { seconds: quorumRecoverySeconds });
   } catch (error) {
-    if (!(error instanceof TimedOut) || !(await wsrep(guest))) throw error;
+    if (!(error instanceof TimedOut) || !(await wsrepStatusOf(guest))) throw error;
   }
 }
 
@@ -146,18 +160,28 @@ async function startWithoutServingPeers(cluster: Galera, { name }: Member): Prom
  */
 export const rebuild: ActionHandler = async (cluster, member, step = { do: "rebuild", on: [member.name] }) => {
   const guest = await cluster.guest(member.name);
-  const isMajorUpgrade = await changesVersion(cluster, member);
+  const isMajorUpgrade = await needsMajorUpgrade(cluster, member);
   if (step.argument !== "idle") {
-    await once(step, "serving members", () => waitForAllMembers(cluster, guest));
-    await tellWhatItMayMiss(cluster, member);
-    if (isMajorUpgrade) await refuseToMissMore(cluster, member);
-    await guarded(guest);
+    await memoizePerStep(step, "serving members", () => waitForAllMembers(cluster, guest));
+    await logWriteCacheCapacity(cluster, member);
+    if (isMajorUpgrade) await refuseIfWriteCacheTooSmall(cluster, member);
+    await installUnitGuards(guest);
     await stop(cluster, member);
   } else if (isMajorUpgrade) {
     const status = await observe(cluster, member);
-    await refuseToHaveMissed(cluster, member, status, await running(cluster, allMemberNames(cluster)));
-    await guarded(guest);
+    await refuseIfMissedWritesNotCached(
+      cluster,
+      member,
+      status,
+      await findServingMembers(cluster, allMemberNames(cluster)),
+    );
+    await installUnitGuards(guest);
   }
-  if (isMajorUpgrade) await guest.run(vendorOf(guest).upgradesItself ? signed : `${signed}\n${noteTables}`);
+  if (isMajorUpgrade)
+    await guest.run(
+      vendorOf(guest).upgradesItself
+        ? recordDataVersionScript
+        : `${recordDataVersionScript}\n${recordTableVersionScript}`,
+    );
   await cluster.rebuild!(member);
 };

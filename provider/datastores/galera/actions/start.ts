@@ -1,17 +1,23 @@
 import { Refused } from "../../../errors";
-import { letStart, settle } from "../../../guest/guard";
+import { allowStartScript, syncTransferScriptPath } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { sh, startedAtBoots } from "../../../guest/shell";
-import { hasEnded } from "../../../guest/unit";
-import { lookAtVolume, mark, release } from "../../../guest/volume";
+import { sh, enableUnitScript } from "../../../guest/shell";
+import { isUnitConfirmedStopped } from "../../../guest/unit";
+import { observeDataVolume, writeMarker, clearStoppedMark } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
 import type { Member } from "../../../planning/spec";
-import { dataPath, differs, noHistory, positionFile, unsecured } from "../settings/configuration";
-import { gate, startSeconds, type Galera } from "./gates";
-import { makeData } from "../settings/lasting";
+import {
+  dataPath,
+  evictedMarkerFile,
+  noStateUuidCondition,
+  recoveredPositionFile,
+  unsecuredMarkerFile,
+} from "../settings/configuration";
+import { waitUntilSynced, startTimeoutSeconds, type GaleraContext } from "./gates";
+import { initializeDataScript as makeData } from "../settings/initialization";
 import type { ActionHandler } from "./prepare";
-import { bootstrapUnit, closePromise, takeOverRecovery } from "../recovery/promise";
-import { unitState } from "../sql";
+import { bootstrapUnit, closePromiseScript, takeOverRecovery } from "../recovery/promise";
+import { databaseUnitState } from "../sql";
 import { upgradeTables } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
@@ -28,9 +34,9 @@ if [ ! -e ${dataPath} ]; then
   rm -rf ${newDataPath}`,
     makeData(guest, newDataPath),
     sh`
-  touch ${newDataPath}/${unsecured}; sync -f ${newDataPath}; mv -T ${newDataPath} ${dataPath}
+  touch ${newDataPath}/${unsecuredMarkerFile}; sync -f ${newDataPath}; mv -T ${newDataPath} ${dataPath}
 fi
-${settle}`,
+${syncTransferScriptPath}`,
   ].join("");
 
 const requireDataScript = sh`
@@ -41,20 +47,21 @@ const requireDataScript = sh`
  * it, the bootstrap would generate a new UUID. It also deletes Galera's write-set cache: such data may be one statement
  * ahead of its position, so no member may join from it by incremental transfer.
  */
-export const restoreHistory = `if [ ! -e ${dataPath}/${unsecured} ] && ${noHistory}; then
-  history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${positionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
+export const restoreStateUuidScript = `if [ ! -e ${dataPath}/${unsecuredMarkerFile} ] && ${noStateUuidCondition}; then
+  history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${recoveredPositionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
   printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   -1\\nsafe_to_bootstrap: 1\\n' "$history" >${dataPath}/grastate.dat
   chown mysql:mysql ${dataPath}/grastate.dat
   rm -f ${dataPath}/galera.cache
 fi`;
 
 /** A shell command that sets `safe_to_bootstrap`, without which Galera refuses to bootstrap from the data. */
-export const allowBootstrap = `[ ! -s ${dataPath}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${dataPath}/grastate.dat`;
+export const markSafeToBootstrapScript = `[ ! -s ${dataPath}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${dataPath}/grastate.dat`;
 
 /**
  * Shell commands that clear the flags left by a killed bootstrap. Until a reboot, they make a start bootstrap again.
  */
-export const forgetBootstrap = "rm -f /run/mariadb-wsrep-new-cluster; systemctl unset-environment _WSREP_NEW_CLUSTER";
+export const clearBootstrapFlagsScript =
+  "rm -f /run/mariadb-wsrep-new-cluster; systemctl unset-environment _WSREP_NEW_CLUSTER";
 
 /**
  * Returns a script that bootstraps a single-member cluster. It runs in a transient unit, which survives a dropped
@@ -63,12 +70,12 @@ export const forgetBootstrap = "rm -f /run/mariadb-wsrep-new-cluster; systemctl 
 const bootstrapScript = (
   guest: Guest,
 ): string => sh`systemctl reset-failed ${vendorOf(guest).unit} ${bootstrapUnit} 2>/dev/null || true
-timeout ${startSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
+timeout ${startTimeoutSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
 
 /** Returns a script that starts a member as at boot. The member joins an existing cluster and never bootstraps one. */
-export function startAsAtBoot(guest: Guest): string {
+export function normalStartScript(guest: Guest): string {
   const { unit } = vendorOf(guest);
-  return `${letStart}\n${closePromise}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
+  return `${allowStartScript}\n${closePromiseScript}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
 }
 
 /** Starts a new cluster. */
@@ -80,7 +87,7 @@ export const recover: ActionHandler = (cluster, member, step) =>
   startCluster(cluster, member, () => requireDataScript, step?.argument);
 
 /** Restarts a cluster whose only member was just stopped. */
-export const startOnlyMember = (cluster: Galera, member: Member): Promise<void> =>
+export const startSingleMemberCluster = (cluster: GaleraContext, member: Member): Promise<void> =>
   startCluster(cluster, member, () => ":");
 
 /**
@@ -88,7 +95,7 @@ export const startOnlyMember = (cluster: Galera, member: Member): Promise<void> 
  * that create or check its data. `abandonedJson` lists the data that a forced recovery abandons, by member name.
  */
 async function startCluster(
-  cluster: Galera,
+  cluster: GaleraContext,
   member: Member,
   prepareDataScript: (guest: Guest) => string,
   abandonedJson?: string,
@@ -99,27 +106,27 @@ async function startCluster(
   await takeOverRecovery(cluster);
   // The upgrade may have taken hours, in which another member may have started.
   await refuseIfAnyMemberIsUp(cluster);
-  await release(guest, cluster.spec.owner, member);
+  await clearStoppedMark(guest, cluster.spec.owner, member);
   if (abandonedJson !== undefined) await recordForcedRecovery(cluster, member, abandonedJson);
   const commands = [
     prepareDataScript(guest),
-    letStart,
-    restoreHistory,
-    `rm -f ${dataPath}/${differs}`,
-    allowBootstrap,
-    startedAtBoots(vendorOf(guest).unit),
+    allowStartScript,
+    restoreStateUuidScript,
+    `rm -f ${dataPath}/${evictedMarkerFile}`,
+    markSafeToBootstrapScript,
+    enableUnitScript(vendorOf(guest).unit),
     bootstrapScript(guest),
   ];
   await guest.run(commands.join("\n"));
-  await gate(cluster, [member.name], guest, { seconds: startSeconds });
+  await waitUntilSynced(cluster, [member.name], guest, { seconds: startTimeoutSeconds });
 }
 
 /** Refuses to bootstrap while any member is up, because writes accepted by a second cluster would be lost. */
-async function refuseIfAnyMemberIsUp(cluster: Galera): Promise<void> {
+async function refuseIfAnyMemberIsUp(cluster: GaleraContext): Promise<void> {
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name);
-    const state = await unitState(guest);
-    if (!hasEnded(state))
+    const state = await databaseUnitState(guest);
+    if (!isUnitConfirmedStopped(state))
       throw new Refused(
         "cannot bootstrap a cluster while a member is up",
         `${vendorOf(guest).title} on ${name} is ${state}`,
@@ -133,15 +140,15 @@ async function refuseIfAnyMemberIsUp(cluster: Galera): Promise<void> {
  * data to move aside. Until that data is moved, its members do not start at boot, because joining the cluster would
  * erase it.
  */
-async function recordForcedRecovery(cluster: Galera, member: Member, abandonedJson: string): Promise<void> {
+async function recordForcedRecovery(cluster: GaleraContext, member: Member, abandonedJson: string): Promise<void> {
   const { spec, leaving } = cluster;
   const chosenOver: Record<string, string> = JSON.parse(abandonedJson);
   for (const other of [...spec.members, ...leaving].filter(({ name }) => name in chosenOver)) {
     const guest = await cluster.guest(other.name);
-    const [{ disk, mounted, hasHadData }] = await lookAtVolume(guest, spec.owner, other, ":");
-    if (disk === "ours" && mounted) await mark(guest, spec.owner, other, { hasHadData, left: true });
+    const [{ disk, mounted, hasHadData }] = await observeDataVolume(guest, spec.owner, other, ":");
+    if (disk === "ours" && mounted) await writeMarker(guest, spec.owner, other, { hasHadData, left: true });
   }
   const guest = await cluster.guest(member.name);
-  const [{ hasHadData }] = await lookAtVolume(guest, spec.owner, member, ":");
-  await mark(guest, spec.owner, member, { hasHadData, left: false, chosenOver });
+  const [{ hasHadData }] = await observeDataVolume(guest, spec.owner, member, ":");
+  await writeMarker(guest, spec.owner, member, { hasHadData, left: false, chosenOver });
 }

@@ -1,11 +1,11 @@
 import { TimedOut } from "../../../errors";
 import { eventually } from "../../../eventually";
 import type { Guest } from "../../../guest/guest";
-import { hasEnded } from "../../../guest/unit";
-import { noteExclusion } from "../join/exclusion";
-import { abortSeconds, stopSeconds } from "./gates";
+import { isUnitConfirmedStopped } from "../../../guest/unit";
+import { recordEvictionScript } from "../join/eviction";
+import { abortStartTimeoutSeconds, stopTimeoutSeconds } from "./gates";
 import type { ActionHandler } from "./prepare";
-import { hasStarted, unitState, wsrep } from "../sql";
+import { hasDatabaseStarted, databaseUnitState, wsrepStatusOf } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
@@ -14,21 +14,21 @@ import { vendorOf } from "../vendors/vendor";
  */
 export const stop: ActionHandler = async (cluster, { name }) => {
   const guest = await cluster.guest(name);
-  if ((await wsrep(guest))?.local_state_comment === "Inconsistent") await guest.run(noteExclusion);
+  if ((await wsrepStatusOf(guest))?.local_state_comment === "Inconsistent") await guest.run(recordEvictionScript);
   await guest.run(`systemctl stop --no-block ${vendorOf(guest).unit}`);
   try {
-    await waitUntilStopped(guest, abortSeconds);
+    await waitUntilStopped(guest, abortStartTimeoutSeconds);
   } catch (error) {
     if (!(error instanceof TimedOut)) throw error;
     await killUnlessStarted(guest);
-    await waitUntilStopped(guest, stopSeconds);
+    await waitUntilStopped(guest, stopTimeoutSeconds);
   }
 };
 
 const waitUntilStopped = (guest: Guest, seconds: number): Promise<void> =>
   eventually(`${vendorOf(guest).title} on ${guest.name} to stop`, { seconds, log: guest.log }, async () => {
-    const state = await unitState(guest);
-    return hasEnded(state) ? true : `the server is ${state}`;
+    const state = await databaseUnitState(guest);
+    return isUnitConfirmedStopped(state) ? true : `the server is ${state}`;
   });
 
 /**
@@ -37,9 +37,9 @@ const waitUntilStopped = (guest: Guest, seconds: number): Promise<void> =>
  * have every write that it applied.
  */
 async function killUnlessStarted(guest: Guest): Promise<void> {
-  if (await hasStarted(guest)) return;
+  if (await hasDatabaseStarted(guest)) return;
   guest.log(
-    `killing ${vendorOf(guest).title}, because it was asked to stop while starting and has hung for ${abortSeconds} s`,
+    `killing ${vendorOf(guest).title}, because it was asked to stop while starting and has hung for ${abortStartTimeoutSeconds} s`,
   );
   await guest.run(`systemctl kill --signal=KILL ${vendorOf(guest).unit}`);
 }

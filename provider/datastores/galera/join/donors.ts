@@ -1,15 +1,15 @@
 import { Refused } from "../../../errors";
 import type { Member } from "../../../planning/spec";
-import type { Galera } from "../actions/gates";
-import { wsrep } from "../sql";
+import type { GaleraContext } from "../actions/gates";
+import { wsrepStatusOf } from "../sql";
 
 /**
  * Returns the value of `wsrep_sst_donor` for a joining member. Members with the fewest client writes come first,
  * because a donor may fall behind. `eligible` lists the running members that may be donors. If all of them may, a
  * trailing comma lets Galera fall back to any member when the listed ones are unavailable.
  */
-export async function donorsFor(
-  cluster: Galera,
+export async function chooseDonors(
+  cluster: GaleraContext,
   joining: Member,
   eligible: string[],
   running: string[],
@@ -36,8 +36,9 @@ const isPrefixOfAnother = (name: string, names: string[]): boolean =>
   names.some((other) => other !== name && other.startsWith(name));
 
 /** Sorts members by client writes, fewest first: by the bytes written between two samples, then by the total. */
-async function sortedByWrites(cluster: Galera, members: string[]): Promise<string[]> {
-  const bytesWritten = async (name: string) => Number((await wsrep(await cluster.guest(name)))?.replicated_bytes ?? 0);
+async function sortedByWrites(cluster: GaleraContext, members: string[]): Promise<string[]> {
+  const bytesWritten = async (name: string) =>
+    Number((await wsrepStatusOf(await cluster.guest(name)))?.replicated_bytes ?? 0);
   const before = await Promise.all(members.map(bytesWritten));
   const after = await Promise.all(members.map(bytesWritten));
   return members

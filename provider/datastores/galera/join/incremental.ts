@@ -1,12 +1,12 @@
-import { CommandFailed, reason, Refused } from "../../../errors";
+import { CommandFailed, errorMessage, Refused } from "../../../errors";
 import type { Guest } from "../../../guest/guest";
-import { majorOf, versionOn } from "../../../guest/packages";
-import { isOlder, madeAnew } from "../../../planning/versions";
+import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages";
+import { isOlderVersion, recreateMemberAdvice } from "../../../planning/versions";
 import type { Member } from "../../../planning/spec";
 import { otherGuests } from "../../../member/runContext";
-import type { Galera } from "../actions/gates";
-import { isKnown, type Status } from "../status";
-import { execute, query, wsrep, type Wsrep } from "../sql";
+import type { GaleraContext } from "../actions/gates";
+import { isKnownUuid, type Status } from "../status";
+import { execute, query, wsrepStatusOf, type WsrepStatus } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
@@ -33,7 +33,7 @@ async function cacheSizeBytes(guest: Guest): Promise<number> {
 const [reservedFraction, maxReservedWrites] = [1 / 128, 2 ** 20];
 
 /** Returns the oldest position that still allows an incremental transfer, given the running members' wsrep status. */
-function oldestUsablePosition(views: (Wsrep | undefined)[]): number {
+function oldestUsablePosition(views: (WsrepStatus | undefined)[]): number {
   const lowest = Math.min(...views.map((view) => Number(view?.local_cached_downto ?? Infinity)));
   const last = Math.max(...views.map((view) => Number(view?.last_committed ?? 0)));
   return lowest + Math.min(Math.max(0, Math.floor((last - lowest) * reservedFraction)), maxReservedWrites);
@@ -48,43 +48,43 @@ interface CacheCapacity {
    */
   seconds: number;
   /** The current write rate, in bytes per second. */
-  pace: number;
+  bytesPerSecond: number;
 }
 
 /** Measures how many missed writes the other members can cache for a member. Returns undefined if none responds. */
-async function measureCacheCapacity(cluster: Galera, name: string): Promise<CacheCapacity | undefined> {
+async function measureCacheCapacity(cluster: GaleraContext, name: string): Promise<CacheCapacity | undefined> {
   const guests = await Promise.all(otherGuests(cluster, name));
   const startTime = Date.now();
-  const views = await Promise.all(guests.map(wsrep));
+  const views = await Promise.all(guests.map(wsrepStatusOf));
   const responding = guests.filter((_, index) => views[index] !== undefined);
   const before = views.filter((view) => view !== undefined);
   if (responding.length === 0) return undefined;
   const cacheSize = Math.max(...(await Promise.all(responding.map(cacheSizeBytes))));
-  const now = await Promise.all(responding.map(wsrep));
+  const now = await Promise.all(responding.map(wsrepStatusOf));
   const last = Math.max(...now.map((view) => Number(view?.last_committed ?? 0)));
   const writes = last - oldestUsablePosition(now);
   const bytes = Math.max(...now.map((view, index) => totalWriteBytes(view) - totalWriteBytes(before[index])));
   const pace = (bytes / Math.max(Date.now() - startTime, 1)) * 1000;
-  if (writes <= 0) return { writes, pace, seconds: 0 };
-  return { writes, pace, seconds: pace > 0 ? (cacheSize * (1 - reservedFraction)) / pace : Infinity };
+  if (writes <= 0) return { writes, bytesPerSecond: pace, seconds: 0 };
+  return { writes, bytesPerSecond: pace, seconds: pace > 0 ? (cacheSize * (1 - reservedFraction)) / pace : Infinity };
 }
 
 /** Returns the total bytes of writes that a member has processed, from its own clients and from other members. */
-const totalWriteBytes = (view: Wsrep | undefined): number =>
+const totalWriteBytes = (view: WsrepStatus | undefined): number =>
   Number(view?.replicated_bytes ?? 0) + Number(view?.received_bytes ?? 0);
 
 /**
  * Logs how long a member can be down and still catch up from the other members' caches. After that it needs a full
  * state transfer. A failed measurement is logged and does not fail the step.
  */
-export async function tellWhatItMayMiss(cluster: Galera, { name }: Member): Promise<void> {
+export async function logWriteCacheCapacity(cluster: GaleraContext, { name }: Member): Promise<void> {
   const { log } = await cluster.guest(name);
   try {
     const capacity = await measureCacheCapacity(cluster, name);
     if (capacity) log(describeCapacity(capacity));
   } catch (error) {
     if (!(error instanceof CommandFailed)) throw error;
-    log(`cannot check whether the other members cache the writes that this member will miss: ${reason(error)}`);
+    log(`cannot check whether the other members cache the writes that this member will miss: ${errorMessage(error)}`);
   }
 }
 
@@ -95,10 +95,10 @@ function describeCapacity({ writes, seconds }: CacheCapacity): string {
 }
 
 const installedMajorVersion = async (guest: Guest): Promise<string | undefined> =>
-  majorOf(await versionOn(guest, vendorOf(guest).server));
+  parseMajorVersion(await readInstalledVersion(guest, vendorOf(guest).server));
 
 /** Checks whether a member has a major version installed that differs from the desired one. */
-export async function changesVersion({ guest: connect, spec }: Galera, { name }: Member): Promise<boolean> {
+export async function needsMajorUpgrade({ guest: connect, spec }: GaleraContext, { name }: Member): Promise<boolean> {
   const { version } = spec.options;
   const installed = version === undefined ? undefined : await installedMajorVersion(await connect(name));
   return installed !== undefined && installed !== version;
@@ -107,7 +107,11 @@ export async function changesVersion({ guest: connect, spec }: Galera, { name }:
 /** Estimates the seconds that a member needs to copy its system-versioned tables during a major upgrade. */
 async function estimateTableCopySeconds(guest: Guest, to: string): Promise<number> {
   const from = await installedMajorVersion(guest);
-  if (from === undefined || !isOlder(from, firstVersionThatCopiesTables) || isOlder(to, firstVersionThatCopiesTables))
+  if (
+    from === undefined ||
+    !isOlderVersion(from, firstVersionThatCopiesTables) ||
+    isOlderVersion(to, firstVersionThatCopiesTables)
+  )
     return 0;
   // This query opens every table, which can exceed the timeout of a probe.
   const bytes = await execute(
@@ -121,7 +125,7 @@ async function estimateTableCopySeconds(guest: Guest, to: string): Promise<numbe
  * Refuses to stop a member for a major upgrade if the other members may not be able to cache the writes that it will
  * miss. It would then need a full state transfer from another major version, which the vendor does not support.
  */
-export async function refuseToMissMore(cluster: Galera, { name }: Member): Promise<void> {
+export async function refuseIfWriteCacheTooSmall(cluster: GaleraContext, { name }: Member): Promise<void> {
   const copySeconds = await estimateTableCopySeconds(await cluster.guest(name), cluster.spec.options.version!);
   const downtimeSeconds = rebuildSeconds + copySeconds;
   const capacity = await measureCacheCapacity(cluster, name);
@@ -134,7 +138,7 @@ export async function refuseToMissMore(cluster: Galera, { name }: Member): Promi
       "write to the database, then run `pulumi up` again. To cancel the upgrade, revert `version` and `image`",
     );
   const copyNote = copySeconds > 0 ? `, including ${copySeconds} s to copy its system-versioned tables` : "";
-  const requiredMiB = Math.ceil((capacity.pace * downtimeSeconds) / 2 ** 20);
+  const requiredMiB = Math.ceil((capacity.bytesPerSecond * downtimeSeconds) / 2 ** 20);
   throw new Refused(
     rule,
     `their caches hold ${Math.round(capacity.seconds)} s of writes at the current rate, but the member may be down for ${downtimeSeconds} s${copyNote}`,
@@ -143,14 +147,14 @@ export async function refuseToMissMore(cluster: Galera, { name }: Member): Promi
 }
 
 /** Returns the oldest position from which these members can still serve an incremental transfer. */
-const fetchOldestUsablePosition = async (cluster: Galera, members: string[]): Promise<number> =>
-  oldestUsablePosition(await Promise.all(members.map(async (name) => wsrep(await cluster.guest(name)))));
+const fetchOldestUsablePosition = async (cluster: GaleraContext, members: string[]): Promise<number> =>
+  oldestUsablePosition(await Promise.all(members.map(async (name) => wsrepStatusOf(await cluster.guest(name)))));
 
 /** Checks whether a stopped member can catch up incrementally from caches that start at the given position. */
 const canCatchUpIncrementally = (status: Status, from: number): boolean =>
   status.is === "down" &&
   status.data.is === "whole" &&
-  isKnown(status.data.uuid) &&
+  isKnownUuid(status.data.uuid) &&
   status.data.seqno >= 0 &&
   status.data.seqno >= from;
 
@@ -159,8 +163,8 @@ const canCatchUpIncrementally = (status: Status, from: number): boolean =>
  * an incremental transfer is enough, or if all have the joiner's major version. Otherwise only the members with that
  * version can.
  */
-export async function giversOf(
-  cluster: Galera,
+export async function findEligibleDonors(
+  cluster: GaleraContext,
   { name }: Member,
   status: Status,
   running: string[],
@@ -177,7 +181,7 @@ export async function giversOf(
     throw new Refused(
       "cannot do a full state transfer between different major versions",
       `${name} has version ${joinerVersion}, the other members have ${[...new Set(versions)].join(", ")}, and their caches lack the writes that it missed`,
-      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run reports that ${joinerVersion} has already opened the data, ${madeAnew}`,
+      `revert \`version\` and \`image\`, and run \`pulumi up\` to rejoin the member with its previous version. If that run reports that ${joinerVersion} has already opened the data, ${recreateMemberAdvice}`,
     );
   return sameVersion;
 }
@@ -186,8 +190,8 @@ export async function giversOf(
  * Refuses a major upgrade of a stopped member if the other members' caches lack the writes that it missed. This is
  * checked before its server is changed.
  */
-export async function refuseToHaveMissed(
-  cluster: Galera,
+export async function refuseIfMissedWritesNotCached(
+  cluster: GaleraContext,
   { name }: Member,
   status: Status,
   running: string[],

@@ -1,29 +1,29 @@
 import { Refused } from "../../../errors";
-import { letStart, transferred } from "../../../guest/guard";
+import { allowStartScript, transferSyncedCondition } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { sh, startedAtBoots } from "../../../guest/shell";
-import { hasEnded } from "../../../guest/unit";
-import { lookAtVolume, mark, mountPoint } from "../../../guest/volume";
+import { sh, enableUnitScript } from "../../../guest/shell";
+import { isUnitConfirmedStopped } from "../../../guest/unit";
+import { observeDataVolume, writeMarker, mountPoint } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
-import { refuseOtherThanOthers } from "../../../member/versions";
+import { refuseIfVersionDiffersFromCluster } from "../../../member/versions";
 import type { Member } from "../../../planning/spec";
-import { isUnreadable, setAside, setUnreadableAside } from "./aside";
-import { dataPath as data, ownPackages, transferFile } from "../settings/configuration";
-import { copyNewData } from "./copy";
-import { donorsFor } from "./donors";
-import { tellExclusion } from "./exclusion";
-import { gate, onDisk, running, type Galera } from "../actions/gates";
-import { giversOf } from "./incremental";
+import { hasUnreadableData, moveDataAside, moveUnreadableDataAside } from "./moveAside";
+import { dataPath as data, serverPackagesOf, stateTransferIndicatorFile } from "../settings/configuration";
+import { copyInitialData } from "./initialCopy";
+import { chooseDonors } from "./donors";
+import { printIfEvictedScript } from "./eviction";
+import { waitUntilSynced, waitUntilFlushed, findServingMembers, type GaleraContext } from "../actions/gates";
+import { findEligibleDonors } from "./incremental";
 import { observe } from "../observe";
 import type { ActionHandler } from "../actions/prepare";
-import { closePromise } from "../recovery/promise";
-import { openGroup } from "../actions/regroup";
-import { nobodyIsNewer } from "../rules";
+import { closePromiseScript } from "../recovery/promise";
+import { shortenGroupName } from "../actions/shortenGroupName";
+import { checkNoMemberIsAhead } from "../rules";
 import type { Status } from "../status";
-import { unitState } from "../sql";
-import { forgetBootstrap } from "../actions/start";
-import { settleSystemTables, upgradeTables } from "../upgrade/tables";
-import { isTransferred, openMoreFiles } from "./transfer";
+import { databaseUnitState } from "../sql";
+import { clearBootstrapFlagsScript } from "../actions/start";
+import { repairAndSyncSystemTables, upgradeTables } from "../upgrade/tables";
+import { transferCompleteCondition, raiseOpenFileLimit } from "./transfer";
 import { vendorOf } from "../vendors/vendor";
 
 /**
@@ -32,28 +32,28 @@ import { vendorOf } from "../vendors/vendor";
  */
 export const join: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  await refuseOtherThanOthers(cluster, member, ownPackages(guest).server);
+  await refuseIfVersionDiffersFromCluster(cluster, member, serverPackagesOf(guest).server);
   const others = await requireRunningPeers(cluster, member);
-  await openGroup(cluster, others);
-  const isDown = hasEnded(await unitState(guest));
+  await shortenGroupName(cluster, others);
+  const isDown = isUnitConfirmedStopped(await databaseUnitState(guest));
   // A member that is already starting has requested its state transfer, so any member may be its donor.
   const eligibleDonors = isDown ? await prepareData(cluster, member, others) : others;
   const mustRestoreMarker = await prepareVolumeForJoin(cluster, member, isDown);
-  await Promise.all(eligibleDonors.map(async (name) => openMoreFiles(await cluster.guest(name))));
-  const donors = await donorsFor(cluster, member, eligibleDonors, others);
-  if (isDown && eligibleDonors[0] !== undefined) await copyNewData(await cluster.guest(eligibleDonors[0]), guest);
+  await Promise.all(eligibleDonors.map(async (name) => raiseOpenFileLimit(await cluster.guest(name))));
+  const donors = await chooseDonors(cluster, member, eligibleDonors, others);
+  if (isDown && eligibleDonors[0] !== undefined) await copyInitialData(await cluster.guest(eligibleDonors[0]), guest);
   const addresses = addressesOf(cluster, others);
   await guest.run(startScript(guest, `--wsrep-sst-donor=${donors} --wsrep-cluster-address=gcomm://${addresses}`));
-  await gate(cluster, [...others, member.name], guest);
-  await onDisk(guest);
-  await settleSystemTables(guest);
-  if (mustRestoreMarker) await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
+  await waitUntilSynced(cluster, [...others, member.name], guest);
+  await waitUntilFlushed(guest);
+  await repairAndSyncSystemTables(guest);
+  if (mustRestoreMarker) await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });
   await guest.run("systemctl unset-environment MYSQLD_OPTS");
 };
 
 /** Returns the other running members. Refuses if there are none, because this member would form a separate cluster. */
-async function requireRunningPeers(cluster: Galera, { name }: Member): Promise<string[]> {
-  const others = await running(
+async function requireRunningPeers(cluster: GaleraContext, { name }: Member): Promise<string[]> {
+  const others = await findServingMembers(
     cluster,
     allMemberNames(cluster).filter((other) => other !== name),
   );
@@ -66,13 +66,13 @@ async function requireRunningPeers(cluster: Galera, { name }: Member): Promise<s
 }
 
 /** Upgrades the tables of a stopped member before it joins the cluster. Returns the members that can be its donor. */
-async function prepareData(cluster: Galera, member: Member, others: string[]): Promise<string[]> {
+async function prepareData(cluster: GaleraContext, member: Member, others: string[]): Promise<string[]> {
   const status = await refuseIfMemberIsAhead(cluster, member, others);
-  let eligibleDonors = await giversOf(cluster, member, status, others);
+  let eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   const hasConsistentData = status.is === "down" && status.data.is === "whole";
   // An upgrade can take long, and the donors' caches may no longer hold the writes that the member missed.
   if (hasConsistentData && (await upgradeTables(await cluster.guest(member.name))))
-    eligibleDonors = await giversOf(cluster, member, status, others);
+    eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   return eligibleDonors;
 }
 
@@ -80,13 +80,16 @@ async function prepareData(cluster: Galera, member: Member, others: string[]): P
  * Returns the member's status, or refuses if it has newer writes than the running members, because joining would erase
  * them. After a server is replaced, the data on its volume can be inspected only now that MariaDB is installed.
  */
-async function refuseIfMemberIsAhead(cluster: Galera, member: Member, others: string[]): Promise<Status> {
+async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, others: string[]): Promise<Status> {
   const statuses = await Promise.all(
     [...cluster.spec.members, ...cluster.leaving]
       .filter(({ name }) => name === member.name || others.includes(name))
       .map(async (each): Promise<[string, Status]> => [each.name, await observe(cluster, each)]),
   );
-  const refusal = nobodyIsNewer({ sights: statuses, running: statuses.filter(([name]) => name !== member.name) });
+  const refusal = checkNoMemberIsAhead({
+    sights: statuses,
+    running: statuses.filter(([name]) => name !== member.name),
+  });
   if (refusal) throw refusal;
   return new Map(statuses).get(member.name)!;
 }
@@ -94,7 +97,7 @@ async function refuseIfMemberIsAhead(cluster: Galera, member: Member, others: st
 /**
  * A shell command, run at a volume's root, that prints `cut` if a power loss left the last state transfer incomplete.
  */
-const printIfTransferInterrupted = `${isTransferred} || echo cut`;
+const printIfTransferInterrupted = `${transferCompleteCondition} || echo cut`;
 
 /**
  * Prepares a member's volume for a join. Moves aside the data of an evicted member, which the join would erase, and an
@@ -102,27 +105,27 @@ const printIfTransferInterrupted = `${isTransferred} || echo cut`;
  *
  * Moving data aside also clears `hasHadData`. Returns true if that marker must be set again after the join.
  */
-async function prepareVolumeForJoin(cluster: Galera, member: Member, isDown: boolean): Promise<boolean> {
+async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDown: boolean): Promise<boolean> {
   const guest = await cluster.guest(member.name);
-  const [{ hasHadData, left, held }, output] = await lookAtVolume(
+  const [{ hasHadData, left, held }, output] = await observeDataVolume(
     guest,
     cluster.spec.owner,
     member,
     printIfTransferInterrupted,
   );
-  if (isDown && (await guest.probe(tellExclusion)) !== "") {
-    await setAside(guest, cluster, member, "differs");
+  if (isDown && (await guest.probe(printIfEvictedScript)) !== "") {
+    await moveDataAside(guest, cluster, member, "differs");
     return hasHadData;
   }
-  if (isDown && output.trim() === "cut" && (await isUnreadable(guest))) {
-    await setUnreadableAside(guest, cluster, member);
+  if (isDown && output.trim() === "cut" && (await hasUnreadableData(guest))) {
+    await moveUnreadableDataAside(guest, cluster, member);
     return hasHadData;
   }
-  if (left || held) await mark(guest, cluster.spec.owner, member, { hasHadData, left: false });
+  if (left || held) await writeMarker(guest, cluster.spec.owner, member, { hasHadData, left: false });
   return false;
 }
 
-const transferIsComplete = transferred(`${mountPoint}/${transferFile}`, mountPoint);
+const transferIsComplete = transferSyncedCondition(`${mountPoint}/${stateTransferIndicatorFile}`, mountPoint);
 /**
  * Returns a shell command that deletes a stopped member's `grastate.dat` if a power loss interrupted its last state
  * transfer. Without that file the member requests a full state transfer, however complete its data looks.
@@ -139,13 +142,13 @@ function startScript(guest: Guest, options: string): string {
   const { unit } = vendorOf(guest);
   const setting = `MYSQLD_OPTS=${options}`;
   return [
-    letStart,
-    closePromise,
-    forgetBootstrap,
+    allowStartScript,
+    closePromiseScript,
+    clearBootstrapFlagsScript,
     sh`[ -d ${data} ] || install -d -o mysql -g mysql -m 700 ${data}`,
     discardIncompleteTransferScript(unit),
     sh`systemctl set-environment ${setting}`,
-    startedAtBoots(unit),
+    enableUnitScript(unit),
     `systemctl reset-failed ${unit} 2>/dev/null || true`,
     `systemctl start --no-block ${unit}`,
   ].join("\n");
@@ -155,7 +158,7 @@ function startScript(guest: Guest, options: string): string {
  * Returns the addresses of the running members. The list in the options file is not enough: it omits members that are
  * leaving, which may be the only ones running.
  */
-const addressesOf = ({ spec, leaving }: Galera, running: string[]): string =>
+const addressesOf = ({ spec, leaving }: GaleraContext, running: string[]): string =>
   [...spec.members, ...leaving]
     .filter(({ name }) => running.includes(name))
     .map(({ address }) => address)

@@ -1,15 +1,15 @@
 import { dirname } from "node:path";
-import { reason } from "../../../errors";
+import { errorMessage } from "../../../errors";
 import { leaseFolder } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
-import { render, word } from "../../../member/template";
+import { renderTemplate, requirePlainWord } from "../../../member/template";
 import type { Member, ClusterSpec } from "../../../planning/spec";
 import { agentScript, membershipFile } from "./agentScript";
-import { certificates, sha256 } from "../settings/configuration";
-import { agentPort } from "../requirements";
-import { agentSettings, pauseFile } from "./pause";
-import { closePromise } from "./promise";
+import { certificateDirectory, sha256 } from "../settings/configuration";
+import { recoveryAgentPort } from "../requirements";
+import { agentSettingsFolder, pauseFile } from "./pause";
+import { closePromiseScript } from "./promise";
 import { vendorOf } from "../vendors/vendor";
 
 const agentUnit = "datastores-recovery";
@@ -31,7 +31,7 @@ StartLimitIntervalSec=0
 
 [Service]
 Type=notify
-ExecStart=/usr/bin/python3 -B ${agentFolder}/agent.py ${word(name)}
+ExecStart=/usr/bin/python3 -B ${agentFolder}/agent.py ${requirePlainWord(name)}
 SyslogIdentifier=${agentUnit}
 Restart=always
 RestartSec=5
@@ -49,11 +49,17 @@ ExecStartPost=-+${scriptPath} started
 /** The agent's files, in the order in which they are written: a unit comes after the programs that it calls. */
 export function agentFiles(guest: Guest, { name }: Pick<Member, "name">): AgentFile[] {
   const { unit } = vendorOf(guest);
-  const values = { port: agentPort, unit, script: scriptPath, certificates, leases: leaseFolder };
+  const values = {
+    port: recoveryAgentPort,
+    unit,
+    script: scriptPath,
+    certificates: certificateDirectory,
+    leases: leaseFolder,
+  };
   return [
     ...pythonModules.map((file) => ({
       path: `${agentFolder}/${file}`,
-      text: render(dirname(__dirname), `recovery/${file}`, word, values),
+      text: renderTemplate(dirname(__dirname), `recovery/${file}`, requirePlainWord, values),
     })),
     { path: scriptPath, text: agentScript(guest), mode: "0755" },
     { path: `/etc/systemd/system/${unit}.service.d/recovery.conf`, text: databaseDropInText },
@@ -65,7 +71,7 @@ export function agentFiles(guest: Guest, { name }: Pick<Member, "name">): AgentF
  * Returns the agent's membership file. It lists the members that must all report before a recovery, and the identity
  * that the marker on this member's volume must have.
  */
-export function membershipText({ owner, members }: ClusterSpec<unknown>, self: Pick<Member, "name">): string {
+export function membershipJson({ owner, members }: ClusterSpec<unknown>, self: Pick<Member, "name">): string {
   const { project, stack, cluster } = owner;
   const volume = { project, stack, cluster, member: self.name };
   return `${JSON.stringify({ members: members.map(({ name, address }) => [name, address]), volume })}\n`;
@@ -81,33 +87,37 @@ const agentInstalledCondition = (guest: Guest, member: Member): string =>
   `${filesMatchCondition(agentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
 
 const membershipMatchesCondition = (spec: ClusterSpec<unknown>, member: Member): string =>
-  filesMatchCondition([{ path: membershipFile, text: membershipText(spec, member) }]);
+  filesMatchCondition([{ path: membershipFile, text: membershipJson(spec, member) }]);
 
 /**
  * Returns a script that prints `recovery=off` unless the agent is up to date, is running, has the desired member list
  * and is not paused.
  */
-export const tellRecovery = (guest: Guest, spec: ClusterSpec<unknown>, member: Member): string =>
+export const printRecoveryStatusScript = (guest: Guest, spec: ClusterSpec<unknown>, member: Member): string =>
   `${agentInstalledCondition(guest, member)} && ${membershipMatchesCondition(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
 
 /**
  * Switches automatic recovery off before the member list changes. It stays off if the change is reverted, because
  * members that have joined meanwhile may hold the newest data until they have left.
  */
-export async function noteMembershipChange(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
+export async function disableRecoveryIfMembersChange(
+  guest: Guest,
+  spec: ClusterSpec<unknown>,
+  member: Member,
+): Promise<void> {
   await guest.run(
-    `[ ! -e ${membershipFile} ] || ${membershipMatchesCondition(spec, member)} || { rm ${membershipFile}; sync -f ${agentSettings}; }`,
+    `[ ! -e ${membershipFile} ] || ${membershipMatchesCondition(spec, member)} || { rm ${membershipFile}; sync -f ${agentSettingsFolder}; }`,
   );
 }
 
 /** Switches automatic recovery on, once the cluster has exactly the desired members. The database is not restarted. */
 export async function enableRecovery(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
-  if ((await guest.probe(tellRecovery(guest, spec, member))).trim() !== "recovery=off") return;
+  if ((await guest.probe(printRecoveryStatusScript(guest, spec, member))).trim() !== "recovery=off") return;
   if ((await guest.probe(`${agentInstalledCondition(guest, member)} || echo missing`)) !== "")
     await installAgent(guest, member);
-  await guest.run(`${closePromise}\nmkdir -p ${agentSettings}`);
-  await guest.write(membershipFile, membershipText(spec, member));
-  await guest.run(sh`rm -f ${pauseFile}; sync -f ${agentSettings}`);
+  await guest.run(`${closePromiseScript}\nmkdir -p ${agentSettingsFolder}`);
+  await guest.write(membershipFile, membershipJson(spec, member));
+  await guest.run(sh`rm -f ${pauseFile}; sync -f ${agentSettingsFolder}`);
 }
 
 /** Installs the agent. It is stopped first and started last, so a running agent always matches its files. */
@@ -121,7 +131,7 @@ systemctl start ${agentUnit} || { journalctl -q -o cat -n 3 -t ${agentUnit} >&2;
     );
   } catch (error) {
     throw new Error(
-      `cannot start the recovery agent on ${guest.name}: ${reason(error)}. It needs python3 and a free TCP port ${agentPort}. Fix the cause, then run \`pulumi up\` again`,
+      `cannot start the recovery agent on ${guest.name}: ${errorMessage(error)}. It needs python3 and a free TCP port ${recoveryAgentPort}. Fix the cause, then run \`pulumi up\` again`,
       { cause: error },
     );
   }

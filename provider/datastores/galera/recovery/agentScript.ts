@@ -1,18 +1,25 @@
-import { guard } from "../../../guest/guard";
+import { startGuardPath } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { marker, mountPoint } from "../../../guest/volume";
-import { positionFile, transferFile } from "../settings/configuration";
-import { askPosition, isReplaying, lookAtData } from "./data";
-import { tellExclusion } from "../join/exclusion";
-import { agentSettings, pauseFile } from "./pause";
-import { bootstrapUnit, closePromise, lastPromiseFile, parkedFile, promiseFile, viewFile } from "./promise";
-import { clientOn } from "../sql";
-import { allowBootstrap, forgetBootstrap, restoreHistory } from "../actions/start";
-import { tablesGuard } from "../upgrade/tables";
+import { markerFileName, mountPoint } from "../../../guest/volume";
+import { recoveredPositionFile, stateTransferIndicatorFile } from "../settings/configuration";
+import { recoverPositionScript, isReplayingLogCondition, inspectDataScript } from "./data";
+import { printIfEvictedScript } from "../join/eviction";
+import { agentSettingsFolder, pauseFile } from "./pause";
+import {
+  bootstrapUnit,
+  closePromiseScript,
+  lastPromiseFile,
+  stoppedForRecoveryFile,
+  promiseFile,
+  savedViewFile,
+} from "./promise";
+import { rootClientCommand } from "../sql";
+import { markSafeToBootstrapScript, clearBootstrapFlagsScript, restoreStateUuidScript } from "../actions/start";
+import { outdatedTablesGuard } from "../upgrade/tables";
 import { vendorOf } from "../vendors/vendor";
 
 /** The member list that the last run verified. The file is missing while a membership change is unfinished. */
-export const membershipFile = `${agentSettings}/members.json`;
+export const membershipFile = `${agentSettingsFolder}/members.json`;
 const stopBeganFile = "/run/datastores/stop-began";
 /**
  * Seconds before the agent kills a server that was asked to stop while starting. MariaDB ignores SIGTERM while it waits
@@ -26,15 +33,17 @@ const killAfterSeconds = 2;
  */
 function observeScript(guest: Guest): string {
   const { unit, daemon, optionsFile, upgradesItself } = vendorOf(guest);
-  const guards = upgradesItself ? guard : `${guard} && { [ ! -e ${tablesGuard.path} ] || ${tablesGuard.path}; }`;
+  const guards = upgradesItself
+    ? startGuardPath
+    : `${startGuardPath} && { [ ! -e ${outdatedTablesGuard.path} ] || ${outdatedTablesGuard.path}; }`;
   return `show() { [ ! -e "$2" ] || echo "$1=$(tr '\\n' ' ' <"$2")"; }
 show promise ${promiseFile}
 show lastPromise ${lastPromiseFile}
 show membership ${membershipFile}
-show marker ${mountPoint}/${marker}
+show marker ${mountPoint}/${markerFileName}
 show paused ${pauseFile}
-show parked ${parkedFile}
-[ ! -s ${viewFile} ] || echo view=yes
+show parked ${stoppedForRecoveryFile}
+[ ! -s ${savedViewFile} ] || echo view=yes
 sed -n 's|^wsrep_cluster_address = "gcomm://\\(.*\\)"$|addresses=\\1|p' ${optionsFile} || true
 ! systemctl is-active --quiet ${bootstrapUnit} || echo occupied=yes
 state=$(systemctl show -p ActiveState -p SubState -p Job -p MainPID -p NRestarts -p UnitFileState ${unit})
@@ -42,23 +51,23 @@ echo "$state"
 if grep -Eqx 'ActiveState=(inactive|failed)' <<<"$state"; then
   # A server outside the unit belongs to a person or to a run, unless it is the one that finds the position.
   process=$(pgrep -x ${daemon} || true)
-  if ${isReplaying}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
+  if ${isReplayingLogCondition}; then echo replaying=yes; elif [ -n "$process" ]; then echo occupied=yes; fi
 else
-  status=$(timeout 5 ${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
+  status=$(timeout 5 ${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>/dev/null | tr '\\t' = || true)
   echo "$status"
   ! grep -qx wsrep_cluster_status=Primary <<<"$status" || exit 0
   [ -z "$(ss -Hltn 'sport = :4567')" ] || echo listening=yes
   pid=$(sed -n 's/^MainPID=//p' <<<"$state")
-  [ -z "$(find "/proc/$pid/fd" -lname ${mountPoint}/${transferFile} 2>/dev/null || true)" ] || echo opened=yes
+  [ -z "$(find "/proc/$pid/fd" -lname ${mountPoint}/${stateTransferIndicatorFile} 2>/dev/null || true)" ] || echo opened=yes
 fi
 why=$(${guards}) || echo "guard=$why"
-[ -z "$(${tellExclusion})" ] || echo "guard=the other members excluded it"
-show position ${positionFile}
-root=${mountPoint}${lookAtData}`;
+[ -z "$(${printIfEvictedScript})" ] || echo "guard=the other members excluded it"
+show position ${recoveredPositionFile}
+root=${mountPoint}${inspectDataScript}`;
 }
 
 /** Returns a script that stops the server without waiting. The agent calls it until the server has stopped. */
-const stopScript = (unit: string): string => `touch ${parkedFile}; rm -f ${positionFile}
+const stopScript = (unit: string): string => `touch ${stoppedForRecoveryFile}; rm -f ${recoveredPositionFile}
 read -r now _ </proc/uptime; now=\${now%.*}
 if [ "$(systemctl show -P ActiveState ${unit})" != deactivating ] || [ ! -s ${stopBeganFile} ]; then
   echo "$now" >${stopBeganFile}
@@ -75,20 +84,20 @@ mv ${promiseFile}.new ${promiseFile}; sync -f ${mountPoint}`;
  * Returns a script that bootstraps the cluster. It closes the promise first, so that the agent cannot bootstrap twice
  * in one round, even after a crash.
  */
-const bootstrapScript = (unit: string): string => `${closePromise}
-${restoreHistory}
-${allowBootstrap}
+const bootstrapScript = (unit: string): string => `${closePromiseScript}
+${restoreStateUuidScript}
+${markSafeToBootstrapScript}
 systemctl unset-environment MYSQLD_OPTS
 systemctl reset-failed ${unit} ${bootstrapUnit} 2>/dev/null || true
 systemd-run --quiet --collect --unit=${bootstrapUnit} galera_new_cluster
 # A run that takes the lease next should see a server that is starting.
 for _ in $(seq 25); do [ "$(systemctl show -P ActiveState ${unit})" = inactive ] || break; sleep 0.2; done`;
 
-const joinScript = (unit: string): string => `${forgetBootstrap}
+const joinScript = (unit: string): string => `${clearBootstrapFlagsScript}
 systemctl unset-environment MYSQLD_OPTS
 systemctl reset-failed ${unit} 2>/dev/null || true
 systemctl start --no-block ${unit}
-rm -f ${parkedFile}`;
+rm -f ${stoppedForRecoveryFile}`;
 
 const startConditionScript = `[ -e ${promiseFile} ] || exit 0
 read -r round candidate <${promiseFile} || true
@@ -104,13 +113,13 @@ export function agentScript(guest: Guest): string {
   const commands = {
     look: observeScript(guest),
     stop: stopScript(vendor.unit),
-    position: askPosition(vendor),
+    position: recoverPositionScript(vendor),
     promise: writePromiseScript,
-    release: closePromise,
+    release: closePromiseScript,
     bootstrap: bootstrapScript(vendor.unit),
     join: joinScript(vendor.unit),
     "may-start": startConditionScript,
-    started: `rm -f ${parkedFile}`,
+    started: `rm -f ${stoppedForRecoveryFile}`,
   };
   const cases = Object.entries(commands).map(([name, text]) => `${name})\n${text}\n;;\n`);
   return `#!/bin/bash

@@ -1,8 +1,16 @@
 import { Refused } from "../../../errors";
 import type { Recovery } from "../../../planning/spec";
 import { namesWhere } from "../../../member/status";
-import { hashOf, holding } from "./evidence";
-import { describeMembers, isKnown, isPrepared, mayStart, tellsPosition, type Status, type Statuses } from "../status";
+import { evidenceHash, dataFingerprint } from "./evidence";
+import {
+  describeMembers,
+  isKnownUuid,
+  isPrepared,
+  canBootstrapFrom,
+  hasRecoverablePosition,
+  type Status,
+  type Statuses,
+} from "../status";
 
 /**
  * Checks whether a forced recovery can start from a member, which needs complete data with a known state UUID. The
@@ -10,7 +18,7 @@ import { describeMembers, isKnown, isPrepared, mayStart, tellsPosition, type Sta
  * may still recover its UUID.
  */
 const isRecoveryCandidate = (status: Status): boolean =>
-  status.is === "down" && mayStart(status.data) && (isKnown(status.data.uuid) || !isPrepared(status));
+  status.is === "down" && canBootstrapFrom(status.data) && (isKnownUuid(status.data.uuid) || !isPrepared(status));
 
 const seqnoOf = (status: Status): number =>
   status.is === "down" && status.data.is !== "none" ? status.data.seqno : -1;
@@ -28,20 +36,20 @@ function forcedRecoveryInstructions(statuses: Statuses): string {
     .sort(([, a], [, b]) => seqnoOf(b) - seqnoOf(a))
     .map(([name]) => name);
   if (first === undefined) return "";
-  const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${hashOf(statuses)}" }\``;
+  const argument = `\`recovery: { from: ${JSON.stringify(first)}, evidence: "${evidenceHash(statuses)}" }\``;
   const alternatives = others.length > 0 ? ` (\`from\` can be ${[first, ...others].join(" or ")})` : "";
   return `. Or force a recovery from one member's data with ${argument}${alternatives}. Diverging data on the other members is moved aside and kept on their volumes`;
 }
 
 /** Returns a refusal that the operator can override with the `recovery` argument, including instructions for that. */
-export const orDecide = (rule: string, statuses: Statuses, wayForward: string): Refused =>
+export const overridableRefusal = (rule: string, statuses: Statuses, wayForward: string): Refused =>
   new Refused(rule, describeMembers(statuses), `${wayForward}${forcedRecoveryInstructions(statuses)}`);
 
 /**
  * The operator's choice for a forced recovery. `on` is the member to start from. `over` identifies the data that is
  * abandoned on each of the other members.
  */
-export interface Chosen {
+export interface ForcedRecovery {
   on: string;
   over: Record<string, string>;
 }
@@ -50,8 +58,11 @@ export interface Chosen {
  * Validates the `recovery` argument against the observed state and returns the choice. Returns undefined while replaced
  * servers must still be prepared before they can report their positions.
  */
-export function chosen({ from, evidence: givenEvidence }: Recovery, statuses: Statuses): Chosen | undefined {
-  const currentEvidence = hashOf(statuses);
+export function resolveForcedRecovery(
+  { from, evidence: givenEvidence }: Recovery,
+  statuses: Statuses,
+): ForcedRecovery | undefined {
+  const currentEvidence = evidenceHash(statuses);
   const chosenStatus = statuses.find(([name]) => name === from)?.[1];
   if (!chosenStatus)
     throw new Refused(
@@ -75,7 +86,7 @@ export function chosen({ from, evidence: givenEvidence }: Recovery, statuses: St
   if (
     statuses.some(
       ([, status]) =>
-        status.is === "down" && tellsPosition(status.data) && status.data.seqno < 0 && !isPrepared(status),
+        status.is === "down" && hasRecoverablePosition(status.data) && status.data.seqno < 0 && !isPrepared(status),
     )
   )
     return undefined;
@@ -90,7 +101,7 @@ export function chosen({ from, evidence: givenEvidence }: Recovery, statuses: St
     over: Object.fromEntries(
       statuses
         .filter(([name, status]) => name !== from && mayHaveDivergingData(chosenStatus, status))
-        .map(([name, status]) => [name, holding(status)]),
+        .map(([name, status]) => [name, dataFingerprint(status)]),
     ),
   };
 }
@@ -100,17 +111,17 @@ export function chosen({ from, evidence: givenEvidence }: Recovery, statuses: St
  * newer writes, an unknown position, or data that has disappeared. It is also the case if `safe_to_bootstrap` is set:
  * the flag is no proof, but the member may have accepted writes while it ran alone.
  */
-function mayHaveDivergingData(chosen: Status, status: Status): boolean {
+function mayHaveDivergingData(resolveForcedRecovery: Status, status: Status): boolean {
   if (status.is !== "down") return false;
   const { data, hasHadData } = status;
   if (data.is === "none") return hasHadData;
-  if (!tellsPosition(data)) return false;
+  if (!hasRecoverablePosition(data)) return false;
   const isContainedInChosen =
-    chosen.is === "down" &&
-    chosen.data.is !== "none" &&
-    data.uuid === chosen.data.uuid &&
+    resolveForcedRecovery.is === "down" &&
+    resolveForcedRecovery.data.is !== "none" &&
+    data.uuid === resolveForcedRecovery.data.uuid &&
     data.seqno >= 0 &&
-    data.seqno <= chosen.data.seqno &&
+    data.seqno <= resolveForcedRecovery.data.seqno &&
     !data.safeToBootstrap;
   return !isContainedInChosen;
 }
@@ -119,6 +130,8 @@ function mayHaveDivergingData(chosen: Status, status: Status): boolean {
  * Checks whether a forced recovery abandoned exactly the data that this member has now. The recovery is recorded in the
  * marker of the member that it started from, which is among `origin`, so an interrupted run can resume.
  */
-export const isGivenUp = (origin: Statuses, name: string, status: Status): boolean =>
+export const isDataAbandoned = (origin: Statuses, name: string, status: Status): boolean =>
   status.is === "down" &&
-  origin.some(([, originStatus]) => "installed" in originStatus && originStatus.chosenOver?.[name] === holding(status));
+  origin.some(
+    ([, originStatus]) => "installed" in originStatus && originStatus.chosenOver?.[name] === dataFingerprint(status),
+  );

@@ -1,28 +1,36 @@
 import type { Refused } from "../../../errors";
 import type { Recovery } from "../../../planning/spec";
-import { chosen, orDecide, type Chosen } from "./decision";
-import { markerFile, setAside } from "../rules";
-import { isKnown, isPrepared, mayStart, tellsPosition, type Data, type Prepared, type Statuses } from "../status";
+import { resolveForcedRecovery, overridableRefusal, type ForcedRecovery } from "./decision";
+import { volumeMarkerFile, moveDataAsideInstructions } from "../rules";
+import {
+  isKnownUuid,
+  isPrepared,
+  canBootstrapFrom,
+  hasRecoverablePosition,
+  type DataDirectoryState,
+  type Prepared,
+  type Statuses,
+} from "../status";
 
 /**
  * The action that starts a stopped cluster, and the member to start from. In a forced recovery, `over` identifies the
  * data that is abandoned on the other members.
  */
-export type Start = { do: "bootstrap" | "recover" } & (Chosen | { on: string; over?: undefined });
+export type ClusterStart = { do: "bootstrap" | "recover" } & (ForcedRecovery | { on: string; over?: undefined });
 
 /** A stopped member that has data, with the state of that data. */
-type MemberWithData = { name: string } & Prepared & Exclude<Data, { is: "none" }>;
+type MemberWithData = { name: string } & Prepared & Exclude<DataDirectoryState, { is: "none" }>;
 
 /**
  * Returns `recover` if the cluster was ever verified, or `bootstrap` to create it or resume an interrupted creation.
  */
-export const startOver = (statuses: Statuses): "bootstrap" | "recover" =>
+export const chooseStartAction = (statuses: Statuses): "bootstrap" | "recover" =>
   statuses.some(([, status]) => "hasHadData" in status && status.hasHadData) ? "recover" : "bootstrap";
 
 /** Returns the start that the operator chose in `recovery`. Throws if the evidence no longer matches. */
-export function startAsDecided(recovery: Recovery, statuses: Statuses): Start | undefined {
-  const choice = chosen(recovery, statuses);
-  return choice && { do: startOver(statuses), ...choice };
+export function forcedClusterStart(recovery: Recovery, statuses: Statuses): ClusterStart | undefined {
+  const choice = resolveForcedRecovery(recovery, statuses);
+  return choice && { do: chooseStartAction(statuses), ...choice };
 }
 
 /**
@@ -34,12 +42,12 @@ export function startAsDecided(recovery: Recovery, statuses: Statuses): Start | 
  * the state UUIDs differ, positions conflict or are unknown, or the newest data is on a member that left. The operator
  * can override these refusals, because they need knowledge of the data.
  */
-export function startOf(statuses: Statuses): Start | undefined {
+export function chooseClusterStart(statuses: Statuses): ClusterStart | undefined {
   const membersWithData = statuses.flatMap(([name, status]): MemberWithData[] =>
     status.is === "down" && status.data.is !== "none" ? [{ name, ...status, ...status.data }] : [],
   );
   if (membersWithData.length === 0) return { do: "bootstrap", on: statuses[0]![0] };
-  const candidates = membersWithData.filter((member) => mayStart(member) && !member.left);
+  const candidates = membersWithData.filter((member) => canBootstrapFrom(member) && !member.left);
   if (candidates.length === 0) throw noCompleteDataRefusal(membersWithData, statuses);
 
   const unpositioned = membersWithUnknownPosition(membersWithData, candidates);
@@ -53,14 +61,14 @@ export function startOf(statuses: Statuses): Start | undefined {
     (member) => member.seqno > newest.seqno && (member.is === "partial" || member.uuid === newest.uuid),
   );
   if (newer.length > 0) throw newestDataUnusableRefusal(newer, statuses);
-  return { do: startOver(statuses), on: newest.name };
+  return { do: chooseStartAction(statuses), on: newest.name };
 }
 
 function noCompleteDataRefusal(membersWithData: MemberWithData[], statuses: Statuses): Refused {
   const wayForward =
     "attach a volume with complete data to a member, such as one restored from a backup. If you copy the data there yourself, run `sudo /usr/local/lib/datastores/settle` to mark it as complete, even without a grastate.dat";
-  const startEmptyAdvice = `. These members were never part of a verified cluster. To start without their data, do this on each: ${setAside}`;
-  return orDecide(
+  const startEmptyAdvice = `. These members were never part of a verified cluster. To start without their data, do this on each: ${moveDataAsideInstructions}`;
+  return overridableRefusal(
     "cannot start the cluster, because no remaining member has complete data",
     statuses,
     membersWithData.some(({ hasHadData }) => hasHadData) ? wayForward : wayForward + startEmptyAdvice,
@@ -77,7 +85,7 @@ function membersWithUnknownPosition(membersWithData: MemberWithData[], candidate
   if (!needsComparison) return [];
   const verified = candidates.filter(({ hasHadData }) => hasHadData);
   const partial = membersWithData.filter(
-    (member) => member.is === "partial" && tellsPosition(member) && member.hasHadData && !member.left,
+    (member) => member.is === "partial" && hasRecoverablePosition(member) && member.hasHadData && !member.left,
   );
   const compared = verified.length > 0 ? verified : candidates;
   return [...compared, ...partial].filter(({ seqno }) => seqno < 0);
@@ -85,17 +93,17 @@ function membersWithUnknownPosition(membersWithData: MemberWithData[], candidate
 
 /** Refuses if the members have data from different clusters, or if several were marked as the last to stop. */
 function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refused | undefined {
-  if (new Set(candidates.map(({ uuid }) => uuid).filter(isKnown)).size > 1)
-    return orDecide(
+  if (new Set(candidates.map(({ uuid }) => uuid).filter(isKnownUuid)).size > 1)
+    return overridableRefusal(
       "cannot start the cluster, because its members have different cluster state UUIDs",
       statuses,
-      `decide which data to keep. On each member with a different UUID, ${setAside}`,
+      `decide which data to keep. On each member with a different UUID, ${moveDataAsideInstructions}`,
     );
   if (candidates.filter(({ safeToBootstrap }) => safeToBootstrap).length > 1)
-    return orDecide(
+    return overridableRefusal(
       "cannot start the cluster, because more than one member is marked safe to bootstrap",
       statuses,
-      `each of these members ran alone, so decide which one's data to keep. On each of the others, ${setAside}`,
+      `each of these members ran alone, so decide which one's data to keep. On each of the others, ${moveDataAsideInstructions}`,
     );
   return undefined;
 }
@@ -103,10 +111,10 @@ function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refu
 function checkPositionsKnown(unpositioned: MemberWithData[], statuses: Statuses): Refused | undefined {
   if (unpositioned.length === 0) return undefined;
   const names = unpositioned.map(({ name }) => name).join(", ");
-  return orDecide(
+  return overridableRefusal(
     "cannot find the newest data while a member's position is unknown",
     statuses,
-    `run \`journalctl -u datastores-position\` on ${names} to see why the database cannot recover its position, and fix the cause. To continue without that data, do this on ${names}: ${setAside}`,
+    `run \`journalctl -u datastores-position\` on ${names} to see why the database cannot recover its position, and fix the cause. To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,
   );
 }
 
@@ -122,12 +130,12 @@ function isBetterCandidate(member: MemberWithData, best: MemberWithData): boolea
 
 function newestDataUnusableRefusal(newer: MemberWithData[], statuses: Statuses): Refused {
   const names = newer.map(({ name }) => name).join(", ");
-  const leftMemberAdvice = newer.every(mayStart)
-    ? `To start from that data although its member left, set left to false in ${markerFile} on that member. `
+  const leftMemberAdvice = newer.every(canBootstrapFrom)
+    ? `To start from that data although its member left, set left to false in ${volumeMarkerFile} on that member. `
     : "";
-  return orDecide(
+  return overridableRefusal(
     "cannot start the cluster, because the newest data is incomplete or is on a member that left",
     statuses,
-    `find out why the data on ${names} is newer. ${leftMemberAdvice}To continue without that data, do this on ${names}: ${setAside}`,
+    `find out why the data on ${names} is newer. ${leftMemberAdvice}To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,
   );
 }

@@ -3,12 +3,12 @@ import type { RunContext } from "../../../member/runContext";
 import type { Member } from "../../../planning/spec";
 
 /** The folder with the recovery agent's settings. It is on the root disk, so it does not need a mounted volume. */
-export const agentSettings = "/etc/datastores/galera";
+export const agentSettingsFolder = "/etc/datastores/galera";
 /** The file that pauses automatic recovery. While any member has it, no recovery agent stops or starts a server. */
-export const pauseFile = `${agentSettings}/paused`;
+export const pauseFile = `${agentSettingsFolder}/paused`;
 
 /** Switches automatic recovery off for the whole cluster, until the `verify` step of a later run removes the marker. */
 export async function pauseRecovery(cluster: Pick<RunContext, "guest">, { name }: Member): Promise<void> {
   const guest = await cluster.guest(name);
-  await guest.run(sh`mkdir -p ${agentSettings}; touch ${pauseFile}; sync -f ${pauseFile}`);
+  await guest.run(sh`mkdir -p ${agentSettingsFolder}; touch ${pauseFile}; sync -f ${pauseFile}`);
 }

@@ -11,18 +11,18 @@ export const promiseFile = `${mountPoint}/.promise`;
 /** The last promise that was closed. It keeps the agent from promising the same round twice. */
 export const lastPromiseFile = `${mountPoint}/.last-promise`;
 /** A file that exists while the server is stopped for a recovery, as opposed to stopped by an operator. */
-export const parkedFile = "/run/datastores/parked";
+export const stoppedForRecoveryFile = "/run/datastores/parked";
 /** Galera's saved view of the last primary component, from which `pc.recovery` restores that component. */
-export const viewFile = `${dataPath}/gvwstate.dat`;
+export const savedViewFile = `${dataPath}/gvwstate.dat`;
 export const bootstrapUnit = "datastores-bootstrap";
 
 /**
  * A shell script that closes the member's open promise, if any. It deletes the saved view first. Otherwise the member
  * could restore the previous primary component alongside the one that the candidate has bootstrapped.
  */
-export const closePromise = sh`if [ -e ${promiseFile} ]; then
-  mkdir -p /run/datastores; touch ${parkedFile}
-  rm -f ${viewFile}; sync -f ${mountPoint}
+export const closePromiseScript = sh`if [ -e ${promiseFile} ]; then
+  mkdir -p /run/datastores; touch ${stoppedForRecoveryFile}
+  rm -f ${savedViewFile}; sync -f ${mountPoint}
   mv ${promiseFile} ${lastPromiseFile}; sync -f ${mountPoint}
 fi`;
 
@@ -35,5 +35,5 @@ const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapUn
  */
 export async function takeOverRecovery(cluster: RunContext): Promise<void> {
   for (const name of allMemberNames(cluster))
-    await (await cluster.guest(name)).run(`${failIfBootstrappingScript}\n${closePromise}`);
+    await (await cluster.guest(name)).run(`${failIfBootstrappingScript}\n${closePromiseScript}`);
 }

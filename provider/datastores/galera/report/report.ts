@@ -1,21 +1,27 @@
 import type { Guest } from "../../../guest/guest";
-import { releaseOf, versionOn } from "../../../guest/packages";
-import { isDown } from "../../../guest/unit";
+import { parseUpstreamVersion, readInstalledVersion } from "../../../guest/packages";
+import { isUnitDown } from "../../../guest/unit";
 import type { Member } from "../../../planning/spec";
 import type { RunContext } from "../../../member/runContext";
-import { reportIfHeld } from "../../../member/report";
-import type { Report } from "../../datastore";
-import { busyWrite, wordsOf, type BusyWrite } from "./busy";
-import { ownRows } from "./engines";
-import { accountsOf } from "../accounts/secure";
-import { saysLockedOut } from "../accounts/logins";
+import { reportIfHeldStopped } from "../../../member/report";
+import type { MemberReport } from "../../datastore";
+import { findSlowWrite, describeSlowWrite, type SlowWrite } from "./slowWrites";
+import { findUnreplicatedTables } from "./unreplicatedTables";
+import { observeAccounts } from "../accounts/secure";
+import { isLockoutError } from "../accounts/logins";
 import type { Options } from "../options";
-import { inCluster } from "../status";
-import { clientOn, receives, unitState, viewIn, type Wsrep } from "../sql";
+import { isServingState } from "../status";
+import {
+  rootClientCommand,
+  isReceivingStateTransfer,
+  databaseUnitState,
+  parseWsrepStatus,
+  type WsrepStatus,
+} from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /** The wsrep status of a server, plus the extra values that the status report needs. */
-interface ServerStatus extends Wsrep {
+interface ServerStatus extends WsrepStatus {
   /** The number of replicated writes that are waiting to be applied. */
   local_recv_queue: string;
   /** The nanoseconds for which flow control has paused the cluster's writes since the server started. */
@@ -27,7 +33,7 @@ interface ServerStatus extends Wsrep {
 }
 
 const showStatusCommand = (guest: Guest): string =>
-  `${clientOn(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
+  `${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
 
 /**
  * Returns a shell script that takes two samples a second apart. Totals since startup say nothing about the present, and
@@ -47,32 +53,38 @@ const noticeablePauseFraction = 0.1;
 export async function report(
   { guest: connect, spec, passwords }: RunContext<Options>,
   { name }: Member,
-): Promise<Report> {
+): Promise<MemberReport> {
   const guest = await connect(name);
-  const state = await unitState(guest);
-  const [before = "", after = ""] = isDown(state) ? [] : (await guest.probe(sampleTwiceScript(guest))).split("---\n");
-  const { view: first, why } = viewIn<ServerStatus>(before);
-  const { view: second = first } = viewIn<ServerStatus>(after);
+  const state = await databaseUnitState(guest);
+  const [before = "", after = ""] = isUnitDown(state)
+    ? []
+    : (await guest.probe(sampleTwiceScript(guest))).split("---\n");
+  const { view: first, why } = parseWsrepStatus<ServerStatus>(before);
+  const { view: second = first } = parseWsrepStatus<ServerStatus>(after);
   if (first && second)
     return withUnreplicatedTables(
       await withAccountProblem(
-        withSlowWrite(reportFromSamples(guest, first, second), guest, await busyWrite(guest).catch(() => undefined)),
+        withSlowWrite(
+          reportFromSamples(guest, first, second),
+          guest,
+          await findSlowWrite(guest).catch(() => undefined),
+        ),
         guest,
         passwords,
       ),
       guest,
     );
-  const held = await reportIfHeld(guest, { unit: state, server: vendorOf(guest).title, wanted: spec.state });
+  const held = await reportIfHeldStopped(guest, { unit: state, server: vendorOf(guest).title, wanted: spec.state });
   return {
     ...(held ?? (await reportUnresponsiveServer(guest, state, why))),
-    version: releaseOf(await versionOn(guest, vendorOf(guest).server)),
+    version: parseUpstreamVersion(await readInstalledVersion(guest, vendorOf(guest).server)),
   };
 }
 
 /** Adds a slow write to the report. It is appended to any existing problem, because it may be the cause. */
-function withSlowWrite(report: Report, guest: Guest, slowWrite: BusyWrite | undefined): Report {
+function withSlowWrite(report: MemberReport, guest: Guest, slowWrite: SlowWrite | undefined): MemberReport {
   if (!slowWrite) return report;
-  const description = wordsOf(guest.name, slowWrite);
+  const description = describeSlowWrite(guest.name, slowWrite);
   return {
     ...report,
     wrong: report.wrong
@@ -83,11 +95,11 @@ function withSlowWrite(report: Report, guest: Guest, slowWrite: BusyWrite | unde
 
 /** Adds a problem with the managed accounts to the report, unless the report already has a problem. */
 async function withAccountProblem(
-  report: Report,
+  report: MemberReport,
   guest: Guest,
   passwords: RunContext<unknown>["passwords"],
-): Promise<Report> {
-  if (report.wrong || report.role !== "in cluster" || (await accountsOf(guest, passwords)).secured) return report;
+): Promise<MemberReport> {
+  if (report.wrong || report.role !== "in cluster" || (await observeAccounts(guest, passwords)).secured) return report;
   return {
     ...report,
     wrong: {
@@ -98,9 +110,9 @@ async function withAccountProblem(
 }
 
 /** Adds the unreplicated tables, which would be lost with this member, unless the report already has a problem. */
-async function withUnreplicatedTables(report: Report, guest: Guest): Promise<Report> {
+async function withUnreplicatedTables(report: MemberReport, guest: Guest): Promise<MemberReport> {
   if (report.wrong || report.role !== "in cluster") return report;
-  const tables = await ownRows(guest).catch(() => []);
+  const tables = await findUnreplicatedTables(guest).catch(() => []);
   if (tables.length === 0) return report;
   const engines = [...new Set(tables.map((table) => /\((\w+)\)$/.exec(table)![1]))].join("', '");
   return {
@@ -116,7 +128,7 @@ async function withUnreplicatedTables(report: Report, guest: Guest): Promise<Rep
 }
 
 /** Builds the report for a responding server from two samples. */
-function reportFromSamples(guest: Guest, first: ServerStatus, second: ServerStatus): Report {
+function reportFromSamples(guest: Guest, first: ServerStatus, second: ServerStatus): MemberReport {
   const { role, wrong } = roleFromStatus(guest, second);
   const waiting = Math.min(Number(first.local_recv_queue), Number(second.local_recv_queue));
   const paused = Math.min(
@@ -137,13 +149,13 @@ function reportFromSamples(guest: Guest, first: ServerStatus, second: ServerStat
         ? second.local_state_comment
         : `${second.local_state_comment}, ${second.cluster_status}`,
     lag: { words: pausedPercent ? `${writes}, paused ${pausedPercent}` : writes, measures: { waiting, paused } },
-    version: releaseOf(second.version),
+    version: parseUpstreamVersion(second.version),
     wrong: wrong ?? (isSlow ? describeSlowMember(guest, waiting, pausedPercent) : undefined),
   };
 }
 
 /** Describes a member that slows down the cluster. `pausedPercent` is the part of the sample in which writes paused. */
-function describeSlowMember(guest: Guest, waiting: number, pausedPercent: string | undefined): Report["wrong"] {
+function describeSlowMember(guest: Guest, waiting: number, pausedPercent: string | undefined): MemberReport["wrong"] {
   const pause = pausedPercent
     ? `, and flow control paused the cluster's writes for ${pausedPercent} of a one-second sample`
     : "";
@@ -157,10 +169,10 @@ function describeSlowMember(guest: Guest, waiting: number, pausedPercent: string
 function roleFromStatus(
   guest: Guest,
   { cluster_status, cluster_size, ready, local_state_comment: state }: ServerStatus,
-): Pick<Report, "role" | "wrong"> {
+): Pick<MemberReport, "role" | "wrong"> {
   const { name } = guest;
   const primary = cluster_status === "Primary";
-  if (inCluster(primary, state))
+  if (isServingState(primary, state))
     return {
       role: state === "Synced" ? "in cluster" : "donor",
       ...(ready !== "ON" && {
@@ -179,12 +191,16 @@ function roleFromStatus(
   };
 }
 
-async function reportUnresponsiveServer(guest: Guest, state: string, why: string): Promise<Omit<Report, "version">> {
+async function reportUnresponsiveServer(
+  guest: Guest,
+  state: string,
+  why: string,
+): Promise<Omit<MemberReport, "version">> {
   const { name } = guest;
   const { title } = vendorOf(guest);
-  if (isDown(state))
+  if (isUnitDown(state))
     return { role: "down", state, wrong: { what: `${title} is not running on ${name}: its unit is ${state}` } };
-  if (await receives(guest))
+  if (await isReceivingStateTransfer(guest))
     return {
       role: "joining",
       state: "receives all data",
@@ -192,7 +208,7 @@ async function reportUnresponsiveServer(guest: Guest, state: string, why: string
     };
   if (state === "activating") return { role: "starting", state, wrong: { what: `${title} is starting on ${name}` } };
   if (state === "deactivating") return { role: "stopping", state, wrong: { what: `${title} is stopping on ${name}` } };
-  if (saysLockedOut(why))
+  if (isLockoutError(why))
     return {
       role: "locked",
       state,

@@ -1,20 +1,20 @@
 import { dirname } from "node:path";
 import { createHash } from "node:crypto";
-import { bundle } from "../../../security/bundle";
+import { trustBundleOf } from "../../../security/bundle";
 import type { Guest } from "../../../guest/guest";
 import { mountPoint } from "../../../guest/volume";
 import type { Authority } from "../../../document/inputs";
-import { cnf, render, word } from "../../../member/template";
+import { escapeMariadbValue, renderTemplate, requirePlainWord } from "../../../member/template";
 import type { ServerPackages } from "../../../member/upgrade";
 import type { Member, ClusterSpec } from "../../../planning/spec";
-import { groupOf, mayKeepGroup } from "./group";
+import { galeraGroupName, mayKeepLongGroupName } from "./groupName";
 import type { Options } from "../options";
-import { apart } from "./replication";
-import { literalLine, settingLine } from "./spelling";
+import { splitProviderOptions } from "./providerOptions";
+import { verbatimOptionLine, settingLine } from "./spelling";
 import { vendorOf, vendors, type Vendor } from "../vendors/vendor";
 
 /** Returns the package names and the unit of a guest's database server. */
-export function ownPackages(guest: Guest): ServerPackages {
+export function serverPackagesOf(guest: Guest): ServerPackages {
   const { server, title, families, unit } = vendorOf(guest);
   return { server: { name: server, title }, families, unit: `${unit}.service` };
 }
@@ -22,7 +22,7 @@ export function ownPackages(guest: Guest): ServerPackages {
 /**
  * Returns a member's packages as apt arguments, pinned so that apt fails if the desired major version is unavailable.
  */
-export function ofVersion({ packages, families }: Vendor, version: string | undefined): string[] {
+export function packagesForVersion({ packages, families }: Vendor, version: string | undefined): string[] {
   const isServerPackage = (name: string) => name.startsWith(families[0]!);
   return packages.map((name) => (version !== undefined && isServerPackage(name) ? `${name}=1:${version}.*` : name));
 }
@@ -34,29 +34,29 @@ export function ofVersion({ packages, families }: Vendor, version: string | unde
 export const dataDirectory = "mysql";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 /** A marker file in the data directory of a new cluster that clients cannot log in to yet. */
-export const unsecured = "unsecured";
+export const unsecuredMarkerFile = "unsecured";
 /**
  * A marker file in the data directory of a member that was evicted as inconsistent. Its data may hold the only copy of
  * some rows.
  */
-export const differs = "differs-from-others";
+export const evictedMarkerFile = "differs-from-others";
 /** A file that is recreated by every state transfer and by nothing else, relative to the volume's root. */
-export const transferFile = `${dataDirectory}/ibdata1`;
+export const stateTransferIndicatorFile = `${dataDirectory}/ibdata1`;
 /** The file in which `mariadb-upgrade` records the version of the system tables, followed by its name before 11.0. */
-export const tablesFile = "mariadb_upgrade_info";
-export const formerTablesFile = "mysql_upgrade_info";
+export const upgradeInfoFile = "mariadb_upgrade_info";
+export const legacyUpgradeInfoFile = "mysql_upgrade_info";
 /** A shell condition that holds if the member has no cluster state UUID, and so will request a full state transfer. */
-export const noHistory = `! grep -q '^uuid: *[0-9a-f-]*[1-9a-f]' ${dataPath}/grastate.dat 2>/dev/null`;
+export const noStateUuidCondition = `! grep -q '^uuid: *[0-9a-f-]*[1-9a-f]' ${dataPath}/grastate.dat 2>/dev/null`;
 /** The file with the running server's options: the ones it started with, plus the changes applied since. */
-export const runningFile = "/run/datastores/options";
-export const certificates = "/etc/mysql/datastore";
+export const runningOptionsFile = "/run/datastores/options";
+export const certificateDirectory = "/etc/mysql/datastore";
 /**
  * The file with checksums of removed CAs that the running server still trusts. Galera can load more CAs at runtime, but
  * drops one only when it restarts.
  */
-export const droppedFile = "/run/datastores/dropped";
+export const removedAuthoritiesFile = "/run/datastores/dropped";
 /** The file with the Galera position that MariaDB recovered after an unclean shutdown. */
-export const positionFile = "/run/datastores/position";
+export const recoveredPositionFile = "/run/datastores/position";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
@@ -79,36 +79,37 @@ function restartHash({ restartTrigger, upgradeTrigger, gcacheSize }: Options): s
  * Earlier releases wrote some lines differently for the same arguments: a group name that is too long, and settings
  * copied verbatim. Such lines are preserved, because upgrading this package must not change any file by itself.
  */
-export function optionsText(
+export function renderOptionsFile(
   spec: ClusterSpec<Options>,
   self: Member,
   authority: Pick<Authority, "certificate" | "trusted">,
   currentText = "",
 ): string {
   const { owner, options, members } = spec;
-  const { settings, parts } = apart(options.configuration);
+  const { settings, parts } = splitProviderOptions(options.configuration);
   const currentLines = new Set(currentText.split("\n"));
-  const keepsGroup = mayKeepGroup(spec) && currentLines.has(literalLine("wsrep_cluster_name", owner.cluster));
+  const keepsGroup =
+    mayKeepLongGroupName(spec) && currentLines.has(verbatimOptionLine("wsrep_cluster_name", owner.cluster));
   const provider = [
     options.gcacheSize && `gcache.size=${options.gcacheSize}`,
     ...parts.map(([key, value]) => `${key}=${value}`),
   ].filter(Boolean);
-  return render(dirname(__dirname), "datastore.cnf", cnf, {
+  return renderTemplate(dirname(__dirname), "datastore.cnf", escapeMariadbValue, {
     vendor: vendors[options.vendor].name,
-    authority: sha256(bundle(authority)),
-    certificates,
-    cluster: keepsGroup ? owner.cluster : groupOf(owner.cluster),
+    authority: sha256(trustBundleOf(authority)),
+    certificates: certificateDirectory,
+    cluster: keepsGroup ? owner.cluster : galeraGroupName(owner.cluster),
     data: dataPath,
     members,
     provider,
     restart: restartHash(options),
     self,
     settings: settings.map(([key, value]) =>
-      (currentLines.has(literalLine(key, value)) ? literalLine : settingLine)(key, value),
+      (currentLines.has(verbatimOptionLine(key, value)) ? verbatimOptionLine : settingLine)(key, value),
     ),
   });
 }
 
 /** Renders /etc/hosts, so that members need no DNS. A hanging resolver makes every state transfer take minutes. */
-export const hostsText = (spec: ClusterSpec<Options>): string =>
-  render(dirname(__dirname), "hosts", word, { members: spec.members });
+export const renderHostsFile = (spec: ClusterSpec<Options>): string =>
+  renderTemplate(dirname(__dirname), "hosts", requirePlainWord, { members: spec.members });

@@ -1,10 +1,17 @@
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
-import { needsRestart, variableOf } from "./live";
-import { isOurs } from "../options";
-import { container, isPart, ownParts, partAs, standardOf, variableOfPart } from "./replication";
-import { normalized, optionOf } from "./spelling";
-import { clientOn, query, quote } from "../sql";
+import { needsRestart, systemVariableName } from "./dynamic";
+import { isReservedSetting } from "../options";
+import {
+  providerOptionsSetting,
+  isProviderOption,
+  userProviderOptions,
+  toVariableValue,
+  providerOptionDefault,
+  providerOptionVariable,
+} from "./providerOptions";
+import { normalizeOptionLine, baseOptionName } from "./spelling";
+import { rootClientCommand, query, quoteSqlString } from "../sql";
 import { vendorOf } from "../vendors/vendor";
 
 /**
@@ -14,34 +21,34 @@ import { vendorOf } from "../vendors/vendor";
 const restartTriggerKey = "restartTrigger";
 
 /** Parses an options file into a map from setting name to line. Omits the settings that the package manages. */
-export function settingsIn(text: string): Map<string, string> {
+export function parseSettings(text: string): Map<string, string> {
   const [server = ""] = text.split(/^\[(?!mysqld\])/m);
   return new Map(
     server.split("\n").flatMap((line): [string, string][] => {
       if (/^# restart \w+$/.test(line)) return [[restartTriggerKey, line]];
       const [, key, value = ""] = /^([a-z][\w.-]*)(?: = (.*))?$/i.exec(line) ?? [];
       if (key === undefined) return [];
-      if (optionOf(key) === container)
-        return ownParts(value).map(([part, partValue]) => [part, `${part} = ${partValue}`]);
-      return isOurs(key) ? [] : [[optionOf(key), normalized(line)]];
+      if (baseOptionName(key) === providerOptionsSetting)
+        return userProviderOptions(value).map(([part, partValue]) => [part, `${part} = ${partValue}`]);
+      return isReservedSetting(key) ? [] : [[baseOptionName(key), normalizeOptionLine(line)]];
     }),
   );
 }
 
 /** Returns the unquoted value of a setting in an options file. */
-export const valueIn = (text: string, setting: string): string | undefined => {
-  const quoted = /^[^ ]+ = (.*)$/.exec(settingsIn(text).get(setting) ?? "")?.[1];
+export const settingValueIn = (text: string, setting: string): string | undefined => {
+  const quoted = /^[^ ]+ = (.*)$/.exec(parseSettings(text).get(setting) ?? "")?.[1];
   return quoted?.replace(/^"|"$/g, "").replace(/\\(.)/g, "$1");
 };
 
 /** Returns the names of the settings that differ between two options files. */
-export function differing(previous: string, desired: string): string[] {
-  const [before, after] = [settingsIn(previous), settingsIn(desired)];
+export function changedSettings(previous: string, desired: string): string[] {
+  const [before, after] = [parseSettings(previous), parseSettings(desired)];
   return [...new Set([...before.keys(), ...after.keys()])].filter((key) => before.get(key) !== after.get(key));
 }
 
 /** Returns the given settings that need a restart, according to the built-in lists or to the server itself. */
-export async function fixedOf(guest: Guest, settings: string[]): Promise<string[]> {
+export async function settingsNeedingRestart(guest: Guest, settings: string[]): Promise<string[]> {
   const types = await dynamicSettingTypes(guest, settings);
   return settings.filter((key) => !types.has(key));
 }
@@ -49,7 +56,7 @@ export async function fixedOf(guest: Guest, settings: string[]): Promise<string[
 /** Returns the types of the given settings that the server can change at runtime. */
 async function dynamicSettingTypes(guest: Guest, settings: string[]): Promise<Map<string, string>> {
   const live = settings.filter((key) => key !== restartTriggerKey && !needsRestart(key, vendorOf(guest).name));
-  const parts = live.filter(isPart).map((key): [string, string] => [key, container]);
+  const parts = live.filter(isProviderOption).map((key): [string, string] => [key, providerOptionsSetting]);
   const variables = new Map(live.map((key) => [variableName(key), key]));
   if (variables.size === 0) return new Map();
   const types = await (vendorOf(guest).name === "percona" ? typesInPercona : typesInMariadb)(guest, [
@@ -60,7 +67,7 @@ async function dynamicSettingTypes(guest: Guest, settings: string[]): Promise<Ma
 
 /** Returns the types of the given variables that MariaDB can change at runtime. */
 async function typesInMariadb(guest: Guest, variables: string[]): Promise<[string, string][]> {
-  const listed = variables.map(quote).join(", ");
+  const listed = variables.map(quoteSqlString).join(", ");
   const rows = await query(
     guest,
     `SELECT LOWER(VARIABLE_NAME), VARIABLE_TYPE FROM information_schema.SYSTEM_VARIABLES WHERE READ_ONLY = 'NO' AND VARIABLE_NAME IN (${listed})`,
@@ -72,7 +79,7 @@ async function typesInMariadb(guest: Guest, variables: string[]): Promise<[strin
  * Returns the types of variables in Percona XtraDB Cluster. It reports no types, so they are inferred from the values.
  */
 async function typesInPercona(guest: Guest, variables: string[]): Promise<[string, string][]> {
-  const listed = variables.map(quote).join(", ");
+  const listed = variables.map(quoteSqlString).join(", ");
   const rows = parseRows(await query(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`));
   return rows.map(([name, value = ""]) => [name, inferType(name, value)]);
 }
@@ -91,14 +98,15 @@ const parseRows = (result: string): [string, string][] =>
     .map((row) => row.split("\t") as [string, string]);
 
 /** Returns the name of the system variable for a dynamic setting. */
-const variableName = (key: string): string => (isPart(key) ? variableOfPart(key) : variableOf(key));
+const variableName = (key: string): string =>
+  isProviderOption(key) ? providerOptionVariable(key) : systemVariableName(key);
 
 /**
  * Returns the options that a server runs with after the dynamic settings in `options` are applied. The `staticSettings`
  * keep their values from `running` until the next restart.
  */
-export function withoutFixed(running: string, options: string, staticSettings: string[]): string {
-  const [before, after] = [settingsIn(running), settingsIn(options)];
+export function optionsAfterLiveChanges(running: string, options: string, staticSettings: string[]): string {
+  const [before, after] = [parseSettings(running), parseSettings(options)];
   for (const key of staticSettings) {
     const previous = before.get(key);
     if (previous === undefined) after.delete(key);
@@ -128,16 +136,22 @@ const maxAttempts = 3;
  * All settings are attempted even if one fails. Then this logs the values that the server adjusted, and throws if it
  * rejected any.
  */
-export async function setLive(guest: Guest, previous: string, desired: string): Promise<void> {
+export async function applyDynamicSettings(guest: Guest, previous: string, desired: string): Promise<void> {
   const types = await dynamicSettingTypes(guest, [
-    ...new Set([...settingsIn(desired).keys(), ...differing(previous, desired)]),
+    ...new Set([...parseSettings(desired).keys(), ...changedSettings(previous, desired)]),
   ]);
   const values = await valuesAtNextStart(guest, desired, [...types.keys()]);
   let pending = [...types]
     .flatMap(([key, type]): RequestedSetting[] => {
       const value = values.get(key);
       if (value === undefined) return [];
-      return [{ key, type, value: isPart(key) && type !== container ? partAs(type, value) : value }];
+      return [
+        {
+          key,
+          type,
+          value: isProviderOption(key) && type !== providerOptionsSetting ? toVariableValue(type, value) : value,
+        },
+      ];
     })
     .sort((a, b) => applyOrder(a) - applyOrder(b));
   let result: ApplyResult = { errors: new Map(), taken: new Map() };
@@ -169,14 +183,14 @@ interface ApplyResult {
 
 /** Applies settings and reads them back over one connection, because a setting may block new connections. */
 async function applySettings(guest: Guest, settings: RequestedSetting[]): Promise<ApplyResult> {
-  const variables = settings.filter(({ type }) => type !== container);
+  const variables = settings.filter(({ type }) => type !== providerOptionsSetting);
   const statements = [
     "SET SESSION sql_mode = '';",
     ...settings.map(setStatement),
     ...variables.map(({ key }) => `SELECT '${key}', @@GLOBAL.${variableName(key)};`),
   ];
   const lines = (
-    await guest.run(`${clientOn(guest)} --connect-timeout=5 --force 2>&1 || true`, statements.join("\n"))
+    await guest.run(`${rootClientCommand(guest)} --connect-timeout=5 --force 2>&1 || true`, statements.join("\n"))
   ).split("\n");
   const errors = new Map<string, string>();
   for (const line of lines.filter((each) => each.startsWith("ERROR"))) {
@@ -192,16 +206,16 @@ async function applySettings(guest: Guest, settings: RequestedSetting[]): Promis
 }
 
 function setStatement({ key, type, value }: RequestedSetting): string {
-  if (type === container) {
-    const part = quote(`${key}=${value}`);
-    return `SET GLOBAL ${container} = ${part};`;
+  if (type === providerOptionsSetting) {
+    const part = quoteSqlString(`${key}=${value}`);
+    return `SET GLOBAL ${providerOptionsSetting} = ${part};`;
   }
   return `SET GLOBAL ${variableName(key)} = ${sqlLiteral(type, value)};`;
 }
 
 /** Checks whether a server has the requested value. A list may have extra items, because `ANSI` expands to others. */
 function hasRequestedValue({ type, value }: RequestedSetting, actual: string | undefined): boolean {
-  if (actual === undefined || value === noDefault) return true;
+  if (actual === undefined || value === noDefaultValueText) return true;
   if (type === "BOOLEAN") return /^(1|ON|TRUE)$/i.test(actual) === /^(1|ON|TRUE)$/i.test(value);
   if (type === "SET" || type === "FLAGSET") {
     const actualItems = actual.toLowerCase().split(",");
@@ -215,14 +229,19 @@ function hasRequestedValue({ type, value }: RequestedSetting, actual: string | u
 
 /** Returns the values that the given settings would have if the server started with these options. */
 async function valuesAtNextStart(guest: Guest, options: string, settings: string[]): Promise<Map<string, string>> {
-  const given = settingsIn(options);
+  const given = parseSettings(options);
   const parts = settings
-    .filter(isPart)
-    .map((key): [string, string] => [key, given.get(key)?.replace(/^.* = /, "") ?? standardOf(key)]);
-  const variables = settings.filter((key) => !isPart(key));
+    .filter(isProviderOption)
+    .map((key): [string, string] => [key, given.get(key)?.replace(/^.* = /, "") ?? providerOptionDefault(key)]);
+  const variables = settings.filter((key) => !isProviderOption(key));
   if (variables.length === 0) return new Map(parts);
-  const next = await startValues(guest, serverWith(guest), variables, await withPlugins(guest, options));
-  if (next.get("default_time_zone") === noDefault) next.set("default_time_zone", "SYSTEM");
+  const next = await queryStartupValues(
+    guest,
+    serverWithOptionsScript(guest),
+    variables,
+    await withInstalledPlugins(guest, options),
+  );
+  if (next.get("default_time_zone") === noDefaultValueText) next.set("default_time_zone", "SYSTEM");
   return new Map([...parts, ...next]);
 }
 
@@ -231,7 +250,7 @@ async function valuesAtNextStart(guest: Guest, options: string, settings: string
  * command that runs the server, and `input` is its standard input. Booleans are returned as ON and OFF, which `SET`
  * accepts.
  */
-export async function startValues(
+export async function queryStartupValues(
   guest: Guest,
   server: string,
   variables: string[],
@@ -251,7 +270,7 @@ export async function startValues(
       .map((line): [string, string] => {
         const [, name = "", value = ""] = /^(\S+)\s+(.*)$/.exec(line) ?? [];
         return [
-          optionOf(name),
+          baseOptionName(name),
           value
             .trim()
             .replace(/^TRUE$/, "ON")
@@ -265,7 +284,7 @@ export async function startValues(
  * Adds the manually installed plugins to the options. A server that is run without its tables would not know these
  * plugins or their settings.
  */
-export async function withPlugins(guest: Guest, options: string): Promise<string> {
+export async function withInstalledPlugins(guest: Guest, options: string): Promise<string> {
   const rows = await query(guest, "SELECT DISTINCT dl FROM mysql.plugin").catch(() => "");
   return [
     "[mysqld]",
@@ -283,7 +302,7 @@ export async function withPlugins(guest: Guest, options: string): Promise<string
  * The real options file is not changed. If a server is running, a temporary data directory is used, because a second
  * server would report the open tables as corrupt.
  */
-export function serverWith(guest: Guest): string {
+export function serverWithOptionsScript(guest: Guest): string {
   const { daemon, optionsFile } = vendorOf(guest);
   return `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cat >"$folder/options"; chown -R mysql "$folder"
 server() {
@@ -298,10 +317,10 @@ server`;
 }
 
 /** The text that the server prints for a variable without a value. */
-export const noDefault = "(No default value)";
+export const noDefaultValueText = "(No default value)";
 
 /** Formats a value for a `SET` statement. */
 function sqlLiteral(type: string, value: string): string {
-  if (value === noDefault) return "DEFAULT";
-  return ["VARCHAR", "ENUM", "SET", "FLAGSET"].includes(type) ? quote(value) : value;
+  if (value === noDefaultValueText) return "DEFAULT";
+  return ["VARCHAR", "ENUM", "SET", "FLAGSET"].includes(type) ? quoteSqlString(value) : value;
 }

@@ -1,4 +1,4 @@
-import { cnf } from "../../../member/template";
+import { escapeMariadbValue } from "../../../member/template";
 
 /** The options that are boolean in both MariaDB 10.11 and 11.8. They are on when given without a value. */
 const booleanOptions = new Set(
@@ -63,37 +63,38 @@ const fileOptionOnLines = new Map([
 const prefixes = /^(?:(loose)_|(skip|disable|enable|maximum|autoset)_)/;
 
 /** Normalizes an option name as MariaDB does: lower case, with underscores instead of dashes. */
-export const plainName = (option: string): string => option.toLowerCase().replaceAll("-", "_");
+export const normalizeOptionName = (option: string): string => option.toLowerCase().replaceAll("-", "_");
 
 /**
  * Returns the name of the setting that an option controls, without prefixes. For example, `skip_slow_query_log` turns
  * off `slow_query_log`, whereas `skip_name_resolve` is an option in its own right.
  */
-export function optionOf(option: string): string {
-  const name = plainName(option);
+export function baseOptionName(option: string): string {
+  const name = normalizeOptionName(option);
   const [prefix = "", loose] = prefixes.exec(name) ?? [];
   if (prefix === "" || (loose === undefined && booleanOptions.has(name))) return name;
-  return optionOf(name.slice(prefix.length));
+  return baseOptionName(name.slice(prefix.length));
 }
 
 /** Removes the quotes around a whole value, which users may write as they would in an options file. */
 export const unquoted = (value: string): string => /^\s*(["'])((?:(?!\1)[^])*)\1\s*$/.exec(value)?.[2] ?? value;
 
 /** Returns an options file line that sets an option to the value verbatim. */
-export const literalLine = (option: string, value: string | number | boolean): string => `${option} = ${cnf(value)}`;
+export const verbatimOptionLine = (option: string, value: string | number | boolean): string =>
+  `${option} = ${escapeMariadbValue(value)}`;
 
 /**
  * Returns an options file line that has the effect that the user intends. The value is translated only if MariaDB would
  * not understand it as given.
  */
 export function settingLine(option: string, value: string | number | boolean): string {
-  const name = optionOf(option);
-  const hasPrefix = name !== plainName(option);
+  const name = baseOptionName(option);
+  const hasPrefix = name !== normalizeOptionName(option);
   const text = unquoted(String(value));
   const line = hasPrefix ? undefined : fileOptionLine(name, text);
   if (line !== undefined) return line;
   if (text === "" && (booleanOptions.has(name) || hasPrefix)) return option;
-  return literalLine(option, unsupportedBooleans(name).test(text) ? Number(onPattern.test(text)) : text);
+  return verbatimOptionLine(option, unsupportedBooleans(name).test(text) ? Number(onPattern.test(text)) : text);
 }
 
 const onPattern = /^(true|on|yes|1)$/i;
@@ -112,7 +113,7 @@ function unsupportedBooleans(name: string): RegExp {
 }
 
 /** Normalizes the spelling of an options file line, so that equivalent lines compare equal. */
-export function normalized(line: string): string {
+export function normalizeOptionLine(line: string): string {
   const [, option = "", rest = ""] = /^([\w.-]+)(.*)$/.exec(line) ?? [];
-  return `${plainName(option).replace(/^(loose_)+/, "")}${rest}`;
+  return `${normalizeOptionName(option).replace(/^(loose_)+/, "")}${rest}`;
 }

@@ -1,27 +1,32 @@
 import { dirname } from "node:path";
 import type { Software } from "../../../planning/versions";
-import { doubtsAbout, knownIn, type Doubt, type Known } from "../../../member/known";
-import { optionOf, plainName } from "./spelling";
+import {
+  checkSettingNames,
+  readKnownSettings,
+  type UnknownSetting,
+  type KnownSettings,
+} from "../../../member/knownSettings";
+import { baseOptionName, normalizeOptionName } from "./spelling";
 
 /**
  * Returns the settings that the desired server version may not know. The server accepts any prefix of an option's name,
  * and ignores unknown options that start with `loose_`.
  */
-export const unknownSettings = (settings: string[], desired: Software): Doubt[] =>
-  doubtsAbout(
-    settings.filter((setting) => !plainName(setting).startsWith("loose_")),
-    { plain: optionOf, isMeantBy: matchesSetting },
+export const unknownSettings = (settings: string[], desired: Software): UnknownSetting[] =>
+  checkSettingNames(
+    settings.filter((setting) => !normalizeOptionName(setting).startsWith("loose_")),
+    { plain: baseOptionName, isMeantBy: matchesSetting },
     knownOptionsOf(desired.vendor),
     desired,
   );
 
 /** Returns the known option names for each server version of one vendor. */
-const knownOptionsOf = (vendor = "mariadb"): Known =>
+const knownOptionsOf = (vendor = "mariadb"): KnownSettings =>
   Object.fromEntries(
-    Object.entries(knownIn(dirname(__dirname))).filter(([server]) => server.toLowerCase().startsWith(vendor)),
+    Object.entries(readKnownSettings(dirname(__dirname))).filter(([server]) => server.toLowerCase().startsWith(vendor)),
   );
 
 function matchesSetting(setting: string): (name: string) => boolean {
-  const spellings = [plainName(setting), optionOf(setting)];
+  const spellings = [normalizeOptionName(setting), baseOptionName(setting)];
   return (name) => spellings.some((each) => name.startsWith(each));
 }

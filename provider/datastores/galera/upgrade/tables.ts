@@ -1,29 +1,34 @@
 import { eventually } from "../../../eventually";
-import { take } from "../../../guest/guard";
+import { claimDataScriptPath } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { installedMajor } from "../../../guest/packages";
+import { printMajorVersionScript } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
-import { dataPath, formerTablesFile, noHistory, tablesFile, transferFile } from "../settings/configuration";
-import { whileItMoves } from "../actions/gates";
+import {
+  dataPath,
+  legacyUpgradeInfoFile,
+  noStateUuidCondition,
+  upgradeInfoFile,
+  stateTransferIndicatorFile,
+} from "../settings/configuration";
+import { diskActivityWaitOptions } from "../actions/gates";
 import { vendorOf } from "../vendors/vendor";
 
 const unit = "datastores-upgrade";
 const socket = "/run/mysqld/tables.sock";
 
-const [versionFile, legacyVersionFile] = [tablesFile, formerTablesFile].map((file) => `${dataPath}/${file}`) as [
-  string,
-  string,
-];
+const [versionFile, legacyVersionFile] = [upgradeInfoFile, legacyUpgradeInfoFile].map(
+  (file) => `${dataPath}/${file}`,
+) as [string, string];
 /**
  * Returns a shell condition that holds if the tables have at least the installed server's major version. `atLeast` is
  * the dpkg operator: `ge-nl` also accepts an unrecorded version.
  */
 const tablesMatchServer = (atLeast: "ge" | "ge-nl"): string =>
-  `dpkg --compare-versions "$(cat ${versionFile} 2>/dev/null || cat ${legacyVersionFile} 2>/dev/null || true)" ${atLeast} "$(${installedMajor("mariadb-server")} || true)"`;
+  `dpkg --compare-versions "$(cat ${versionFile} 2>/dev/null || cat ${legacyVersionFile} 2>/dev/null || true)" ${atLeast} "$(${printMajorVersionScript("mariadb-server")} || true)"`;
 /**
  * A shell condition that holds if the member has no data, or has no cluster state UUID and so will replace its data.
  */
-const hasNoDataToKeep = `[ ! -e ${dataPath}/${transferFile.split("/")[1]!} ] || ${noHistory}`;
+const hasNoDataToKeep = `[ ! -e ${dataPath}/${stateTransferIndicatorFile.split("/")[1]!} ] || ${noStateUuidCondition}`;
 /** A shell condition that holds if no table needs an upgrade. Tables with no recorded version count as outdated. */
 const tablesAreCurrent = `{ ${hasNoDataToKeep} || ${tablesMatchServer("ge")}; }`;
 
@@ -76,8 +81,8 @@ const repairCommand = checkTablesCommand(`${socketFlag} --auto-repair`);
  * replication stay off, because they would make writes that the other members lack. `mariadb-upgrade` runs last,
  * because it records the tables as upgraded even if it failed to upgrade them.
  */
-export const upgradeAlone = `set -o pipefail
-[ ! -e ${take} ] || ${take} || exit
+export const offlineUpgradeScript = `set -o pipefail
+[ ! -e ${claimDataScriptPath} ] || ${claimDataScriptPath} || exit
 install -d -m 755 -o mysql -g root /run/mysqld
 mariadbd --user=mysql --wsrep-on=OFF --wsrep-provider=none --skip-networking --skip-slave-start --event-scheduler=OFF ${permissiveFlags} --socket=${socket} --pid-file=/run/mysqld/tables.pid --disable-log-error &
 server=$!
@@ -107,7 +112,7 @@ export async function upgradeTables(guest: Guest): Promise<boolean> {
   if (!(await needsTableUpgrade(guest))) return false;
   await runUpgradeScript(
     guest,
-    upgradeAlone,
+    offlineUpgradeScript,
     "fix the error that MariaDB reports, then run `pulumi up` again. If the volume is full, increase `volume.size`, because the upgrade copies tables",
   );
   return true;
@@ -143,7 +148,7 @@ export async function upgradeSystemTables(guest: Guest): Promise<void> {
  * Waits for Debian's background upgrade, then repairs the system tables and syncs them to disk. Debian upgrades them
  * after every state transfer, because the transfer does not record their version.
  */
-export async function settleSystemTables(guest: Guest): Promise<void> {
+export async function repairAndSyncSystemTables(guest: Guest): Promise<void> {
   if (vendorOf(guest).upgradesItself) return;
   await waitForUpgradeToEnd(guest);
   await guest.run(`${repairCrashUnsafeTables()}\nsync -f ${dataPath}`);
@@ -169,7 +174,7 @@ const needsTableUpgrade = async (guest: Guest): Promise<boolean> =>
 
 /** Waits until no table upgrade is running. A oneshot unit stays `activating` while it runs. */
 const waitForUpgradeToEnd = (guest: Guest): Promise<void> =>
-  eventually(`the tables of ${guest.name} to be upgraded`, whileItMoves(guest), async () =>
+  eventually(`the tables of ${guest.name} to be upgraded`, diskActivityWaitOptions(guest), async () =>
     (await guest.probe(
       sh`case "$(systemctl is-active ${unit} || true)" in active|activating|deactivating) echo yes;; *) ! pgrep -x ${"mariadb-upgrade|mysql_upgrade|debian-start"} >/dev/null || echo yes;; esac`,
     )) === ""
@@ -181,10 +186,10 @@ const waitForUpgradeToEnd = (guest: Guest): Promise<void> =>
  * A shell command that records the tables' version if it is not recorded yet. It runs before a new version is
  * installed.
  */
-export const noteTables = `[ ! -e ${dataPath} ] || [ -s ${versionFile} ] || [ -s ${legacyVersionFile} ] || printf %s "$(${installedMajor("mariadb-server")})" >${versionFile}`;
+export const recordTableVersionScript = `[ ! -e ${dataPath} ] || [ -s ${versionFile} ] || [ -s ${legacyVersionFile} ] || printf %s "$(${printMajorVersionScript("mariadb-server")})" >${versionFile}`;
 
 /** A script that the member's unit runs before each start. It blocks an automatic start with outdated tables. */
-export const tablesGuard = {
+export const outdatedTablesGuard = {
   path: "/usr/local/lib/datastores/tables-are-upgraded",
   text: `#!/bin/sh
 # A boot does not start a member with tables of an older version: a run upgrades them first, and then lets it start.

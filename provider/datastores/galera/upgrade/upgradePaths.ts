@@ -2,7 +2,7 @@ import type { MajorUpgrade, UpgradePaths } from "../../../planning/versions";
 import type { Step } from "../../../planning/step";
 import type { Desired } from "../../../planning/spec";
 import type { Options } from "../options";
-import { runs, type Status } from "../status";
+import { isServing, type Status } from "../status";
 
 /**
  * The supported rolling upgrades, from one long-term release to a later one (MariaDB: Upgrading Galera Cluster, and
@@ -27,7 +27,7 @@ export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
  * No step is planned while a canary rollout defers other members, whose versions are not reported. Percona members
  * always use their own version's defaults.
  */
-export function adopts(
+export function planSwitchToNewDefaults(
   { members, vendor }: Desired,
   observed: Record<string, Status>,
   upgrades: Record<string, MajorUpgrade>,
@@ -45,7 +45,7 @@ export function adopts(
   const isMixed =
     members.length > 1 &&
     Object.keys(upgrades).length > 0 &&
-    members.some((name) => observed[name] && runs(observed[name]));
+    members.some((name) => observed[name] && isServing(observed[name]));
   const needsNewDefaults =
     isMixed || members.some((name) => (observed[name] as { olderDefaults?: true } | undefined)?.olderDefaults === true);
   return needsNewDefaults && versions.size === 1 && version !== undefined

@@ -1,9 +1,9 @@
-import { optionOf, plainName, unquoted } from "../settings/spelling";
+import { baseOptionName, normalizeOptionName, unquoted } from "../settings/spelling";
 
 type Configuration = Record<string, string | number | boolean>;
 
 /** The supported major versions of Percona XtraDB Cluster. */
-export const versionsOfPercona = ["8.0", "8.4"];
+export const perconaVersions = ["8.0", "8.4"];
 
 /** Percona settings that the package manages, in addition to those common to both vendors, each with the reason. */
 const managedSettings: Record<string, string> = {
@@ -20,7 +20,7 @@ const managedSettings: Record<string, string> = {
  * Options of 8.0 that keep MySQL 8.4 from starting
  * (dev.mysql.com/doc/mysqld-version-reference/en/optvar-changes-8-4.html).
  */
-export const droppedIn84 = `
+export const optionsRemovedIn84 = `
   admin_ssl avoid_temporal_upgrade binlog_transaction_dependency_tracking character_set_client_handshake
   default_authentication_plugin expire_logs_days log_bin_use_v1_row_events master_info_file master_info_repository
   old_style_user_limits relay_log_info_file relay_log_info_repository show_old_temporals slave_rows_search_algorithms
@@ -30,10 +30,14 @@ export const droppedIn84 = `
   .split(/\s+/);
 
 /** Returns the reason why a setting is not allowed with Percona, or undefined if it is allowed. */
-export function wrongInPercona(key: string, configuration: Configuration, version?: string): string | undefined {
-  const name = optionOf(key);
+export function validatePerconaSetting(
+  key: string,
+  configuration: Configuration,
+  version?: string,
+): string | undefined {
+  const name = baseOptionName(key);
   if (Object.hasOwn(managedSettings, name)) return `cannot be set, because ${managedSettings[name]}. Remove it`;
-  if (version === "8.4" && droppedIn84.includes(name) && !plainName(key).startsWith("loose_"))
+  if (version === "8.4" && optionsRemovedIn84.includes(name) && !normalizeOptionName(key).startsWith("loose_"))
     return "cannot be set, because Percona XtraDB Cluster 8.4 no longer has this option and would not start. Remove it";
   // docs.percona.com/percona-xtradb-cluster/8.4/strict-mode.html
   const isStrict = !/^(DISABLED|PERMISSIVE|0|1)$/i.test(configuredValue("pxc_strict_mode", configuration));
@@ -44,4 +48,4 @@ export function wrongInPercona(key: string, configuration: Configuration, versio
 
 /** Returns the value of an option under any spelling of its name, or an empty string if it is not set. */
 const configuredValue = (name: string, configuration: Configuration): string =>
-  unquoted(String(Object.entries(configuration).findLast(([key]) => optionOf(key) === name)?.[1] ?? ""));
+  unquoted(String(Object.entries(configuration).findLast(([key]) => baseOptionName(key) === name)?.[1] ?? ""));

@@ -60,7 +60,9 @@ const startLines = [
 const resetLines = ["ExecStartPre=", "ExecStop="];
 
 /** Returns a vendor's additions to the common systemd unit: lines to put first, lines to put last, and scripts. */
-export const unitOf = ({ name }: Vendor): { before: string[]; after: string[]; programs: UnitScript[] } =>
+export const systemdUnitAdditions = ({
+  name,
+}: Vendor): { before: string[]; after: string[]; programs: UnitScript[] } =>
   name === "percona"
     ? { before: resetLines, after: startLines, programs: [startPositionScript, bootstrapScript] }
     : { before: [], after: [], programs: [] };

@@ -1,5 +1,5 @@
 import type { Guest } from "../../../guest/guest";
-import type { Source } from "../../../guest/sources";
+import type { AptSource } from "../../../guest/aptSources";
 
 /** The names and behavior that differ between the vendors of Galera servers. */
 export interface Vendor {
@@ -49,7 +49,7 @@ export interface Vendor {
   /** The MiB needed in addition to the buffer pool, for connections, dictionaries and writes in progress. */
   memory: number;
   /** Returns the vendor's apt repository, if Debian lacks its packages. The version defaults to the newest. */
-  repository?(version: string | undefined, suite: string): Source;
+  repository?(version: string | undefined, suite: string): AptSource;
   /** True if the server upgrades its tables by itself, and every version creates identical tables. */
   upgradesItself: boolean;
 }
@@ -118,13 +118,13 @@ export const percona: Vendor = {
 export const vendors = { mariadb, percona };
 
 /** A guest that is tagged with the vendor of its database server. */
-export interface Server extends Guest {
+export interface GuestWithVendor extends Guest {
   vendor?: Vendor;
 }
 
 /** Returns the vendor of a guest's database server. The default is MariaDB. */
-export const vendorOf = ({ vendor = mariadb }: Server): Vendor => vendor;
+export const vendorOf = ({ vendor = mariadb }: GuestWithVendor): Vendor => vendor;
 
 /** Returns the guest tagged with a vendor. Its behavior is otherwise unchanged. */
-export const withVendor = (guest: Guest, name: Vendor["name"]): Server =>
+export const withVendor = (guest: Guest, name: Vendor["name"]): GuestWithVendor =>
   name === "mariadb" ? guest : Object.assign(Object.create(guest) as Guest, { vendor: vendors[name] });

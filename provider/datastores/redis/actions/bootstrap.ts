@@ -1,15 +1,15 @@
 import { Refused } from "../../../errors";
 import { eventually } from "../../../eventually";
 import type { Guest } from "../../../guest/guest";
-import { names } from "../../../planning/spec";
+import { memberNamesOf } from "../../../planning/spec";
 import { waitForAgreement } from "../cluster/agreement";
-import { answerOf, gateSeconds, viewsOf, type Views } from "../cluster/answering";
-import { addressOf, ask, tell, type Redis } from "../cluster/client";
+import { requireView, shortWaitSeconds, queryServers, type ServerViews } from "../cluster/polling";
+import { memberAddress, runReadCommands, runWriteCommands, type RedisContext } from "../cluster/client";
 import { port } from "../settings/configuration";
-import { isKnown, selfOf } from "../cluster/nodes";
+import { isEstablished, findSelfNode } from "../cluster/nodes";
 import type { ActionHandler } from "./prepare";
 import { shardOf } from "../status";
-import { common, evenly, joined, missing, read } from "../slots/slots";
+import { intersectSlots, divideSlotsEvenly, unionSlots, complementSlots, parseSlots } from "../slots/slots";
 
 /** The first member of a shard, which becomes its primary. */
 interface InitialPrimary {
@@ -19,12 +19,12 @@ interface InitialPrimary {
 
 /** Forms a cluster from the first member of each shard, and divides the slots among them. */
 export const bootstrap: ActionHandler = async (cluster) => {
-  const members = names(cluster.spec);
+  const members = memberNamesOf(cluster.spec);
   const firstMembers = members.filter((name) => members.find((other) => shardOf(other) === shardOf(name)) === name);
   const primaries = await Promise.all(
     firstMembers.map(async (name): Promise<InitialPrimary> => ({ name, guest: await cluster.guest(name) })),
   );
-  const views = await viewsOf(cluster, firstMembers);
+  const views = await queryServers(cluster, firstMembers);
   await refuseIfNotEmpty(cluster, primaries, views);
   await assignEpochs(cluster, primaries, views);
   await introducePrimaries(cluster, primaries);
@@ -32,11 +32,15 @@ export const bootstrap: ActionHandler = async (cluster) => {
   await waitForAgreement(cluster, firstMembers, primaries[0]!.guest, "in");
 };
 
-async function refuseIfNotEmpty({ authority }: Redis, primaries: InitialPrimary[], views: Views): Promise<void> {
+async function refuseIfNotEmpty(
+  { authority }: RedisContext,
+  primaries: InitialPrimary[],
+  views: ServerViews,
+): Promise<void> {
   for (const { name, guest } of primaries) {
     // Throws if the member did not respond.
-    answerOf(views, name);
-    const [keys] = await ask(guest, authority, [["DBSIZE"]]);
+    requireView(views, name);
+    const [keys] = await runReadCommands(guest, authority, [["DBSIZE"]]);
     if (keys !== 0)
       throw new Refused(
         "cannot bootstrap a cluster from a member that has keys",
@@ -47,28 +51,32 @@ async function refuseIfNotEmpty({ authority }: Redis, primaries: InitialPrimary[
 }
 
 /** Gives each primary its own config epoch before they meet, because epochs must be unique. */
-async function assignEpochs({ authority }: Redis, primaries: InitialPrimary[], views: Views): Promise<void> {
+async function assignEpochs(
+  { authority }: RedisContext,
+  primaries: InitialPrimary[],
+  views: ServerViews,
+): Promise<void> {
   for (const [index, { name, guest }] of primaries.entries()) {
-    const { nodes } = answerOf(views, name);
-    if (nodes.length === 1 && selfOf(nodes).epoch === 0)
-      await tell(guest, authority, [["CLUSTER", "SET-CONFIG-EPOCH", index + 1]]);
+    const { nodes } = requireView(views, name);
+    if (nodes.length === 1 && findSelfNode(nodes).epoch === 0)
+      await runWriteCommands(guest, authority, [["CLUSTER", "SET-CONFIG-EPOCH", index + 1]]);
   }
 }
 
 /** Sends `CLUSTER MEET` from the first primary to the others, and waits until they all know each other. */
-async function introducePrimaries(cluster: Redis, primaries: InitialPrimary[]): Promise<void> {
+async function introducePrimaries(cluster: RedisContext, primaries: InitialPrimary[]): Promise<void> {
   const [{ guest }, ...others] = primaries as [InitialPrimary, ...InitialPrimary[]];
   const all = primaries.map(({ name }) => name);
-  await tell(
+  await runWriteCommands(
     guest,
     cluster.authority,
-    others.map(({ name }) => ["CLUSTER", "MEET", addressOf(cluster, name), port]),
+    others.map(({ name }) => ["CLUSTER", "MEET", memberAddress(cluster, name), port]),
   );
-  await eventually(`${all.join(", ")} to know each other`, { seconds: gateSeconds, log: guest.log }, async () => {
-    const views = await viewsOf(cluster, all);
+  await eventually(`${all.join(", ")} to know each other`, { seconds: shortWaitSeconds, log: guest.log }, async () => {
+    const views = await queryServers(cluster, all);
     const ids = [...views.values()].map(({ id }) => id);
     const knowsAll = (name: string) => {
-      const known = views.get(name)?.nodes.filter(isKnown) ?? [];
+      const known = views.get(name)?.nodes.filter(isEstablished) ?? [];
       return ids.every((id) => known.some((node) => node.id === id));
     };
     const waiting = all.filter((name) => !knowsAll(name));
@@ -77,15 +85,18 @@ async function introducePrimaries(cluster: Redis, primaries: InitialPrimary[]): 
 }
 
 /** Assigns each primary its share of the slots. Skips slots that an interrupted run has already assigned. */
-async function assignSlots(cluster: Redis, primaries: InitialPrimary[]): Promise<void> {
-  const views = await viewsOf(
+async function assignSlots(cluster: RedisContext, primaries: InitialPrimary[]): Promise<void> {
+  const views = await queryServers(
     cluster,
     primaries.map(({ name }) => name),
   );
-  const unassigned = missing(joined(...[...views.values()].map(({ nodes }) => read(selfOf(nodes).slots))));
-  const shares = evenly(primaries.length);
+  const unassigned = complementSlots(
+    unionSlots(...[...views.values()].map(({ nodes }) => parseSlots(findSelfNode(nodes).slots))),
+  );
+  const shares = divideSlotsEvenly(primaries.length);
   for (const [index, { guest }] of primaries.entries()) {
-    const rangeBounds = common(shares[index]!, unassigned).flat();
-    if (rangeBounds.length > 0) await tell(guest, cluster.authority, [["CLUSTER", "ADDSLOTSRANGE", ...rangeBounds]]);
+    const rangeBounds = intersectSlots(shares[index]!, unassigned).flat();
+    if (rangeBounds.length > 0)
+      await runWriteCommands(guest, cluster.authority, [["CLUSTER", "ADDSLOTSRANGE", ...rangeBounds]]);
   }
 }

@@ -1,14 +1,14 @@
-import { mount } from "../../../member/prepare";
+import { mountDataVolume } from "../../../member/prepare";
 import { bootstrap } from "./bootstrap";
 import { hold } from "./hold";
 import { join } from "./join";
 import { leave } from "./leave";
 import { rebuild, resize, restart } from "./maintenance";
-import { move as moveSlots } from "../slots/move";
+import { moveSlots } from "../slots/move";
 import type { Action } from "../plan";
 import { configure, install, secure, type ActionHandler } from "./prepare";
 import { promote } from "../failover/promote";
-import { saveAll } from "../persistence/saving";
+import { saveToDisk } from "../persistence/saving";
 import { clean, start } from "./start";
 import { verify } from "./verify";
 
@@ -19,15 +19,15 @@ import { verify } from "./verify";
  */
 const move: ActionHandler = async (cluster, member, step) => {
   await moveSlots(cluster, member, step);
-  await saveAll(cluster, [step.to!], await cluster.guest(step.to!));
+  await saveToDisk(cluster, [step.to!], await cluster.guest(step.to!));
   if (cluster.spec.options.persistence === "snapshots")
-    await saveAll(cluster, [member.name], await cluster.guest(member.name));
+    await saveToDisk(cluster, [member.name], await cluster.guest(member.name));
 };
 
 /** The handler of each action in a plan. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
-  mount,
+  mount: mountDataVolume,
   configure,
   secure,
   clean,

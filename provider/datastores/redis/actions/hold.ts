@@ -1,6 +1,6 @@
-import { hold as holdVolume } from "../../../guest/volume";
-import { guarded, type ActionHandler } from "./prepare";
-import { stopSafely } from "../failover/succession";
+import { markStopped } from "../../../guest/volume";
+import { installUnitGuards, type ActionHandler } from "./prepare";
+import { stopSafely } from "../failover/stopAndPromote";
 
 /**
  * Saves a member's data and keeps it stopped until the cluster is started again. The volume is marked before the stop,
@@ -10,7 +10,7 @@ import { stopSafely } from "../failover/succession";
 export const hold: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   await stopSafely({ cluster, guest, step }, "hold", {
-    prepare: () => guarded(cluster, guest),
-    mark: () => holdVolume(guest, cluster.spec.owner, member),
+    prepare: () => installUnitGuards(cluster, guest),
+    mark: () => markStopped(guest, cluster.spec.owner, member),
   });
 };

@@ -6,27 +6,33 @@ import { allMemberNames } from "../../../member/runContext";
 import type { Step } from "../../../planning/step";
 import type { Member } from "../../../planning/spec";
 import { waitForAgreement } from "../cluster/agreement";
-import { answerOf, viewsOf, type Views } from "../cluster/answering";
-import { addressOf, ask, tell, type Redis, type Said } from "../cluster/client";
+import { requireView, queryServers, type ServerViews } from "../cluster/polling";
+import {
+  memberAddress,
+  runReadCommands,
+  runWriteCommands,
+  type RedisContext,
+  type ServerView,
+} from "../cluster/client";
 import { dataPath, port } from "../settings/configuration";
-import { waitUntilItHasAll } from "../failover/following";
-import { isKnown, selfOf, type Node } from "../cluster/nodes";
+import { waitUntilSynced } from "../failover/replication";
+import { isEstablished, findSelfNode, type Node } from "../cluster/nodes";
 import type { Action } from "../plan";
 import type { ActionHandler } from "./prepare";
-import { othersOfShard } from "../shards";
+import { shardPeers } from "../shards";
 import { clean, start } from "./start";
-import { stopSafely } from "../failover/succession";
+import { stopSafely } from "../failover/stopAndPromote";
 
 /** Adds a member to the cluster, and makes it a replica of its shard's primary. */
 export const join: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const views = await meetCluster(cluster, member, guest);
   const primary = primaryToReplicate(member.name, views);
-  const { nodes, info } = answerOf(views, member.name);
-  const self = selfOf(nodes);
+  const { nodes, info } = requireView(views, member.name);
+  const self = findSelfNode(nodes);
   if (!primary || self.slots !== "") return;
   const isPrimary = self.of === undefined;
-  const [keys] = isPrimary ? await ask(guest, cluster.authority, [["DBSIZE"]]) : [0];
+  const [keys] = isPrimary ? await runReadCommands(guest, cluster.authority, [["DBSIZE"]]) : [0];
   // This member is receiving its shard's first slots, so it stays a primary and the others replicate it.
   if (keys !== 0 && primary.slots === "") return;
   const hasServed = isPrimary && Number(info.master_repl_offset ?? 0) > 0;
@@ -34,14 +40,14 @@ export const join: ActionHandler = async (cluster, member, step) => {
     await restartWithoutData(cluster, member, step);
     return join(cluster, member, step);
   }
-  if (self.of !== primary.id) await tell(guest, cluster.authority, [["CLUSTER", "REPLICATE", primary.id]]);
-  await waitUntilItHasAll(cluster, guest, primary.id);
+  if (self.of !== primary.id) await runWriteCommands(guest, cluster.authority, [["CLUSTER", "REPLICATE", primary.id]]);
+  await waitUntilSynced(cluster, guest, primary.id);
 };
 
 /** Introduces a member and the cluster to each other. Returns the views of all clustered members once they agree. */
-async function meetCluster(cluster: Redis, member: Member, guest: Guest): Promise<Views> {
-  const views = await viewsOf(cluster, allMemberNames(cluster));
-  const memberView = answerOf(views, member.name);
+async function meetCluster(cluster: RedisContext, member: Member, guest: Guest): Promise<ServerViews> {
+  const views = await queryServers(cluster, allMemberNames(cluster));
+  const memberView = requireView(views, member.name);
   const inCluster = [...views].filter(([name, { nodes }]) => name !== member.name && nodes.length > 1);
   if (inCluster.length === 0)
     throw new Refused(
@@ -58,19 +64,20 @@ async function meetCluster(cluster: Redis, member: Member, guest: Guest): Promis
   // a minute, and needs its own MEET.
   const isNew = unacquainted.length === inCluster.length;
   for (const name of isNew ? unacquainted.slice(0, 1) : unacquainted)
-    await tell(await cluster.guest(name), cluster.authority, [
-      ["CLUSTER", "MEET", addressOf(cluster, member.name), port],
+    await runWriteCommands(await cluster.guest(name), cluster.authority, [
+      ["CLUSTER", "MEET", memberAddress(cluster, member.name), port],
     ]);
   const all = [...inCluster.map(([name]) => name), member.name];
   return waitForAgreement(cluster, all, guest, "in");
 }
 
-const knows = ({ nodes }: Said, { id }: Said): boolean => nodes.some((node) => node.id === id && isKnown(node));
+const knows = ({ nodes }: ServerView, { id }: ServerView): boolean =>
+  nodes.some((node) => node.id === id && isEstablished(node));
 
 /** Returns the primary that a member should replicate: the one that owns its shard's slots, or will own them. */
-function primaryToReplicate(name: string, views: Views): Node | undefined {
-  const primaries = othersOfShard([...views.keys()], name)
-    .map((other) => selfOf(views.get(other)!.nodes))
+function primaryToReplicate(name: string, views: ServerViews): Node | undefined {
+  const primaries = shardPeers([...views.keys()], name)
+    .map((other) => findSelfNode(views.get(other)!.nodes))
     .filter(({ of }) => of === undefined);
   return primaries.find(({ slots }) => slots !== "") ?? primaries[0];
 }
@@ -80,7 +87,7 @@ function primaryToReplicate(name: string, views: Views): Node | undefined {
  * over. Redis does not let a primary with keys become a replica. If the server has dropped its keys, as 7.0 does, it
  * may become one, but it receives only the writes since the failover and lacks all other keys.
  */
-async function restartWithoutData(cluster: Redis, member: Member, step: Step<Action>): Promise<void> {
+async function restartWithoutData(cluster: RedisContext, member: Member, step: Step<Action>): Promise<void> {
   const guest = await cluster.guest(member.name);
   await refuseIfNoSpaceForCopy(guest);
   guest.log(

@@ -1,9 +1,9 @@
 import { sh } from "../../../guest/shell";
-import { mark } from "../../../guest/volume";
+import { writeMarker } from "../../../guest/volume";
 import { vendorOf } from "../settings/configuration";
 import type { ActionHandler } from "./prepare";
-import { stopSafely } from "../failover/succession";
-import { forget } from "./tidy";
+import { stopSafely } from "../failover/stopAndPromote";
+import { forgetNode } from "./cleanup";
 
 /**
  * Removes a member from the cluster permanently. The member stops, and all others forget it within the minute for which
@@ -13,10 +13,10 @@ export const leave: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const views = await stopSafely({ cluster, guest, step }, "leave", {
     mark: async () => {
-      await mark(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
+      await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: true });
       await guest.run(sh`systemctl disable --quiet ${vendorOf(cluster.spec.options).server}`);
     },
   });
   const memberView = views.get(member.name);
-  if (memberView) await forget(cluster, views, memberView.id);
+  if (memberView) await forgetNode(cluster, views, memberView.id);
 };

@@ -1,29 +1,35 @@
-import { letStart, signed } from "../../../guest/guard";
+import { allowStartScript, recordDataVersionScript } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { majorOf, versionOn } from "../../../guest/packages";
+import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
-import { tookSettings } from "../../../guest/silent";
+import { appliedSettingsWithoutRestart } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
 import { fetchUpgrade } from "../../../member/upgrade";
 import { waitForAgreement } from "../cluster/agreement";
-import { answerOf, idleSeconds, viewsOf, waitForAnswer, type Views } from "../cluster/answering";
-import { viewOf, type Redis } from "../cluster/client";
+import {
+  requireView,
+  noProgressSeconds,
+  queryServers,
+  waitUntilResponding,
+  type ServerViews,
+} from "../cluster/polling";
+import { queryServer, type RedisContext } from "../cluster/client";
 import { vendorOf } from "../settings/configuration";
-import { waitForFollowers, waitUntilItHasAll } from "../failover/following";
-import { selfOf } from "../cluster/nodes";
-import { configured, guarded, ownPackages, type ActionHandler } from "./prepare";
-import { followersOf } from "./refusals";
-import { stopSafely } from "../failover/succession";
+import { waitForReplicas, waitUntilSynced } from "../failover/replication";
+import { findSelfNode } from "../cluster/nodes";
+import { applyConfiguration, installUnitGuards, serverPackages, type ActionHandler } from "./prepare";
+import { connectedReplicasOf } from "./stopChecks";
+import { stopSafely } from "../failover/stopAndPromote";
 
 /** Restarts a member to apply pending settings or a package upgrade. */
 export const restart: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   // An unresponsive server may respond intermittently. If it accepts the settings live, it needs no restart.
-  const respondsAgain = step.argument === "silent" && (await viewOf(guest, cluster.authority)).said;
-  if (respondsAgain && (await tookSettings(guest, configured(cluster, member, step)))) return;
+  const respondsAgain = step.argument === "silent" && (await queryServer(guest, cluster.authority)).said;
+  if (respondsAgain && (await appliedSettingsWithoutRestart(guest, applyConfiguration(cluster, member, step)))) return;
   // The repair of an unresponsive server must not depend on a package repository, so its upgrade waits for a later
   // restart.
-  const packages = ownPackages(cluster.spec.options);
+  const packages = serverPackages(cluster.spec.options);
   const upgrade = step.argument === "silent" ? undefined : await fetchUpgrade(cluster, member, packages);
   const before = await stopSafely({ cluster, guest, step }, "restart");
   const failure = await upgrade?.();
@@ -36,16 +42,16 @@ export const restart: ActionHandler = async (cluster, member, step) => {
  * Starts a server after a brief stop, and waits until its shard's replicas are in sync again, because until then none
  * could take over. `before` holds the members' views from before the stop.
  */
-async function startAndWaitForShard(cluster: Redis, guest: Guest, before: Views): Promise<void> {
+async function startAndWaitForShard(cluster: RedisContext, guest: Guest, before: ServerViews): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
   // systemd reports the start only after the data are loaded. Do not block here, because the wait below tracks that
   // progress.
-  await guest.run([letStart, sh`systemctl start --no-block ${server}`].join("\n"));
-  await waitForAnswer(cluster, guest, idleSeconds);
-  const { id, nodes } = answerOf(await viewsOf(cluster, [guest.name]), guest.name);
-  const { of } = selfOf(nodes);
-  if (of !== undefined) await waitUntilItHasAll(cluster, guest, of);
-  else await waitForFollowers(cluster, guest, id, followersOf(id, before));
+  await guest.run([allowStartScript, sh`systemctl start --no-block ${server}`].join("\n"));
+  await waitUntilResponding(cluster, guest, noProgressSeconds);
+  const { id, nodes } = requireView(await queryServers(cluster, [guest.name]), guest.name);
+  const { of } = findSelfNode(nodes);
+  if (of !== undefined) await waitUntilSynced(cluster, guest, of);
+  else await waitForReplicas(cluster, guest, id, connectedReplicasOf(id, before));
   await waitForAgreement(cluster, allMemberNames(cluster), guest);
 }
 
@@ -60,11 +66,11 @@ export const rebuild: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { server } = vendorOf(cluster.spec.options);
   const { version } = cluster.spec.options;
-  const installed = majorOf(await versionOn(guest, server));
+  const installed = parseMajorVersion(await readInstalledVersion(guest, server));
   const isMajorUpgrade = installed !== undefined && version !== undefined && installed !== version;
-  if (isMajorUpgrade) await guarded(cluster, guest);
+  if (isMajorUpgrade) await installUnitGuards(cluster, guest);
   if (step.argument !== "idle") await stopSafely({ cluster, guest, step }, "restart");
   // Record on the volume which version last opened the data, before a different version can open them.
-  if (isMajorUpgrade) await guest.run(signed);
+  if (isMajorUpgrade) await guest.run(recordDataVersionScript);
   await cluster.rebuild!(member);
 };

@@ -1,14 +1,14 @@
 import { dirname } from "node:path/posix";
-import { letStart } from "../../../guest/guard";
+import { allowStartScript } from "../../../guest/guard";
 import type { Guest } from "../../../guest/guest";
-import { sh, startedAtBoots } from "../../../guest/shell";
-import { lookAtVolume, mark, mountPoint, release } from "../../../guest/volume";
+import { sh, enableUnitScript } from "../../../guest/shell";
+import { observeDataVolume, writeMarker, mountPoint, clearStoppedMark } from "../../../guest/volume";
 import { allMemberNames } from "../../../member/runContext";
-import { once } from "../../../member/turns";
-import { refuseOtherThanOthers } from "../../../member/versions";
+import { memoizePerStep } from "../../../member/stepCoordination";
+import { refuseIfVersionDiffersFromCluster } from "../../../member/versions";
 import { waitForAgreement } from "../cluster/agreement";
-import { gateSeconds, idleSeconds, waitForAnswer } from "../cluster/answering";
-import { isEstranged, viewOf, type Redis } from "../cluster/client";
+import { shortWaitSeconds, noProgressSeconds, waitUntilResponding } from "../cluster/polling";
+import { isCredentialMismatch, queryServer, type RedisContext } from "../cluster/client";
 import { dataPath, nodesFile, vendorOf } from "../settings/configuration";
 import type { ActionHandler } from "./prepare";
 
@@ -21,7 +21,7 @@ export const clean: ActionHandler = async (cluster, member) => {
   const backupPath = `${dataPath}.emptied-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
   await guest.run(sh`[ ! -e ${dataPath} ] || mv -T ${dataPath} ${backupPath}
 sync -f ${mountPoint}`);
-  await mark(guest, cluster.spec.owner, member, { hasHadData: false, left: false });
+  await writeMarker(guest, cluster.spec.owner, member, { hasHadData: false, left: false });
 };
 
 /**
@@ -31,36 +31,36 @@ sync -f ${mountPoint}`);
 export const start: ActionHandler = async (cluster, member, step) => {
   const { owner, options } = cluster.spec;
   const guest = await cluster.guest(member.name);
-  await refuseOtherThanOthers(cluster, member, { name: vendorOf(options).server });
+  await refuseIfVersionDiffersFromCluster(cluster, member, { name: vendorOf(options).server });
   if (step.argument === "replicas")
-    await once(step, "wait for the primaries to agree", () =>
+    await memoizePerStep(step, "wait for the primaries to agree", () =>
       waitForAgreement(cluster, allMemberNames(cluster), guest),
     );
-  await release(guest, owner, member);
-  const [{ hasHadData, left }] = await lookAtVolume(guest, owner, member, ":");
+  await clearStoppedMark(guest, owner, member);
+  const [{ hasHadData, left }] = await observeDataVolume(guest, owner, member, ":");
   // The member left the cluster and others have its keys, so it comes back as a new node.
   if (left) await clean(cluster, member, { do: "clean", on: [member.name] });
   // The server may still run with the credentials of an aborted creation. It never had data, so it can restart without
   // safety checks.
   const hasStaleCredentials = !hasHadData && (await hasUnknownCredentials(cluster, guest));
   await guest.run(startCommands(cluster, hasStaleCredentials ? "restart" : "start"));
-  await waitForAnswer(cluster, guest, hasHadData ? idleSeconds : gateSeconds);
+  await waitUntilResponding(cluster, guest, hasHadData ? noProgressSeconds : shortWaitSeconds);
 };
 
 /** Returns whether the server runs with credentials that this run does not have. */
-const hasUnknownCredentials = async (cluster: Redis, guest: Guest): Promise<boolean> =>
-  isEstranged((await viewOf(guest, cluster.authority)).why);
+const hasUnknownCredentials = async (cluster: RedisContext, guest: Guest): Promise<boolean> =>
+  isCredentialMismatch((await queryServer(guest, cluster.authority)).why);
 
 /** Returns shell commands that start a server now and at each boot, with synchronous writes for its `nodes.conf`. */
-function startCommands({ spec }: Redis, verb: "start" | "restart"): string {
+function startCommands({ spec }: RedisContext, verb: "start" | "restart"): string {
   const { server, user } = vendorOf(spec.options);
   const syncDirectory = dirname(`${dataPath}/${nodesFile}`);
   return [
-    letStart,
+    allowStartScript,
     sh`[ -d ${dataPath} ] || install -d -o ${user} -g ${user} -m 700 ${dataPath}`,
     sh`[ -d ${syncDirectory} ] || install -d -o ${user} -g ${user} -m 700 ${syncDirectory}`,
     sh`xfs_io -c "chattr +s" ${syncDirectory}`,
-    startedAtBoots(server),
+    enableUnitScript(server),
     sh`systemctl reset-failed ${server} 2>/dev/null || true`,
     sh`systemctl ${verb} --no-block ${server}`,
   ].join("\n");

@@ -1,12 +1,12 @@
 import type { Guest } from "../../../guest/guest";
-import { sh, startedAtBoots } from "../../../guest/shell";
-import { mark } from "../../../guest/volume";
-import { once } from "../../../member/turns";
-import type { Redis } from "../cluster/client";
+import { sh, enableUnitScript } from "../../../guest/shell";
+import { writeMarker } from "../../../guest/volume";
+import { memoizePerStep } from "../../../member/stepCoordination";
+import type { RedisContext } from "../cluster/client";
 import { dataFile, dataPath, vendorOf } from "../settings/configuration";
-import { renewRights, type ActionHandler } from "./prepare";
-import { makeSnapshot, waitForDisks } from "../persistence/saving";
-import { tidied } from "./tidy";
+import { upgradeClientPermissions, type ActionHandler } from "./prepare";
+import { takeSnapshot, waitUntilPersisted } from "../persistence/saving";
+import { cleanUpClusterState } from "./cleanup";
 
 /**
  * Waits until all members agree, each is serving or replicating, and this member's data are on disk. Then marks its
@@ -15,19 +15,19 @@ import { tidied } from "./tidy";
 export const verify: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const { options, owner } = cluster.spec;
-  await once(step, "clean up the cluster state", () => tidied(cluster, guest));
-  await renewRights(cluster, member);
-  await guest.run(startedAtBoots(vendorOf(options).server));
+  await memoizePerStep(step, "clean up the cluster state", () => cleanUpClusterState(cluster, guest));
+  await upgradeClientPermissions(cluster, member);
+  await guest.run(enableUnitScript(vendorOf(options).server));
   if (options.persistence === "snapshots") await makeFirstSnapshot(cluster, guest);
-  else await waitForDisks(cluster, [member.name], guest);
-  await mark(guest, owner, member, { hasHadData: true, left: false });
+  else await waitUntilPersisted(cluster, [member.name], guest);
+  await writeMarker(guest, owner, member, { hasHadData: true, left: false });
 };
 
 /**
  * Takes a snapshot if the server has none yet. Otherwise its initialized volume would look emptied, and the member
  * would not start.
  */
-async function makeFirstSnapshot(cluster: Redis, guest: Guest): Promise<void> {
+async function makeFirstSnapshot(cluster: RedisContext, guest: Guest): Promise<void> {
   const file = `${dataPath}/${dataFile(cluster.spec.options)}`;
-  if ((await guest.probe(sh`[ ! -e ${file} ] || echo yes`)) === "") await makeSnapshot(cluster, guest);
+  if ((await guest.probe(sh`[ ! -e ${file} ] || echo yes`)) === "") await takeSnapshot(cluster, guest);
 }

@@ -1,9 +1,9 @@
 import { eventually } from "../../../eventually";
 import type { Guest } from "../../../guest/guest";
-import { gateSeconds, viewsOf, type Views } from "./answering";
-import type { Redis, Said } from "./client";
-import { hasFailed, isKnown, openSlots, selfOf, signature } from "./nodes";
-import { joined, slotCount } from "../slots/slots";
+import { shortWaitSeconds, queryServers, type ServerViews } from "./polling";
+import type { RedisContext, ServerView } from "./client";
+import { hasFailed, isEstablished, openSlots, findSelfNode, slotOwnershipSignature } from "./nodes";
+import { unionSlots, slotCount } from "../slots/slots";
 
 /**
  * The members that must be in the cluster for an agreement to count. "any" requires none in particular, and "in"
@@ -17,18 +17,18 @@ type Presence = "in" | "exactly" | "any";
  * a row. Returns their views.
  */
 export async function waitForAgreement(
-  cluster: Redis,
+  cluster: RedisContext,
   members: string[],
   logGuest: Guest,
   presence: Presence = "any",
-): Promise<Views> {
+): Promise<ServerViews> {
   const exactly = presence === "exactly";
-  let views: Views = new Map();
+  let views: ServerViews = new Map();
   await eventually(
     `${exactly ? "the members" : members.join(", ")} to agree on the cluster state`,
-    { seconds: gateSeconds, steady: exactly ? 3 : 2, log: logGuest.log },
+    { seconds: shortWaitSeconds, steady: exactly ? 3 : 2, log: logGuest.log },
     async () => {
-      views = await viewsOf(cluster, members);
+      views = await queryServers(cluster, members);
       const absent = members.filter((name) => (views.get(name)?.nodes.length ?? 0) < 2);
       if (presence !== "any" && absent.length > 0)
         return `${absent.join(", ")} ${absent.length === 1 ? "is" : "are"} not in the cluster or not responding`;
@@ -39,7 +39,7 @@ export async function waitForAgreement(
 }
 
 /** Returns the reason why the members do not agree yet, or undefined if they do. */
-function describeDisagreement(views: Views, exactly: boolean): string | undefined {
+function describeDisagreement(views: ServerViews, exactly: boolean): string | undefined {
   const inCluster = [...views].filter(([, { nodes }]) => nodes.length > 1);
   const ids = inCluster.map(([, { id }]) => id);
   for (const [name, view] of inCluster) {
@@ -47,14 +47,14 @@ function describeDisagreement(views: Views, exactly: boolean): string | undefine
     const why = problem ?? (exactly ? describeLeftovers(name, view, ids) : undefined);
     if (why !== undefined) return why;
   }
-  const open = joined(...inCluster.map(([, { nodes }]) => openSlots(nodes)));
-  const signatures = new Set(inCluster.map(([, { nodes }]) => signature(nodes, open)));
+  const open = unionSlots(...inCluster.map(([, { nodes }]) => openSlots(nodes)));
+  const signatures = new Set(inCluster.map(([, { nodes }]) => slotOwnershipSignature(nodes, open)));
   return signatures.size === 1 ? undefined : `the members have ${signatures.size} different views of slot ownership`;
 }
 
 /** Describes the problem that a member reports with the slots, if any. */
-function describeSlotProblem(name: string, { nodes, cluster }: Said, exactly: boolean): string | undefined {
-  const { open, of } = selfOf(nodes);
+function describeSlotProblem(name: string, { nodes, cluster }: ServerView, exactly: boolean): string | undefined {
+  const { open, of } = findSelfNode(nodes);
   if (cluster.cluster_state !== "ok") return `${name} reports cluster state ${cluster.cluster_state}`;
   if (!exactly) return undefined;
   if (cluster.cluster_slots_ok !== String(slotCount))
@@ -63,15 +63,15 @@ function describeSlotProblem(name: string, { nodes, cluster }: Said, exactly: bo
 }
 
 /** Describes how many of the other members this member does not know or considers failed, if any. */
-function describeUnknownMembers(name: string, { nodes }: Said, ids: string[]): string | undefined {
-  const known = nodes.filter((node) => isKnown(node) && !hasFailed(node)).map(({ id }) => id);
+function describeUnknownMembers(name: string, { nodes }: ServerView, ids: string[]): string | undefined {
+  const known = nodes.filter((node) => isEstablished(node) && !hasFailed(node)).map(({ id }) => id);
   const unknown = ids.filter((id) => !known.includes(id));
   return unknown.length > 0 ? `${name} does not see ${unknown.length} of the other members as healthy` : undefined;
 }
 
 /** Describes a member's extra nodes or broken replication link, if any. */
-function describeLeftovers(name: string, { nodes, info }: Said, ids: string[]): string | undefined {
+function describeLeftovers(name: string, { nodes, info }: ServerView, ids: string[]): string | undefined {
   if (nodes.length !== ids.length) return `${name} knows nodes that are not members (${nodes.length - ids.length})`;
-  const isReplica = selfOf(nodes).of !== undefined;
+  const isReplica = findSelfNode(nodes).of !== undefined;
   return isReplica && info.master_link_status !== "up" ? `${name} is not connected to its primary` : undefined;
 }

@@ -1,60 +1,61 @@
 import { dirname } from "node:path";
-import { CommandFailed, reason } from "../../../errors";
+import { CommandFailed, errorMessage } from "../../../errors";
 import type { Guest } from "../../../guest/guest";
-import { assignments, sh } from "../../../guest/shell";
+import { parseKeyValues, sh } from "../../../guest/shell";
 import type { Authority } from "../../../document/inputs";
-import { render, word } from "../../../member/template";
+import { renderTemplate, requirePlainWord } from "../../../member/template";
 import type { RunContext } from "../../../member/runContext";
-import { logins, port } from "../settings/configuration";
-import { nodesOf, type Node } from "./nodes";
+import { accountsPerAuthority, port } from "../settings/configuration";
+import { parseClusterNodes, type Node } from "./nodes";
 import type { Options } from "../options";
 
-export type Redis = RunContext<Options>;
-export type Answer = string | number | null | Answer[] | { error: string };
+export type RedisContext = RunContext<Options>;
+export type Reply = string | number | null | Reply[] | { error: string };
 export type Command = (string | number)[];
 
 /**
  * Returns the Python client that runs on a member and talks to its server. It sends many commands from one process, and
  * reads secrets from standard input so that they never appear in its arguments.
  */
-export const programText = (): string => render(dirname(__dirname), "redis.py", word, {});
+export const clientScript = (): string => renderTemplate(dirname(__dirname), "redis.py", requirePlainWord, {});
 
 /**
  * Returns the administrator credentials derived from each CA. The client tries them all, because a server may not know
  * every CA yet.
  */
-export const loginsOf = (authority: Authority): [name: string, password: string][] =>
-  logins(authority).map(({ administrator: { name, password } }) => [name, password]);
+export const adminCredentials = (authority: Authority): [name: string, password: string][] =>
+  accountsPerAuthority(authority).map(({ administrator: { name, password } }) => [name, password]);
 
 /** Runs read-only commands on a member's server as the administrator. Throws if it cannot connect or log in. */
-export const ask = async (guest: Guest, authority: Authority, commands: Command[]): Promise<Answer[]> =>
+export const runReadCommands = async (guest: Guest, authority: Authority, commands: Command[]): Promise<Reply[]> =>
   JSON.parse(
     await guest.probe(
-      sh`python3 -c ${programText()}`,
-      JSON.stringify({ host: "127.0.0.1", logins: loginsOf(authority), commands }),
+      sh`python3 -c ${clientScript()}`,
+      JSON.stringify({ host: "127.0.0.1", logins: adminCredentials(authority), commands }),
     ),
-  ) as Answer[];
+  ) as Reply[];
 
 /**
  * Runs commands that change a member's server. The guest rejects them unless this run holds the lease. Throws Redis's
  * error if a command fails.
  */
-export async function tell(guest: Guest, authority: Authority, commands: Command[]): Promise<Answer[]> {
+export async function runWriteCommands(guest: Guest, authority: Authority, commands: Command[]): Promise<Reply[]> {
   const replies = JSON.parse(
     await guest.run(
-      sh`python3 -c ${programText()}`,
-      JSON.stringify({ host: "127.0.0.1", logins: loginsOf(authority), commands }),
+      sh`python3 -c ${clientScript()}`,
+      JSON.stringify({ host: "127.0.0.1", logins: adminCredentials(authority), commands }),
     ),
-  ) as Answer[];
+  ) as Reply[];
   replies.forEach((reply, index) => {
-    if (isError(reply)) throw new Error(`${commands[index]!.slice(0, 2).join(" ")} on ${guest.name}: ${reply.error}`);
+    if (isErrorReply(reply))
+      throw new Error(`${commands[index]!.slice(0, 2).join(" ")} on ${guest.name}: ${reply.error}`);
   });
   return replies;
 }
 
 /** Runs one command for the CLI, and formats the reply for the user. */
-export async function command({ authority }: Redis, guest: Guest, args: string[]): Promise<string> {
-  const [reply] = await tell(guest, authority, [args]);
+export async function runCliCommand({ authority }: RedisContext, guest: Guest, args: string[]): Promise<string> {
+  const [reply] = await runWriteCommands(guest, authority, [args]);
   return typeof reply === "string" ? reply.trimEnd() : JSON.stringify(reply, null, 2);
 }
 
@@ -62,16 +63,16 @@ export async function command({ authority }: Redis, guest: Guest, args: string[]
  * Returns whether a connection error means that the server runs with users or certificates from a CA that this run does
  * not have.
  */
-export const isEstranged = (why: string): boolean => /WRONGPASS|CERTIFICATE_VERIFY_FAILED/.test(why);
+export const isCredentialMismatch = (why: string): boolean => /WRONGPASS|CERTIFICATE_VERIFY_FAILED/.test(why);
 
 /** Returns whether an error means that the server is still loading data, from its disk or from its primary. */
-export const isLoading = (why: string): boolean => why.startsWith("LOADING ");
+export const isLoadingError = (why: string): boolean => why.startsWith("LOADING ");
 
-export const isError = (reply: Answer | undefined): reply is { error: string } =>
+export const isErrorReply = (reply: Reply | undefined): reply is { error: string } =>
   typeof reply === "object" && reply !== null && "error" in reply;
 
 /** A server's parsed replies about itself and its cluster. */
-export interface Said {
+export interface ServerView {
   id: string;
   nodes: Node[];
   cluster: Record<string, string | undefined>;
@@ -94,22 +95,22 @@ const viewCommands: Command[] = [
  * Returns a server's view, or the reason why there is none. A server that is loading data returns only `info`, with its
  * progress.
  */
-export async function viewOf(
+export async function queryServer(
   guest: Guest,
   authority: Authority,
-): Promise<{ said?: Said; info?: Said["info"]; why: string }> {
-  let replies: Answer[];
+): Promise<{ said?: ServerView; info?: ServerView["info"]; why: string }> {
+  let replies: Reply[];
   try {
-    replies = await ask(guest, authority, viewCommands);
+    replies = await runReadCommands(guest, authority, viewCommands);
   } catch (error) {
     // The client's own error message is more useful than the failed command line.
-    return { why: (error instanceof CommandFailed && error.stderr.trim().split("\n").at(-1)) || reason(error) };
+    return { why: (error instanceof CommandFailed && error.stderr.trim().split("\n").at(-1)) || errorMessage(error) };
   }
-  const failed = replies.find(isError);
+  const failed = replies.find(isErrorReply);
   const info = parseInfo(
     replies
       .slice(4)
-      .filter((reply) => !isError(reply))
+      .filter((reply) => !isErrorReply(reply))
       .join("\n"),
   );
   if (failed) return { info, why: failed.error };
@@ -117,10 +118,10 @@ export async function viewOf(
   return {
     said: {
       id,
-      nodes: nodesOf(nodes),
+      nodes: parseClusterNodes(nodes),
       cluster: parseInfo(cluster),
       info,
-      passwords: parsePasswordHashes(replies[0] as Answer[]),
+      passwords: parsePasswordHashes(replies[0] as Reply[]),
     },
     info,
     why: "",
@@ -131,18 +132,18 @@ export async function viewOf(
  * Returns the password hashes from an `ACL GETUSER` reply, which alternates names and values. A user that is disabled
  * or needs no password has none.
  */
-function parsePasswordHashes(user: Answer[]): string[] {
+function parsePasswordHashes(user: Reply[]): string[] {
   const valueOf = (name: string) => user[user.indexOf(name) + 1] as string[];
   return valueOf("flags").includes("on") ? valueOf("passwords") : [];
 }
 
 /** Parses lines such as `cluster_state:ok`. */
 const parseInfo = (text: string): Record<string, string | undefined> =>
-  assignments(text.replace(/\r/g, "").replace(/^([^:\n]+):/gm, "$1="));
+  parseKeyValues(text.replace(/\r/g, "").replace(/^([^:\n]+):/gm, "$1="));
 
-export const addressOf = ({ spec, leaving }: Redis, name: string): string =>
+export const memberAddress = ({ spec, leaving }: RedisContext, name: string): string =>
   [...spec.members, ...leaving].find((member) => member.name === name)!.address;
 /** Returns the name of the member with this address, or undefined if there is none. */
-export const memberAt = ({ spec, leaving }: Redis, address: string | undefined): string | undefined =>
+export const memberNameAt = ({ spec, leaving }: RedisContext, address: string | undefined): string | undefined =>
   [...spec.members, ...leaving].find((member) => member.address === address)?.name;
 export { port };

@@ -1,7 +1,7 @@
-import { joined, read, without, written, type Slots } from "../slots/slots";
+import { unionSlots, parseSlots, subtractSlots, formatSlots, type Slots } from "../slots/slots";
 
 /** A slot that is migrating to or from the node whose ID is `peer`. */
-export interface OnItsWay {
+export interface MigratingSlot {
   slot: number;
   peer: string;
   way: "out" | "in";
@@ -21,11 +21,11 @@ export interface Node {
   /** The slots that the node owns, in Redis's notation: `0-5460 5500`. */
   slots: string;
   /** The migrating slots. A server reports them only on its own line. */
-  open: OnItsWay[];
+  open: MigratingSlot[];
 }
 
 /** Parses the output of `CLUSTER NODES`, which lists every node that a server knows, including itself. */
-export const nodesOf = (text: string): Node[] =>
+export const parseClusterNodes = (text: string): Node[] =>
   text
     .split("\n")
     .filter((line) => line.trim() !== "")
@@ -42,8 +42,8 @@ export const nodesOf = (text: string): Node[] =>
         ...(of === "-" ? {} : { of }),
         epoch: Number(epoch),
         connected: link === "connected",
-        slots: written(joined(...slots.filter((each) => !each.startsWith("[")).map(read))),
-        open: slots.flatMap((each): OnItsWay[] => {
+        slots: formatSlots(unionSlots(...slots.filter((each) => !each.startsWith("[")).map(parseSlots))),
+        open: slots.flatMap((each): MigratingSlot[] => {
           const [, slot, way, peer] = /^\[(\d+)-([<>])-([0-9a-f]+)\]$/.exec(each) ?? [];
           return slot === undefined ? [] : [{ slot: Number(slot), peer: peer!, way: way === ">" ? "out" : "in" }];
         }),
@@ -52,21 +52,21 @@ export const nodesOf = (text: string): Node[] =>
 
 export const isSelf = ({ flags }: Node): boolean => flags.includes("myself");
 /** Returns the entry of the server that produced the node list. */
-export const selfOf = (nodes: Node[]): Node => nodes.find(isSelf)!;
+export const findSelfNode = (nodes: Node[]): Node => nodes.find(isSelf)!;
 /** Returns whether the node is still in handshake, during which its ID is temporary. */
-export const isMet = ({ flags }: Node): boolean => flags.includes("handshake");
+export const isInHandshake = ({ flags }: Node): boolean => flags.includes("handshake");
 /** Returns whether the node has completed its handshake and has a known address. */
-export const isKnown = (node: Node): boolean => !isMet(node) && !node.flags.includes("noaddr");
+export const isEstablished = (node: Node): boolean => !isInHandshake(node) && !node.flags.includes("noaddr");
 /** Returns whether a majority of primaries consider the node failed, or its address is unknown. */
 export const hasFailed = ({ flags }: Node): boolean => flags.includes("fail") || flags.includes("noaddr");
 /**
  * Returns whether the node is neither connected nor declared failed yet. This happens just after its server has
  * stopped, and during its handshake.
  */
-export const isInDoubt = (node: Node): boolean =>
-  !hasFailed(node) && (node.flags.includes("fail?") || isMet(node) || !(node.connected || isSelf(node)));
+export const isHealthUndecided = (node: Node): boolean =>
+  !hasFailed(node) && (node.flags.includes("fail?") || isInHandshake(node) || !(node.connected || isSelf(node)));
 /** Returns the failed primaries that still own slots and have a live replica that may take over. */
-export const toBeSucceeded = (nodes: Node[]): Node[] =>
+export const primariesAwaitingFailover = (nodes: Node[]): Node[] =>
   nodes.filter(
     (node) => hasFailed(node) && node.slots !== "" && nodes.some((other) => other.of === node.id && !hasFailed(other)),
   );
@@ -76,9 +76,9 @@ export const toBeSucceeded = (nodes: Node[]): Node[] =>
  * is importing a slot ignores all claims to that slot, so after a failover of the source it knows no owner for it
  * (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
  */
-export const signature = (nodes: Node[], excluded: Slots = []): string =>
+export const slotOwnershipSignature = (nodes: Node[], excluded: Slots = []): string =>
   nodes
-    .map(({ id, slots }) => ({ id, slots: written(without(read(slots), excluded)) }))
+    .map(({ id, slots }) => ({ id, slots: formatSlots(subtractSlots(parseSlots(slots), excluded)) }))
     .filter(({ slots }) => slots !== "")
     .map(({ id, slots }) => `${id}[${slots}]`)
     .sort()
@@ -86,12 +86,12 @@ export const signature = (nodes: Node[], excluded: Slots = []): string =>
 
 /** Returns the slots that the server reports as migrating to or from itself. */
 export const openSlots = (nodes: Node[]): Slots =>
-  joined(...nodes.filter(isSelf).flatMap(({ open }) => open.map(({ slot }): Slots => [[slot, slot]])));
+  unionSlots(...nodes.filter(isSelf).flatMap(({ open }) => open.map(({ slot }): Slots => [[slot, slot]])));
 
 /**
  * Returns the migrating slots for which the server knows no owner. It answers CLUSTERDOWN to requests for their keys.
  */
-export const nobodys = (nodes: Node[]): Slots => {
-  const owned = joined(...nodes.map(({ slots }) => read(slots)));
-  return without(openSlots(nodes), owned);
+export const unownedOpenSlots = (nodes: Node[]): Slots => {
+  const owned = unionSlots(...nodes.map(({ slots }) => parseSlots(slots)));
+  return subtractSlots(openSlots(nodes), owned);
 };

@@ -1,45 +1,46 @@
-import { majorOf, versionOn } from "../../../guest/packages";
-import { isDown } from "../../../guest/unit";
+import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages";
+import { isUnitDown } from "../../../guest/unit";
 import { allMemberNames } from "../../../member/runContext";
-import { isOlder } from "../../../planning/versions";
-import { answerOf, viewsOf } from "../cluster/answering";
-import { tell, type Redis } from "../cluster/client";
+import { isOlderVersion } from "../../../planning/versions";
+import { requireView, queryServers } from "../cluster/polling";
+import { runWriteCommands, type RedisContext } from "../cluster/client";
 import { vendorOf } from "../settings/configuration";
-import { waitUntilItFollows, waitUntilItHasAll } from "./following";
-import { unitState } from "../observe";
+import { waitUntilReplicaOf, waitUntilSynced } from "./replication";
+import { serverUnitState } from "../observe";
 import type { ActionHandler } from "../actions/prepare";
-import { othersOfShard } from "../shards";
-import { takeOverSafely } from "./succession";
+import { shardPeers } from "../shards";
+import { failOverSafely } from "./stopAndPromote";
 
 /**
  * Promotes a synced replica to primary. No write is lost, because the old primary pauses writes during the switchover.
  */
 export const promote: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
-  const peers = othersOfShard(allMemberNames(cluster), member.name);
+  const peers = shardPeers(allMemberNames(cluster), member.name);
   const older = await findOlderMembers(cluster, member.name, peers);
-  await takeOverSafely(cluster, guest, async () => {
+  await failOverSafely(cluster, guest, async () => {
     for (const name of older) if (await isRunning(cluster, name)) await disableFailover(cluster, name);
   });
-  const { id } = answerOf(await viewsOf(cluster, [member.name]), member.name);
+  const { id } = requireView(await queryServers(cluster, [member.name]), member.name);
   for (const name of peers) {
     if (!(await isRunning(cluster, name))) continue;
-    const wait = older.includes(name) ? waitUntilItFollows : waitUntilItHasAll;
+    const wait = older.includes(name) ? waitUntilReplicaOf : waitUntilSynced;
     await wait(cluster, await cluster.guest(name), id);
   }
 };
 
-const isRunning = async (cluster: Redis, name: string): Promise<boolean> =>
-  !isDown(await unitState(await cluster.guest(name), cluster));
+const isRunning = async (cluster: RedisContext, name: string): Promise<boolean> =>
+  !isUnitDown(await serverUnitState(await cluster.guest(name), cluster));
 
 /** Returns the members in `others` whose installed major version is older than that of `member`. */
-async function findOlderMembers(cluster: Redis, member: string, peers: string[]): Promise<string[]> {
+async function findOlderMembers(cluster: RedisContext, member: string, peers: string[]): Promise<string[]> {
   const { server } = vendorOf(cluster.spec.options);
-  const installedVersionOf = async (name: string) => majorOf(await versionOn(await cluster.guest(name), server));
+  const installedVersionOf = async (name: string) =>
+    parseMajorVersion(await readInstalledVersion(await cluster.guest(name), server));
   const memberVersion = await installedVersionOf(member);
   const versions = await Promise.all(peers.map(installedVersionOf));
   if (memberVersion === undefined) return [];
-  return peers.filter((_, index) => versions[index] !== undefined && isOlder(versions[index], memberVersion));
+  return peers.filter((_, index) => versions[index] !== undefined && isOlderVersion(versions[index], memberVersion));
 }
 
 /**
@@ -47,6 +48,8 @@ async function findOlderMembers(cluster: Redis, member: string, peers: string[])
  * whose full sync it cannot read. Call this only once the newer replica is ready: if the primary failed before that, an
  * older replica might have the only copy of the data.
  */
-async function disableFailover(cluster: Redis, name: string): Promise<void> {
-  await tell(await cluster.guest(name), cluster.authority, [["CONFIG", "SET", "cluster-replica-no-failover", "yes"]]);
+async function disableFailover(cluster: RedisContext, name: string): Promise<void> {
+  await runWriteCommands(await cluster.guest(name), cluster.authority, [
+    ["CONFIG", "SET", "cluster-replica-no-failover", "yes"],
+  ]);
 }

@@ -1,19 +1,19 @@
 import type { Options } from "../options";
 
-export type Info = Record<string, string | undefined>;
+export type InfoFields = Record<string, string | undefined>;
 
 /**
  * Returns a shell command that prints `first=yes` during the first AOF rewrite after a full sync. Only that rewrite
  * creates a `temp-*.incr` file. `data` is the data directory, as a shell word.
  */
-export const firstRewrite = (data: string): string =>
+export const printFirstRewriteScript = (data: string): string =>
   `[ -z "$(ls -d "${data}"/appendonlydir/temp-*.incr 2>/dev/null)" ] || echo first=yes`;
 
 /**
  * Returns whether the first AOF rewrite after a full sync is scheduled or running. Until it ends, the data are only in
  * memory. `first` is the result of `probeFirstRewrite`.
  */
-export const isFirstRewrite = (info: Info, first: string | undefined): boolean =>
+export const isFirstRewritePending = (info: InfoFields, first: string | undefined): boolean =>
   info.aof_rewrite_scheduled === "1" || (info.aof_rewrite_in_progress === "1" && first === "yes");
 
 /**
@@ -24,15 +24,15 @@ export const isFirstRewrite = (info: Info, first: string | undefined): boolean =
  * heavy writes some member is always rewriting, and the old file stays complete until the rewrite ends (Redis: `aof.c`,
  * startAppendOnly and AOF_WAIT_REWRITE). `first` is the result of `probeFirstRewrite`.
  */
-export function unsaved(
-  info: Info,
+export function describeUnsavedData(
+  info: InfoFields,
   persistence: Options["persistence"],
   first: string | undefined,
 ): string | undefined {
   if (persistence === "snapshots")
     return info.rdb_last_bgsave_status === "err" ? "the last snapshot failed" : undefined;
   if (info.aof_enabled !== "1") return "the append-only file is not open yet";
-  if (isFirstRewrite(info, first)) {
+  if (isFirstRewritePending(info, first)) {
     const state = info.aof_rewrite_in_progress === "1" ? "still being" : "waiting to be";
     return `the data in memory are ${state} written to disk`;
   }
@@ -43,7 +43,7 @@ export function unsaved(
  * Describes a replica's sync progress, or returns undefined if it is in sync. With diskless replication the total size
  * is unknown (INFO: master_sync_total_bytes).
  */
-export function linkOf(info: Info): string | undefined {
+export function describeSyncProgress(info: InfoFields): string | undefined {
   if (info.master_link_status === "up" && info.master_sync_in_progress !== "1") return undefined;
   const total = Number(info.master_sync_total_bytes ?? -1);
   const received = Number(info.master_sync_read_bytes ?? 0);
@@ -57,7 +57,7 @@ export function linkOf(info: Info): string | undefined {
  * primary disconnects a replica whose output buffer overflows, and the sync starts over. While the link is down, the
  * replica's offset is that of its last sync, so each failed sync shows as a higher offset.
  */
-export function countCuts(): (info: Info) => number {
+export function createFailedSyncCounter(): (info: InfoFields) => number {
   let failedSyncs = 0;
   let highestOffset: number | undefined;
   let received = 0;

@@ -1,11 +1,11 @@
-import { reason } from "../../../errors";
+import { errorMessage } from "../../../errors";
 import { eventually } from "../../../eventually";
 import type { Guest } from "../../../guest/guest";
-import { idleSeconds, progressOf, viewsOf, waitForAll } from "../cluster/answering";
-import { tell, viewOf, type Redis, type Said } from "../cluster/client";
+import { noProgressSeconds, createProgressMeter, queryServers, waitForMembers } from "../cluster/polling";
+import { runWriteCommands, queryServer, type RedisContext, type ServerView } from "../cluster/client";
 import { vendorOf } from "../settings/configuration";
-import { unsaved } from "./disk";
-import { rewritesFirst } from "../observe";
+import { describeUnsavedData } from "./disk";
+import { probeFirstRewrite } from "../observe";
 
 /** The number of failed AOF rewrites after which a wait for the disk fails. */
 const maxWriteFailures = 3;
@@ -14,16 +14,16 @@ const maxWriteFailures = 3;
  * Waits until the given members have all their data on disk. With `snapshots`, each takes a snapshot now. Members that
  * do not respond are skipped.
  */
-export async function saveAll(cluster: Redis, members: string[], logGuest: Guest): Promise<void> {
-  if (cluster.spec.options.persistence !== "snapshots") return waitForDisks(cluster, members, logGuest);
-  const running = [...(await viewsOf(cluster, members)).keys()];
-  await Promise.all(running.map(async (name) => makeSnapshot(cluster, await cluster.guest(name))));
+export async function saveToDisk(cluster: RedisContext, members: string[], logGuest: Guest): Promise<void> {
+  if (cluster.spec.options.persistence !== "snapshots") return waitUntilPersisted(cluster, members, logGuest);
+  const running = [...(await queryServers(cluster, members)).keys()];
+  await Promise.all(running.map(async (name) => takeSnapshot(cluster, await cluster.guest(name))));
 }
 
 /** Waits until the given members report that all their data are on disk. */
-export async function waitForDisks(cluster: Redis, members: string[], logGuest: Guest): Promise<void> {
-  const diskChecks = new Map(members.map((name) => [name, watchDisk(cluster, name)]));
-  await waitForAll(cluster, members, logGuest, {
+export async function waitUntilPersisted(cluster: RedisContext, members: string[], logGuest: Guest): Promise<void> {
+  const diskChecks = new Map(members.map((name) => [name, createPersistenceCheck(cluster, name)]));
+  await waitForMembers(cluster, members, logGuest, {
     words: `${members.join(", ")} to save all data to disk`,
     check: (name, view) => diskChecks.get(name)!(view),
   });
@@ -33,10 +33,17 @@ export async function waitForDisks(cluster: Redis, members: string[], logGuest: 
  * Returns a check that reports why a server's data are not all on disk yet. The check throws after repeated write
  * failures.
  */
-export function watchDisk(cluster: Redis, name: string): (view: Said) => Promise<true | string> {
+export function createPersistenceCheck(
+  cluster: RedisContext,
+  name: string,
+): (view: ServerView) => Promise<true | string> {
   let initialCount: number | undefined;
   return async ({ info }) => {
-    const why = unsaved(info, cluster.spec.options.persistence, await rewritesFirst(await cluster.guest(name), info));
+    const why = describeUnsavedData(
+      info,
+      cluster.spec.options.persistence,
+      await probeFirstRewrite(await cluster.guest(name), info),
+    );
     const failures = Number(info.aof_rewrites_consecutive_failures ?? 0);
     initialCount ??= failures;
     if (why !== undefined && failures - initialCount >= maxWriteFailures)
@@ -48,12 +55,12 @@ export function watchDisk(cluster: Redis, name: string): (view: Said) => Promise
 }
 
 /** Takes a snapshot and waits until it is written. A snapshot that was already in progress does not count. */
-export async function makeSnapshot(cluster: Redis, guest: Guest): Promise<void> {
+export async function takeSnapshot(cluster: RedisContext, guest: Guest): Promise<void> {
   const { server } = vendorOf(cluster.spec.options);
   /** The server's snapshot count when this snapshot started. */
   let initialCount: number | undefined;
   const check = async (): Promise<true | string> => {
-    const { said: view, why } = await viewOf(guest, cluster.authority);
+    const { said: view, why } = await queryServer(guest, cluster.authority);
     if (!view) return why;
     const { rdb_bgsave_in_progress: running, rdb_last_bgsave_status: lastStatus, rdb_saves: saves = "0" } = view.info;
     if (running === "1") return "a snapshot is being written";
@@ -70,7 +77,7 @@ export async function makeSnapshot(cluster: Redis, guest: Guest): Promise<void> 
   };
   await eventually(
     `${guest.name} to write a snapshot`,
-    { seconds: idleSeconds, log: guest.log, progress: progressOf(cluster, guest.name) },
+    { seconds: noProgressSeconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
     check,
   );
 }
@@ -79,11 +86,11 @@ export async function makeSnapshot(cluster: Redis, guest: Guest): Promise<void> 
  * Starts a snapshot. Returns false if the server is already writing one, because of its `save` setting or for a
  * replica.
  */
-const tryStartSnapshot = (cluster: Redis, guest: Guest): Promise<boolean> =>
-  tell(guest, cluster.authority, [["BGSAVE", "SCHEDULE"]]).then(
+const tryStartSnapshot = (cluster: RedisContext, guest: Guest): Promise<boolean> =>
+  runWriteCommands(guest, cluster.authority, [["BGSAVE", "SCHEDULE"]]).then(
     () => true,
     (error: unknown) => {
-      if (reason(error).includes("already in progress")) return false;
+      if (errorMessage(error).includes("already in progress")) return false;
       throw error;
     },
   );

@@ -1,11 +1,11 @@
-import { optionsFile } from "./configuration";
-import { settingOf, valueOf, type Options } from "../options";
+import { configFile } from "./configuration";
+import { canonicalSettingName, normalizeSettingValue, type Options } from "../options";
 
 /**
  * The file that the server starts with. It sets the memory-based limits, then includes the configuration file, which
  * may override them.
  */
-export const startFile = "/run/datastores/server.conf";
+export const startupConfigFile = "/run/datastores/server.conf";
 
 /**
  * Returns the default settings that depend on the host's memory. `share` divides the memory in KiB by `divisor`, and
@@ -28,12 +28,14 @@ const limitSettings = (share: (divisor: number, minimum: number) => string): Rec
  * Returns the memory-based limits to apply to a running server, except those that the user has set. `memory` is the
  * host's memory in bytes, as the server reports it.
  */
-export function limitsOf(
+export function memoryBasedLimits(
   memory: string | undefined,
   { configuration }: Pick<Options, "configuration">,
 ): Record<string, string> {
   if (memory === undefined) return {};
-  const userSettings = new Map(Object.entries(configuration).map(([name, value]) => [settingOf(name), valueOf(value)]));
+  const userSettings = new Map(
+    Object.entries(configuration).map(([name, value]) => [canonicalSettingName(name), normalizeSettingValue(value)]),
+  );
   const isUnset = (name: string) =>
     !userSettings.has(name) ||
     (name === "client-output-buffer-limit" && !/replica|slave/i.test(userSettings.get(name)!));
@@ -47,18 +49,18 @@ export function limitsOf(
  * Returns shell commands that write the server's startup file. They run at each start, because the host may have been
  * resized. They make the file readable, because the server runs as another user and the unit creates private files.
  */
-export function writeStartFile({ persistence }: Pick<Options, "persistence">): string {
+export function writeStartupConfigScript({ persistence }: Pick<Options, "persistence">): string {
   const settings = {
     ...limitSettings((divisor, minimum) => `$((kib / ${divisor} > ${minimum} ? kib / ${divisor} : ${minimum}))`),
     // Without a `save` setting, the server would otherwise exit without writing a snapshot.
     ...(persistence === "snapshots" && { "shutdown-on-sigterm": "save" }),
   };
-  const lines = [...Object.entries(settings).map(([name, value]) => `${name} ${value}`), `include ${optionsFile}`];
+  const lines = [...Object.entries(settings).map(([name, value]) => `${name} ${value}`), `include ${configFile}`];
   const echoes = lines.map((line) => `echo ${line}; `).join("");
   return [
     "read -r name kib unit </proc/meminfo",
-    `{ ${echoes}} >${startFile}`,
-    `chmod 755 ${startFile.replace(/\/[^/]+$/, "")}`,
-    `chmod 644 ${startFile}`,
+    `{ ${echoes}} >${startupConfigFile}`,
+    `chmod 755 ${startupConfigFile.replace(/\/[^/]+$/, "")}`,
+    `chmod 644 ${startupConfigFile}`,
   ].join("; ");
 }

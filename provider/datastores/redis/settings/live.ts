@@ -1,8 +1,8 @@
-import { reason } from "../../../errors";
+import { errorMessage } from "../../../errors";
 import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
-import { tell, type Command, type Redis } from "../cluster/client";
-import { afterRestart, optionsFile, runningFile, settingLine, settings } from "./configuration";
+import { runWriteCommands, type Command, type RedisContext } from "../cluster/client";
+import { markRestartPending, configFile, runningHeaderFile, settingLine, serverSettings } from "./configuration";
 
 /**
  * The settings whose values are lists. A file may separate their items with several spaces, but `CONFIG SET` allows
@@ -29,25 +29,28 @@ const rejectionPatterns = [
  * dropped, and the rest is retried. A file-only setting exists just for backward compatibility, so it is ignored. If an
  * immutable setting has changed, the server is marked so that the next observation shows a pending restart.
  */
-export async function tellSettings(
-  { authority, spec: { options } }: Pick<Redis, "authority" | "spec">,
+export async function applyLiveSettings(
+  { authority, spec: { options } }: Pick<RedisContext, "authority" | "spec">,
   guest: Guest,
   commands: Command[],
 ): Promise<void> {
-  const { live } = settings(options);
+  const { live } = serverSettings(options);
   const remaining = new Map(
     Object.entries(live).map(([key, value]) => [key, listSettings.includes(key) ? value.replace(/\s+/g, " ") : value]),
   );
   const tryApply = () =>
-    tell(guest, authority, [...commands, ["CONFIG", "SET", ...[...remaining].flat()]]).then(
+    runWriteCommands(guest, authority, [...commands, ["CONFIG", "SET", ...[...remaining].flat()]]).then(
       () => undefined,
       (error: unknown) => error,
     );
   for (let failure = await tryApply(); failure !== undefined; failure = await tryApply()) {
-    const [unknown, immutable] = rejectionPatterns.map((pattern) => pattern.exec(reason(failure))?.[1]);
+    const [unknown, immutable] = rejectionPatterns.map((pattern) => pattern.exec(errorMessage(failure))?.[1]);
     const key = unknown ?? immutable;
     if (key === undefined || !remaining.delete(key)) throw failure;
-    if (immutable !== undefined && !(await guest.probe(sh`cat ${optionsFile}`)).includes(settingLine(key, live[key]!)))
-      await guest.write(runningFile, afterRestart(await guest.probe(sh`cat ${runningFile} 2>/dev/null || true`)));
+    if (immutable !== undefined && !(await guest.probe(sh`cat ${configFile}`)).includes(settingLine(key, live[key]!)))
+      await guest.write(
+        runningHeaderFile,
+        markRestartPending(await guest.probe(sh`cat ${runningHeaderFile} 2>/dev/null || true`)),
+      );
   }
 }

@@ -1,16 +1,16 @@
 import { dirname } from "node:path";
 import type { Software } from "../../../planning/versions";
-import { doubtsAbout, knownIn, type Doubt } from "../../../member/known";
+import { checkSettingNames, readKnownSettings, type UnknownSetting } from "../../../member/knownSettings";
 
 /**
  * Returns the settings that the desired server version may not know. Redis ignores case in names, but accepts no other
  * variation.
  */
-export const unknownSettings = (settings: string[], wanted: Software): Doubt[] =>
-  doubtsAbout(
+export const unknownSettings = (settings: string[], wanted: Software): UnknownSetting[] =>
+  checkSettingNames(
     settings,
     { plain: normalize, isMeantBy: (setting) => (name) => name === normalize(setting) },
-    knownIn(dirname(__dirname)),
+    readKnownSettings(dirname(__dirname)),
     wanted,
   );
 

@@ -2,25 +2,28 @@ import { dirname } from "node:path";
 import { Refused } from "../../../errors";
 import { eventually, type Progress } from "../../../eventually";
 import type { Guest } from "../../../guest/guest";
-import { assignments, sh } from "../../../guest/shell";
+import { parseKeyValues, sh } from "../../../guest/shell";
 import { allMemberNames } from "../../../member/runContext";
-import { render, word } from "../../../member/template";
+import { renderTemplate, requirePlainWord } from "../../../member/template";
 import { waitForAgreement } from "../cluster/agreement";
-import { idleSeconds, viewsOf, type Views } from "../cluster/answering";
-import { addressOf, loginsOf, programText, type Redis } from "../cluster/client";
-import { folder } from "../settings/configuration";
+import { noProgressSeconds, queryServers, type ServerViews } from "../cluster/polling";
+import { memberAddress, adminCredentials, clientScript, type RedisContext } from "../cluster/client";
+import { configDirectory } from "../settings/configuration";
 import type { ActionHandler } from "../actions/prepare";
-import { othersOfShard } from "../shards";
+import { shardPeers } from "../shards";
 import { shardOf } from "../status";
-import { count, read, type Slots } from "./slots";
+import { countSlots, parseSlots, type Slots } from "./slots";
 
 const unit = "datastores-move";
 
 /** Returns the source files of the Python program that moves slots, by file name. */
-export const moveProgram = (): Record<string, string> => ({
-  "redis.py": programText(),
+export const moveProgramFiles = (): Record<string, string> => ({
+  "redis.py": clientScript(),
   ...Object.fromEntries(
-    ["aside.py", "shards.py", "survey.py", "move.py"].map((file) => [file, render(dirname(__dirname), file, word, {})]),
+    ["aside.py", "shards.py", "survey.py", "move.py"].map((file) => [
+      file,
+      renderTemplate(dirname(__dirname), file, requirePlainWord, {}),
+    ]),
   ),
 });
 
@@ -28,20 +31,20 @@ export const moveProgram = (): Record<string, string> => ({
  * Returns the JSON input of the move program: the credentials, the addresses of the source, target and other members,
  * and the slots.
  */
-export function asked(
-  cluster: Redis,
-  views: Views,
+export function buildMoveInput(
+  cluster: RedisContext,
+  views: ServerViews,
   { from, to, slots }: { from: string; to: string; slots: Slots },
 ): string {
   // A member that knows only itself is not in the cluster. An unresponsive member is kept, because it may come back as
   // its shard's primary.
   const members = allMemberNames(cluster).filter((name) => views.get(name)?.nodes.length !== 1);
-  const addressesOf = (names: string[]) => names.map((name) => addressOf(cluster, name));
-  const sourceShard = [from, ...othersOfShard(members, from)];
-  const targetShard = [to, ...othersOfShard(members, to)];
+  const addressesOf = (names: string[]) => names.map((name) => memberAddress(cluster, name));
+  const sourceShard = [from, ...shardPeers(members, from)];
+  const targetShard = [to, ...shardPeers(members, to)];
   const others = members.filter((name) => views.has(name) && ![...sourceShard, ...targetShard].includes(name));
   return JSON.stringify({
-    logins: loginsOf(cluster.authority),
+    logins: adminCredentials(cluster.authority),
     giving: addressesOf(sourceShard),
     taking: addressesOf(targetShard),
     others: addressesOf(others),
@@ -54,17 +57,17 @@ export function asked(
  * and the next run can find it. It runs on a member of a third shard if there is one. It then survives a failure of the
  * source or the target, and can reunite keys that are split between them.
  */
-export const move: ActionHandler = async (cluster, member, { to = "", argument = "" }) => {
-  const slots = read(argument);
-  await former(cluster);
-  const views = await viewsOf(cluster, allMemberNames(cluster));
+export const moveSlots: ActionHandler = async (cluster, member, { to = "", argument = "" }) => {
+  const slots = parseSlots(argument);
+  await waitForEarlierMove(cluster);
+  const views = await queryServers(cluster, allMemberNames(cluster));
   const shards = [member.name, to].map(shardOf);
   const guest = await cluster.guest([...views.keys()].find((name) => !shards.includes(shardOf(name))) ?? to);
-  await startMoveUnit(guest, asked(cluster, views, { from: member.name, to, slots }));
-  await waitForMoveUnit(guest, `${count(slots)} slots to move from ${member.name} to ${to}`);
-  const { Result } = assignments(await guest.probe(sh`systemctl show -p Result ${unit}`));
+  await startMoveUnit(guest, buildMoveInput(cluster, views, { from: member.name, to, slots }));
+  await waitForMoveUnit(guest, `${countSlots(slots)} slots to move from ${member.name} to ${to}`);
+  const { Result } = parseKeyValues(await guest.probe(sh`systemctl show -p Result ${unit}`));
   const journal = await guest.probe(sh`journalctl -q -o cat -n 5 -u ${unit} | grep -v '^${unit}' || true`);
-  if (Result !== "success") throw failure(journal, `the move from ${member.name} to ${to}`);
+  if (Result !== "success") throw parseMoveFailure(journal, `the move from ${member.name} to ${to}`);
   // A move that an older release started uses the second wording.
   const duplicatesNotice = /\d+ keys (existed on both shards|were there twice).*/.exec(journal)?.[0];
   if (duplicatesNotice !== undefined)
@@ -81,10 +84,10 @@ export const move: ActionHandler = async (cluster, member, { to = "", argument =
 async function startMoveUnit(guest: Guest, input: string): Promise<void> {
   const file = `/run/${unit}.json`;
   await guest.write(file, input, { mode: "600" });
-  for (const [name, text] of Object.entries(moveProgram())) await guest.write(`${folder}/${name}`, text);
+  for (const [name, text] of Object.entries(moveProgramFiles())) await guest.write(`${configDirectory}/${name}`, text);
   const standardInput = `StandardInput=file:${file}`;
   const cleanup = `ExecStopPost=/bin/rm -f ${file}`;
-  const program = `${folder}/move.py`;
+  const program = `${configDirectory}/move.py`;
   await guest.run(sh`systemctl reset-failed ${unit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${unit} --description="Move of slots" --service-type=oneshot -p ${standardInput} -p ${cleanup} python3 -B ${program}`);
 }
@@ -99,7 +102,7 @@ const lastJournalLine = async (guest: Guest): Promise<string> =>
  * Parses a progress line of the move program. Progress extends the timeout, because a move's duration depends on the
  * number of keys.
  */
-export function progressIn(line: string): Progress {
+export function parseMoveProgress(line: string): Progress {
   const [, slots, keys] = /^(\d+) of \d+ slots, (\d+) keys/.exec(line) ?? [];
   return slots === undefined ? {} : { slots: Number(slots), keys: Number(keys) };
 }
@@ -107,7 +110,11 @@ export function progressIn(line: string): Progress {
 const waitForMoveUnit = (guest: Guest, description: string): Promise<void> =>
   eventually(
     description,
-    { seconds: idleSeconds, log: guest.log, progress: async () => progressIn(await lastJournalLine(guest)) },
+    {
+      seconds: noProgressSeconds,
+      log: guest.log,
+      progress: async () => parseMoveProgress(await lastJournalLine(guest)),
+    },
     async () => !(await isMoveRunning(guest)) || (await lastJournalLine(guest)) || "the move has started",
   );
 
@@ -115,7 +122,7 @@ const waitForMoveUnit = (guest: Guest, description: string): Promise<void> =>
  * Waits for any move that an earlier run started. Two concurrent moves would take each other's slots, and a member that
  * left during a move would take the received keys with it. The move may be running on a member whose database is down.
  */
-export async function former(cluster: Redis): Promise<void> {
+export async function waitForEarlierMove(cluster: RedisContext): Promise<void> {
   for (const name of allMemberNames(cluster)) {
     const guest = await cluster.guest(name).catch(() => undefined);
     if (guest && (await isMoveRunning(guest))) await waitForMoveUnit(guest, "an earlier run's slot move to finish");
@@ -126,7 +133,7 @@ export async function former(cluster: Redis): Promise<void> {
  * Returns the error for a failed move, given the end of its journal. A refusal from the program includes its own
  * remedy.
  */
-export function failure(journal: string, description: string): Error {
+export function parseMoveFailure(journal: string, description: string): Error {
   const lines = journal.trim().split("\n");
   const refused = lines.find((line) => line.startsWith('{"refused"'));
   if (refused === undefined)

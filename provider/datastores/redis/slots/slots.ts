@@ -4,14 +4,14 @@ export const slotCount = 16384;
 /** A set of slots, as inclusive ranges in ascending order that neither overlap nor touch. */
 export type Slots = readonly (readonly [first: number, last: number])[];
 
-export const count = (slots: Slots): number => slots.reduce((sum, [first, last]) => sum + last - first + 1, 0);
+export const countSlots = (slots: Slots): number => slots.reduce((sum, [first, last]) => sum + last - first + 1, 0);
 
 /** Formats slots in Redis's notation: `0-5460 5500`. */
-export const written = (slots: Slots): string =>
+export const formatSlots = (slots: Slots): string =>
   slots.map(([first, last]) => (first === last ? `${first}` : `${first}-${last}`)).join(" ");
 
-export const read = (text: string): Slots =>
-  joined(
+export const parseSlots = (text: string): Slots =>
+  unionSlots(
     text
       .split(/[ ,]+/)
       .filter(Boolean)
@@ -22,7 +22,7 @@ export const read = (text: string): Slots =>
   );
 
 /** Returns the union of the given slot sets. */
-export function joined(...all: Slots[]): Slots {
+export function unionSlots(...all: Slots[]): Slots {
   const ranges: [number, number][] = [];
   for (const [first, last] of all.flat().sort(([a], [b]) => a - b)) {
     const before = ranges.at(-1);
@@ -33,11 +33,11 @@ export function joined(...all: Slots[]): Slots {
 }
 
 /** Splits a slot set into its first `size` slots and the rest. */
-export function parted(slots: Slots, size: number): [some: Slots, rest: Slots] {
+export function splitSlots(slots: Slots, size: number): [some: Slots, rest: Slots] {
   const some: (readonly [number, number])[] = [];
   const rest: (readonly [number, number])[] = [];
   for (const [first, last] of slots) {
-    const taken = Math.min(Math.max(size - count(some), 0), last - first + 1);
+    const taken = Math.min(Math.max(size - countSlots(some), 0), last - first + 1);
     if (taken > 0) some.push([first, first + taken - 1]);
     if (first + taken <= last) rest.push([first + taken, last]);
   }
@@ -45,7 +45,7 @@ export function parted(slots: Slots, size: number): [some: Slots, rest: Slots] {
 }
 
 /** Returns all slots that are not in `slots`. */
-export function missing(slots: Slots): Slots {
+export function complementSlots(slots: Slots): Slots {
   const gaps: (readonly [number, number])[] = [];
   let next = 0;
   for (const [first, last] of slots) {
@@ -56,10 +56,12 @@ export function missing(slots: Slots): Slots {
 }
 
 /** Returns the slots that are in `slots` but not in `others`. */
-export const without = (slots: Slots, others: Slots): Slots => missing(joined(missing(slots), others));
+export const subtractSlots = (slots: Slots, others: Slots): Slots =>
+  complementSlots(unionSlots(complementSlots(slots), others));
 
 /** Returns the slots that are in both sets. */
-export const common = (some: Slots, others: Slots): Slots => missing(joined(missing(some), missing(others)));
+export const intersectSlots = (some: Slots, others: Slots): Slots =>
+  complementSlots(unionSlots(complementSlots(some), complementSlots(others)));
 
 export const hasSlot = (slots: Slots, slot: number): boolean =>
   slots.some(([first, last]) => first <= slot && slot <= last);
@@ -68,11 +70,11 @@ export const hasSlot = (slots: Slots, slot: number): boolean =>
  * Divides all slots into one contiguous range per shard. The first shards get one extra slot each if there is a
  * remainder.
  */
-export function evenly(shards: number): Slots[] {
+export function divideSlotsEvenly(shards: number): Slots[] {
   const shares: Slots[] = [];
   let rest: Slots = [[0, slotCount - 1]];
   for (let left = shards; left > 0; left--) {
-    const [some, others] = parted(rest, Math.ceil(count(rest) / left));
+    const [some, others] = splitSlots(rest, Math.ceil(countSlots(rest) / left));
     shares.push(some);
     rest = others;
   }
@@ -93,36 +95,36 @@ const tolerance = 0.02;
  * possible. Returns none if the shares are already within the tolerance. The largest source goes first, so that each
  * target needs few moves.
  */
-export function moves<Shard>(owned: ReadonlyMap<Shard, Slots>, wanted: readonly Shard[]): Move<Shard>[] {
+export function planRebalance<Shard>(owned: ReadonlyMap<Shard, Slots>, wanted: readonly Shard[]): Move<Shard>[] {
   const slotsOf = (shard: Shard) => owned.get(shard) ?? [];
-  const leaving = [...owned.keys()].filter((shard) => !wanted.includes(shard) && count(slotsOf(shard)) > 0);
+  const leaving = [...owned.keys()].filter((shard) => !wanted.includes(shard) && countSlots(slotsOf(shard)) > 0);
   const share = slotCount / wanted.length;
   if (
     leaving.length === 0 &&
-    wanted.every((shard) => Math.abs(count(slotsOf(shard)) - share) <= Math.max(1, share * tolerance))
+    wanted.every((shard) => Math.abs(countSlots(slotsOf(shard)) - share) <= Math.max(1, share * tolerance))
   )
     return [];
   // The shards that own the most slots keep the remainder.
-  const largestFirst = [...wanted].sort((a, b) => count(slotsOf(b)) - count(slotsOf(a)));
+  const largestFirst = [...wanted].sort((a, b) => countSlots(slotsOf(b)) - countSlots(slotsOf(a)));
   const target = new Map(
     largestFirst.map((shard, index) => [shard, Math.floor(share) + (index < slotCount % wanted.length ? 1 : 0)]),
   );
   const surpluses = [...leaving, ...largestFirst]
     .map((shard) => ({
       shard,
-      slots: parted(slotsOf(shard), Math.max(0, count(slotsOf(shard)) - (target.get(shard) ?? 0)))[0],
+      slots: splitSlots(slotsOf(shard), Math.max(0, countSlots(slotsOf(shard)) - (target.get(shard) ?? 0)))[0],
     }))
-    .sort((a, b) => count(b.slots) - count(a.slots));
+    .sort((a, b) => countSlots(b.slots) - countSlots(a.slots));
   const planned: Move<Shard>[] = [];
   for (const to of wanted) {
-    let deficit = target.get(to)! - count(slotsOf(to));
+    let deficit = target.get(to)! - countSlots(slotsOf(to));
     for (const source of surpluses) {
       if (deficit <= 0) break;
-      const [slots, rest] = parted(source.slots, deficit);
-      if (count(slots) === 0) continue;
+      const [slots, rest] = splitSlots(source.slots, deficit);
+      if (countSlots(slots) === 0) continue;
       planned.push({ from: source.shard, to, slots });
       source.slots = rest;
-      deficit -= count(slots);
+      deficit -= countSlots(slots);
     }
   }
   return planned;

@@ -1,7 +1,7 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { cassandra } from "../../../../provider/datastores/cassandra";
 import type { Options } from "../../../../provider/datastores/cassandra/options";
-import { describe as lines } from "../../../../provider/planning/step";
+import { describeSteps as lines } from "../../../../provider/planning/step";
 import { named, running, type Seen } from "./model";
 
 const options = (some: object = {}): Options =>

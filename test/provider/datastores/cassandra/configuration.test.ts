@@ -1,9 +1,13 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { parse as yaml } from "yaml";
-import { accounts, optionsText, rackText } from "../../../../provider/datastores/cassandra/configuration";
-import { options } from "../../../../provider/datastores/cassandra/options";
-import { seedsOf } from "../../../../provider/datastores/cassandra/seeds";
-import { failures } from "../../../../provider/document/inputs";
+import {
+  providerAccounts,
+  renderCassandraYaml,
+  renderRackProperties,
+} from "../../../../provider/datastores/cassandra/configuration";
+import { optionsSchema } from "../../../../provider/datastores/cassandra/options";
+import { seedsForMember } from "../../../../provider/datastores/cassandra/seeds";
+import { validationFailuresOf } from "../../../../provider/document/inputs";
 
 const members = [1, 2, 3, 4].map((number) => ({
   name: `shop-${number}`,
@@ -13,7 +17,7 @@ const members = [1, 2, 3, 4].map((number) => ({
 }));
 const authority = { certificate: "CERTIFICATE", key: "KEY" };
 const given = { racks: ["az1", "az2"], configuration: { compaction_throughput: "64MiB/s" } };
-const spec = { owner: { project: "p", stack: "s", cluster: "shop" }, members, options: options.parse(given) };
+const spec = { owner: { project: "p", stack: "s", cluster: "shop" }, members, options: optionsSchema.parse(given) };
 interface Settings {
   [setting: string]: unknown;
   seed_provider: [{ parameters: [{ seeds: string }] }];
@@ -22,7 +26,7 @@ interface Settings {
 }
 const settings = (name: string, hasData: boolean) => {
   const self = members.find((member) => member.name === name)!;
-  return yaml(optionsText(spec, self, authority, seedsOf(members, self, hasData))) as Settings;
+  return yaml(renderCassandraYaml(spec, self, authority, seedsForMember(members, self, hasData))) as Settings;
 };
 const seedsIn = ({ seed_provider: [{ parameters }] }: Settings) => parameters[0];
 
@@ -45,18 +49,19 @@ describe("Cassandra's settings of a member", () => {
 
   it("put members into racks in turn, by the number in their names", () =>
     deepEqual(
-      members.map(({ name }) => rackText(spec.options, name)),
+      members.map(({ name }) => renderRackProperties(spec.options, name)),
       ["az1", "az2", "az1", "az2"].map((rack) => `dc=dc1\nrack=${rack}\n`),
     ));
 
   it("have no key and no password in them", () => {
-    const text = optionsText(spec, members[0]!, authority, members);
+    const text = renderCassandraYaml(spec, members[0]!, authority, members);
     equal(text.includes("KEY"), false);
-    equal(text.includes(accounts(authority)[0]!.password), false);
+    equal(text.includes(providerAccounts(authority)[0]!.password), false);
   });
 
   it("are refused where they are the package's own, or cannot be", () => {
-    const wrong = (value: object) => failures(options, { ...given, ...value }).map(({ property }) => property);
+    const wrong = (value: object) =>
+      validationFailuresOf(optionsSchema, { ...given, ...value }).map(({ property }) => property);
     deepEqual(wrong({ configuration: { seed_provider: [] } }), ["configuration.seed_provider"]);
     for (const key of ["commitlog_directory", "partitioner", "cluster_name"])
       deepEqual(wrong({ configuration: { [key]: "other" } }), [`configuration.${key}`]);
@@ -64,7 +69,7 @@ describe("Cassandra's settings of a member", () => {
     deepEqual(wrong({ heap: "lots", numTokens: 0 }), ["numTokens", "heap"]);
     deepEqual(wrong({ packages: { source: "http://example.org", key: "x" } }), ["packages.source", "packages.key"]);
     match(
-      failures(options, { ...given, configuration: { num_tokens: 4 } })[0]!.reason,
+      validationFailuresOf(optionsSchema, { ...given, configuration: { num_tokens: 4 } })[0]!.reason,
       /is set by the package itself: leave it out; .*numTokens/,
     );
   });

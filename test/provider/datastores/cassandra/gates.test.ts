@@ -1,5 +1,9 @@
 import { deepEqual, rejects } from "node:assert/strict";
-import { gate, refuseFailed, serving } from "../../../../provider/datastores/cassandra/gates";
+import {
+  waitForHealthyRing,
+  throwIfServerExited,
+  findServingMembers,
+} from "../../../../provider/datastores/cassandra/gates";
 import { fast } from "../../../support/clock";
 import { servers } from "./servers";
 
@@ -10,14 +14,19 @@ describe("a server of Cassandra that has ended", () => {
   });
 
   it("says why in the words of its journal", async () => {
-    await refuseFailed(guest("", "active") as never);
-    await rejects(refuseFailed(guest("ERROR no disk") as never), /Cassandra on db-1 has ended: ERROR no disk\. See/);
-    await rejects(refuseFailed(guest("") as never), /its journal does not say why/);
+    await throwIfServerExited(guest("", "active") as never);
+    await rejects(
+      throwIfServerExited(guest("ERROR no disk") as never),
+      /Cassandra on db-1 has ended: ERROR no disk\. See/,
+    );
+    await rejects(throwIfServerExited(guest("") as never), /its journal does not say why/);
   });
 
   it("is made anew where it was away for longer than deletes are remembered", () =>
     rejects(
-      refuseFailed(guest("There are tables for which gc_grace_seconds is older than the lastly known time") as never),
+      throwIfServerExited(
+        guest("There are tables for which gc_grace_seconds is older than the lastly known time") as never,
+      ),
       /is not started\. Seen: .*Way forward: if other members ran on meanwhile, .*: delete its server and its volume.*Only if all members went down together, run `sudo rm \/var\/lib\/datastore\/cassandra\/heartbeat`/,
     ));
 });
@@ -25,12 +34,12 @@ describe("a server of Cassandra that has ended", () => {
 describe("a server of Cassandra that lists itself as up and normal", () => {
   it("does not serve while it still gets the rows of a lost member", async () => {
     const { ring } = servers({ mode: "JOINING", unit: "activating", letters: "UN" });
-    deepEqual(await serving(ring), ["db-1"]);
+    deepEqual(await findServingMembers(ring), ["db-1"]);
   });
 
   it("passes no gate until it listens for clients", async () => {
     const { ring, second } = servers({ mode: "NORMAL", unit: "activating", letters: "UN" });
-    const passed = () => fast(async () => gate(ring, ["db-1", "db-2"], await ring.guest("db-1")));
+    const passed = () => fast(async () => waitForHealthyRing(ring, ["db-1", "db-2"], await ring.guest("db-1")));
     await rejects(passed(), /the port for clients is closed on db-2/);
     second.unit = "active";
     await passed();
@@ -42,7 +51,7 @@ describe("a ring of Cassandra with two versions of the schema", () => {
     const lines = ["a".repeat(36), "b".repeat(36), ...releases].map((each) => `\t${each}: [198.18.0.11]\n`);
     const answers = { "nodetool describecluster": lines.join("") };
     const { ring } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers });
-    return fast(async () => gate(ring, ["db-1", "db-2"], await ring.guest("db-2")));
+    return fast(async () => waitForHealthyRing(ring, ["db-1", "db-2"], await ring.guest("db-2")));
   };
 
   it("passes a gate only while it runs two major versions", async () => {

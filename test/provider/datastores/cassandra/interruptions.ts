@@ -1,4 +1,4 @@
-import { serves, runningMembers, type RunningStatus } from "../../../../provider/datastores/cassandra/status";
+import { isServing, runningMembers, type RunningStatus } from "../../../../provider/datastores/cassandra/status";
 import type { Step } from "../../../../provider/planning/step";
 import { after, agree, copied, enter, marksOf, placesIn, stop, upOf, type Down, type Seen, type Status } from "./model";
 
@@ -47,7 +47,7 @@ function justStarted(observed: Seen, name: string): Seen[] {
 
 /** What a member shows that hands over its rows, that has done so, and when its server is killed then. */
 function halfOut(observed: Seen, name: string): Seen[] {
-  if (!serves(observed[name]!)) {
+  if (!isServing(observed[name]!)) {
     const stopped = copied(observed);
     stop(stopped, name);
     return [stopped];
@@ -78,9 +78,9 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
     case "bootstrap":
       return [...unverified(observed, name), ...justStarted(observed, name)];
     case "join":
-      return serves(observed[name]!) ? [] : [...halfIn(observed, name), ...unverified(observed, name)];
+      return isServing(observed[name]!) ? [] : [...halfIn(observed, name), ...unverified(observed, name)];
     case "start":
-      return serves(observed[name]!) ? [] : justStarted(observed, name);
+      return isServing(observed[name]!) ? [] : justStarted(observed, name);
     case "secure": {
       const next = after(observed, step, wanted);
       for (const [, view] of runningMembers(Object.entries(next)))

@@ -1,8 +1,8 @@
-import { ownCopies } from "../../../../provider/datastores/cassandra/seeds";
+import { authReplicas } from "../../../../provider/datastores/cassandra/seeds";
 import {
-  serves,
+  isServing,
   runningMembers,
-  type Prepared,
+  type CommonStatus,
   type Status as Shown,
   type RunningStatus,
 } from "../../../../provider/datastores/cassandra/status";
@@ -49,7 +49,7 @@ export function running(names: string[], copies?: number): Seen {
       {
         ...upOf(name),
         ring: Object.fromEntries(names.map((each) => [each, "UN"])),
-        own: ownCopies(names.length),
+        own: authReplicas(names.length),
         secured: true,
         ...(copies !== undefined && { copies, fewest: copies }),
       },
@@ -92,7 +92,7 @@ export function agree(observed: Seen, places: string[]): void {
 
 /** What a gate waits for: it would wait in vain while anybody in the ring is down, but for these. */
 function expectUp(observed: Seen, what: string, except: string[] = []): void {
-  const away = placesIn(observed).filter((name) => !except.includes(name) && !serves(observed[name] ?? blank));
+  const away = placesIn(observed).filter((name) => !except.includes(name) && !isServing(observed[name] ?? blank));
   const moving = runningMembers(Object.entries(observed)).filter(
     ([name, { state }]) => !except.includes(name) && ["joining", "leaving"].includes(state),
   );
@@ -101,15 +101,15 @@ function expectUp(observed: Seen, what: string, except: string[] = []): void {
 }
 
 /** What is on the volume of a member, or on its server's own disk, whether it runs or not. */
-export const marksOf = (status: Status): Prepared => {
-  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as Prepared;
+export const marksOf = (status: Status): CommonStatus => {
+  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as CommonStatus;
   const { version, writtenBy, files, surplus, held, unheld } = others;
   return JSON.parse(
     JSON.stringify({
       ...{ installed, mounted, configured, hasHadData, left },
       ...{ version, writtenBy, files, surplus, held, unheld },
     }),
-  ) as Prepared;
+  ) as CommonStatus;
 };
 
 /** Stops a server, or has it lose power: its volume holds all that it had. */
@@ -125,12 +125,12 @@ export function stop(observed: Seen, name: string): void {
 /** Starts a server on its own data. Who hands over its rows when it stops, has them again. */
 export function start(observed: Seen, name: string): void {
   const self = observed[name]!;
-  if (serves(self)) return;
+  if (isServing(self)) return;
   const was = self.was ?? (self.is === "up" ? self : undefined);
   if (!was || (self.is === "down" && !self.data)) throw new Error(`${name} has no data to start on`);
   const places = placesIn(observed);
   if (!places.includes(name)) throw new Error(`${name} was decommissioned, and will not rejoin the ring`);
-  const others = runningMembers(Object.entries(observed)).filter(([, status]) => serves(status));
+  const others = runningMembers(Object.entries(observed)).filter(([, status]) => isServing(status));
   const { own, copies, fewest, secured } = others[0]?.[1] ?? was;
   const marks = marksOf(self);
   delete marks.held;
@@ -147,7 +147,7 @@ export function start(observed: Seen, name: string): void {
 /** Takes a member into the ring, with all rows that it is to have. */
 export function enter(observed: Seen, name: string, marks: object): void {
   const places = placesIn(observed);
-  const teller = runningMembers(Object.entries(observed)).find(([, status]) => serves(status))?.[1];
+  const teller = runningMembers(Object.entries(observed)).find(([, status]) => isServing(status))?.[1];
   const { own = 1, copies = 1, fewest, secured = false } = teller ?? {};
   const lasting = marksOf(observed[name]!);
   if (lasting.version !== undefined) Object.assign(lasting, { writtenBy: lasting.version, files: lasting.version });
@@ -183,7 +183,7 @@ function join(observed: Seen, name: string, isLost: boolean): void {
   if (self.is === "down" && self.was?.state === "gone") throw new Error(`${name} starts on what it took along`);
   if (!isLost)
     for (const [other, view] of runningMembers(Object.entries(observed)))
-      if (other !== name && serves(view)) view.surplus = true;
+      if (other !== name && isServing(view)) view.surplus = true;
   enter(observed, name, joined);
 }
 
@@ -210,15 +210,15 @@ function leave(observed: Seen, name: string): void {
 /** The accounts come to as many members as there will be. That compares rows with all that hold them. */
 function secure(observed: Seen, wanted: string[], copies?: string): void {
   expectUp(observed, "a repair of the accounts");
-  const serving = runningMembers(Object.entries(observed)).filter(([, view]) => serves(view));
+  const serving = runningMembers(Object.entries(observed)).filter(([, view]) => isServing(view));
   const own =
-    copies !== undefined ? Number(copies) : ownCopies(serving.filter(([name]) => wanted.includes(name)).length);
+    copies !== undefined ? Number(copies) : authReplicas(serving.filter(([name]) => wanted.includes(name)).length);
   for (const [, view] of serving) Object.assign(view, { own, secured: true });
 }
 
 function remove(observed: Seen, name: string): void {
   const places = placesIn(observed);
-  if (serves(observed[name] ?? blank)) throw new Error(`${name} is up: it is not taken out`);
+  if (isServing(observed[name] ?? blank)) throw new Error(`${name} is up: it is not taken out`);
   agree(
     observed,
     places.filter((each) => each !== name),
@@ -226,14 +226,14 @@ function remove(observed: Seen, name: string): void {
 }
 
 /** The version that is wanted, where that is another; else the one that was there. */
-function install(self: Prepared, words: string | undefined): void {
+function install(self: CommonStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
   delete self.unheld;
 }
 
 /** What is not on the volume is gone. */
-function onNewDisk(self: Prepared): void {
+function onNewDisk(self: CommonStatus): void {
   if (self.version !== undefined) self.writtenBy ??= self.version;
   Object.assign(self, { installed: false, mounted: false, configured: false });
   delete self.version;
@@ -243,12 +243,12 @@ function onNewDisk(self: Prepared): void {
 function verify(observed: Seen, wanted: string[], on: string[]): void {
   const strangers = placesIn(observed).filter((name) => !wanted.includes(name));
   if (strangers.length > 0) throw new Error(`a verification waits in vain for the end of ${strangers.join(", ")}`);
-  const missing = wanted.filter((name) => !serves(observed[name]!));
+  const missing = wanted.filter((name) => !isServing(observed[name]!));
   if (missing.length > 0) throw new Error(`a verification waits in vain for ${missing.join(", ")}`);
   agree(observed, placesIn(observed));
   for (const name of on) {
     Object.assign(observed[name]!, joined);
-    delete (observed[name] as Prepared).held;
+    delete (observed[name] as CommonStatus).held;
   }
 }
 
@@ -265,7 +265,7 @@ function restart(observed: Seen, name: string, step: Step): void {
 }
 
 const acts: Record<string, Act> = {
-  install: (observed, name, { note: words }) => install(observed[name] as Prepared, words),
+  install: (observed, name, { note: words }) => install(observed[name] as CommonStatus, words),
   mount: (observed, name) => void Object.assign(observed[name]!, { mounted: true }),
   // With which options a silent server runs is seen to be as before, until it is started anew.
   configure: (observed, name) =>
@@ -279,20 +279,20 @@ const acts: Record<string, Act> = {
     observed[name] = { ...self, data: false, hasHadData: false, left: false };
   },
   repair: (observed, name) => {
-    if (!serves(observed[name]!)) throw new Error(`${name} does not answer: it compares nothing`);
+    if (!isServing(observed[name]!)) throw new Error(`${name} does not answer: it compares nothing`);
   },
   join: (observed, name, { argument: what }) => join(observed, name, what === "lost"),
   remove: (observed, _, { argument: what = "" }) => remove(observed, what),
   tidy: (observed, name) => {
     expectUp(observed, `${name}, which tidies,`);
-    delete (observed[name] as Prepared).surplus;
+    delete (observed[name] as CommonStatus).surplus;
   },
   restart,
   resize: restart,
   rebuild: (observed, name, { argument: what }) => {
     if (what !== "idle") expectUp(observed, `a rebuild of ${name}`);
     stop(observed, name);
-    onNewDisk(observed[name] as Prepared);
+    onNewDisk(observed[name] as CommonStatus);
   },
   leave,
   hold: (observed, name) => {
@@ -300,7 +300,7 @@ const acts: Record<string, Act> = {
     Object.assign(observed[name]!, { held: true });
   },
   upgrade: (observed, name) => {
-    const self = observed[name] as Prepared;
+    const self = observed[name] as CommonStatus;
     if (self.version !== undefined) self.files = self.version;
   },
 };

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { ask, copiesIn, ringOn } from "../../../../provider/datastores/cassandra/nodetool";
+import { readClusterInfo, replicationFactorsOf, readRing } from "../../../../provider/datastores/cassandra/nodetool";
 
 const status = `Datacenter: dc1
 ===============
@@ -35,33 +35,33 @@ const ring = {
 
 describe("what nodetool of Cassandra 5.0.9 prints", () => {
   it("says who is in the ring, how many versions of the schema there are, and how many copies", async () => {
-    const { told } = await ask(guestThat(status, cluster));
+    const { told } = await readClusterInfo(guestThat(status, cluster));
     deepEqual(told!.ring, ring);
     equal(told!.schemas, 1);
-    deepEqual(copiesIn(told!), { copies: 5, fewest: 1, own: 2 });
-    deepEqual(await ringOn(guestThat(status)), ring);
+    deepEqual(replicationFactorsOf(told!), { copies: 5, fewest: 1, own: 2 });
+    deepEqual(await readRing(guestThat(status)), ring);
   });
 
   it("counts the copies of a client's keyspace whose name begins with `system`", async () => {
     const renamed = cluster.replace("notes ->", "system_notes ->").replace("shop ->", "systems ->");
-    const { told } = await ask(guestThat(status, renamed));
-    deepEqual(copiesIn(told!), { copies: 5, fewest: 1, own: 2 });
+    const { told } = await readClusterInfo(guestThat(status, renamed));
+    deepEqual(replicationFactorsOf(told!), { copies: 5, fewest: 1, own: 2 });
   });
 
   it("names a rack whose zone has a blank in its name", async () => {
-    const rack = (await ringOn(guestThat(status.replace("az2", "Hall B"))))?.["198.18.2.205"]?.rack;
+    const rack = (await readRing(guestThat(status.replace("az2", "Hall B"))))?.["198.18.2.205"]?.rack;
     equal(rack, "Hall B");
   });
 
   it("is asked for once by callers at the same time, and again by a later one", async () => {
     const guest = guestThat(status);
-    deepEqual(await Promise.all([ringOn(guest), ringOn(guest)]), [ring, ring]);
-    equal(await ringOn(guest), undefined);
+    deepEqual(await Promise.all([readRing(guest), readRing(guest)]), [ring, ring]);
+    equal(await readRing(guest), undefined);
   });
 
   it("says why it says nothing", async () => {
     const refused = "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
-    deepEqual(await ask({ probe: async () => `--- failed: ${refused}\n` } as never), { why: refused });
-    equal(await ringOn(guestThat("")), undefined);
+    deepEqual(await readClusterInfo({ probe: async () => `--- failed: ${refused}\n` } as never), { why: refused });
+    equal(await readRing(guestThat("")), undefined);
   });
 });

@@ -1,5 +1,5 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { optionsText, rackText } from "../../../../provider/datastores/cassandra/configuration";
+import { renderCassandraYaml, renderRackProperties } from "../../../../provider/datastores/cassandra/configuration";
 import { observe } from "../../../../provider/datastores/cassandra/observe";
 import type { RunningStatus } from "../../../../provider/datastores/cassandra/status";
 import { fast } from "../../../support/clock";
@@ -42,8 +42,8 @@ describe("a look at a member of Cassandra", () => {
     const observed = async (retry: string, nodetool: Server["answers"] = {}) => {
       const { ring, second } = servers({ mode: "NORMAL", unit: "active", letters: "UN" });
       const encoded = (text: string) => Buffer.from(text).toString("base64");
-      const options = encoded(optionsText(ring.spec, member("db-2"), ring.authority, [member("db-1")]));
-      const rack = encoded(rackText(ring.spec.options, "db-2"));
+      const options = encoded(renderCassandraYaml(ring.spec, member("db-2"), ring.authority, [member("db-1")]));
+      const rack = encoded(renderRackProperties(ring.spec.options, "db-2"));
       second.answers = { "retry=yes": `options=${options}\nrack=${rack}\n${retry}`, ...nodetool };
       const { is, configured } = (await observe({ ...ring, passive: true }, member("db-2"))) as RunningStatus;
       return [is, configured];

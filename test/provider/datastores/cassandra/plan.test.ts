@@ -2,7 +2,7 @@ import { deepEqual, match } from "node:assert/strict";
 import { cassandra } from "../../../../provider/datastores/cassandra";
 import { model as previewModel } from "../../../../provider/datastores/cassandra/model";
 import type { Status } from "../../../../provider/datastores/cassandra/status";
-import { unreachable } from "../../../../provider/member/model";
+import { unreachableStatus } from "../../../../provider/member/model";
 import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
@@ -90,7 +90,7 @@ describe("cassandra: what a preview remembers", () => {
   it("of members that are to be forgotten is that the others see them down", () => {
     const observed = seenAs(4);
     const there = recall(named(3), observed);
-    deepEqual(answer({ members: named(3), forget: ["db-4"] }, { ...there, "db-4": unreachable("gone") }), [
+    deepEqual(answer({ members: named(3), forget: ["db-4"] }, { ...there, "db-4": unreachableStatus("gone") }), [
       "repair db-1",
       "repair db-2",
       "repair db-3",

@@ -1,7 +1,7 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/cassandra/plan";
-import { serves, type RunningStatus } from "../../../../provider/datastores/cassandra/status";
+import { isServing, type RunningStatus } from "../../../../provider/datastores/cassandra/status";
 import { Refused } from "../../../../provider/errors";
 import type { Step } from "../../../../provider/planning/step";
 import type { Desired } from "../../../../provider/planning/spec";
@@ -15,7 +15,7 @@ import { scaled } from "../../../support/depth";
 /** What a member says of its ring, or would if it ran. */
 const toldIn = (observed: Seen): RunningStatus =>
   [
-    ...Object.values(observed).filter(serves),
+    ...Object.values(observed).filter(isServing),
     ...Object.values(observed).flatMap(({ was }) => was ?? []),
   ][0] as RunningStatus;
 
@@ -252,20 +252,20 @@ describe("cassandra plan, whatever may have happened", () => {
     const isBlank = status.is === "down" && !status.data && !status.hasHadData && !status.left;
     const places = placesIn(observed);
     const isAtRest = (other: string) =>
-      serves(observed[other]!) || (observed[other]!.is === "down" && !places.includes(other));
+      isServing(observed[other]!) || (observed[other]!.is === "down" && !places.includes(other));
     const allOthersServe = Object.keys(observed).every((other) => other === name || isAtRest(other));
-    if (word.startsWith("cut-in:join")) return isBlank && allOthersServe && Object.values(observed).some(serves);
-    if (word === "removed") return status.is === "down" && status.hasHadData && Object.values(observed).some(serves);
+    if (word.startsWith("cut-in:join")) return isBlank && allOthersServe && Object.values(observed).some(isServing);
+    if (word === "removed") return status.is === "down" && status.hasHadData && Object.values(observed).some(isServing);
     if (word === "held") return status.is === "up" || (status.is === "down" && status.data);
     if (["unreachable", "blank", "cut"].includes(word)) return true;
-    if (!serves(status)) return false;
+    if (!isServing(status)) return false;
     const { copies, own } = status as RunningStatus;
     const isLeaving = word === "left" || word.startsWith("cut-in:leave");
     return !isLeaving || (allOthersServe && places.length > Math.max(copies, own));
   };
   /** That a member is out of the ring, and its volume does not say so, only those know that run. */
   const isTold = (observed: Seen): boolean =>
-    Object.values(observed).some(serves) ||
+    Object.values(observed).some(isServing) ||
     Object.values(observed).every((status) => {
       const state = "state" in status ? status.state : status.was?.state;
       return state !== "gone" || ("left" in status && status.left);

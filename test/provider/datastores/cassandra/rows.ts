@@ -1,4 +1,4 @@
-import { serves, runningMembers } from "../../../../provider/datastores/cassandra/status";
+import { isServing, runningMembers } from "../../../../provider/datastores/cassandra/status";
 import type { Step } from "../../../../provider/planning/step";
 import { placesIn, type Seen } from "./model";
 
@@ -46,7 +46,7 @@ function turnsOf(row: number, places: string[]): string[] {
 
 const majority = (copies: number): number => Math.floor(copies / 2) + 1;
 const servingIn = (observed: Seen): string[] =>
-  runningMembers(Object.entries(observed)).flatMap(([name, status]) => (serves(status) ? [name] : []));
+  runningMembers(Object.entries(observed)).flatMap(([name, status]) => (isServing(status) ? [name] : []));
 
 /** Clients write rows: each counts as done once most of the members that are to have it do, and these alone get it. */
 export function write(rows: Rows, observed: Seen, count: number, draw: () => number): void {

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from "node:util";
 import { plan } from "../../../../provider/datastores/cassandra/plan";
-import { ownCopies } from "../../../../provider/datastores/cassandra/seeds";
+import { authReplicas } from "../../../../provider/datastores/cassandra/seeds";
 import { runBy } from "../../../support/rounds";
 import { after, prepared, type Seen } from "./model";
 
@@ -9,7 +9,7 @@ export const run = runBy<Seen>({ plan, after });
 /** What these members lack to be a ring of nobody else. */
 export function isWell(members: string[], observed: Seen): string[] {
   const ring = Object.fromEntries(members.map((name) => [name, "UN"]));
-  const own = ownCopies(members.length);
+  const own = authReplicas(members.length);
   const well: object = { is: "up", state: "normal", own, secured: true, current: true, ...prepared };
   return members.flatMap((name) => {
     const status = observed[name] as object as Record<string, unknown>;

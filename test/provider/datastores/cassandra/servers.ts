@@ -1,4 +1,4 @@
-import { options } from "../../../../provider/datastores/cassandra/options";
+import { optionsSchema } from "../../../../provider/datastores/cassandra/options";
 import { cluster, member } from "../../../support/cluster";
 
 /** What the server of db-2 does, and how it is seen. */
@@ -61,7 +61,7 @@ export function servers(first: Server, effects: Record<string, Partial<Server>> 
   const ring = {
     ...rest,
     authority: { certificate: "", key: "no key" },
-    spec: { ...spec, options: options.parse({ racks: ["az1"] }) },
+    spec: { ...spec, options: optionsSchema.parse({ racks: ["az1"] }) },
   };
   return { ring, second, done: () => done.join("\n") };
 }

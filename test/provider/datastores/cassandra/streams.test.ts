@@ -1,5 +1,5 @@
 import { deepEqual, doesNotReject } from "node:assert/strict";
-import { progressOn, waitForStreams } from "../../../../provider/datastores/cassandra/streams";
+import { readStreamProgress, waitForStreams } from "../../../../provider/datastores/cassandra/streams";
 
 const netstats = `Mode: JOINING
 Bootstrap 5a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11
@@ -13,10 +13,13 @@ const guestThat = (says: string) => ({ probe: async (command: string) => (comman
 
 describe("the progress of a Cassandra member", () => {
   it("adds up its streams with all others", async () =>
-    deepEqual(await progressOn(guestThat(netstats) as never), { "MiB streamed": 1025, "MiB to stream in all": 6146 }));
+    deepEqual(await readStreamProgress(guestThat(netstats) as never), {
+      "MiB streamed": 1025,
+      "MiB to stream in all": 6146,
+    }));
 
   it("names no stream if there is none", async () =>
-    deepEqual(await progressOn(guestThat("Mode: NORMAL\nNot sending any streams.\n") as never), {}));
+    deepEqual(await readStreamProgress(guestThat("Mode: NORMAL\nNot sending any streams.\n") as never), {}));
 });
 
 describe("the wait for a Cassandra member's streams", () => {

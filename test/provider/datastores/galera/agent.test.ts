@@ -6,10 +6,10 @@ import execa from "execa";
 import {
   agentFolder,
   enableRecovery,
-  noteMembershipChange,
-  tellRecovery,
+  disableRecoveryIfMembersChange,
+  printRecoveryStatusScript,
 } from "../../../../provider/datastores/galera/recovery/agent";
-import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
+import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
 import { pauseRecovery } from "../../../../provider/datastores/galera/recovery/pause";
 import { takeOverRecovery } from "../../../../provider/datastores/galera/recovery/promise";
 import { vendors, withVendor } from "../../../../provider/datastores/galera/vendors/vendor";
@@ -58,7 +58,8 @@ for (const vendor of Object.values(vendors))
     const wanted = (count: number) =>
       cluster(["db-1", "db-2", "db-3", "db-4"].slice(0, count), { vendor: vendor.name }, async () => guest);
     const three = wanted(3);
-    const isOff = async () => (await guest.probe(tellRecovery(guest, three.spec, self))) === "recovery=off\n";
+    const isOff = async () =>
+      (await guest.probe(printRecoveryStatusScript(guest, three.spec, self))) === "recovery=off\n";
     const script = (words: string) => guest.run(`${agentFolder}/member ${words}`);
     const unitIs = (state: string, more = "") =>
       guest.write("/run/unit", `ActiveState=${state}\nUnitFileState=enabled\n${more}`);
@@ -72,7 +73,7 @@ for (const vendor of Object.values(vendors))
       folder = mkdtempSync(join(tmpdir(), "agent-"));
       guest = withVendor(guestIn(folder), vendor.name);
       await guest.write("/usr/local/bin/systemctl", systemctl, { mode: "0755" });
-      await guest.write(vendor.optionsFile, optionsText(three.spec, self, three.authority));
+      await guest.write(vendor.optionsFile, renderOptionsFile(three.spec, self, three.authority));
       await guest.run(`mkdir -p ${data} /usr/local/lib/datastores /etc/systemd/system
 for each in /usr/local/lib/datastores/may-start /usr/local/bin/{pgrep,ss,journalctl,${vendor.client}}; do ln -s /bin/true $each; done
 cd ${data}; echo '${marker({ hasHadData: true })}' >../.datastore.json
@@ -106,13 +107,13 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
 
     it("is off in maintenance, and from a change of membership on even if that is reverted", async () => {
       await enableRecovery(guest, three.spec, self);
-      await noteMembershipChange(guest, three.spec, self);
+      await disableRecoveryIfMembersChange(guest, three.spec, self);
       equal(await isOff(), false);
       await pauseRecovery(three, self);
       equal(await isOff(), true);
       match(String((await report()).off), /maintenance/);
-      await noteMembershipChange(guest, wanted(4).spec, self);
-      await noteMembershipChange(guest, three.spec, self);
+      await disableRecoveryIfMembersChange(guest, wanted(4).spec, self);
+      await disableRecoveryIfMembersChange(guest, three.spec, self);
       match(String((await report()).unfit), /change of membership is unfinished/);
       await enableRecovery(guest, three.spec, self);
       const { off, unfit } = await report();

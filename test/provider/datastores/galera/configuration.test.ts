@@ -1,8 +1,8 @@
 import { equal, match, ok } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { optionsText, sha256 } from "../../../../provider/datastores/galera/settings/configuration";
-import { groupOf } from "../../../../provider/datastores/galera/settings/group";
+import { renderOptionsFile, sha256 } from "../../../../provider/datastores/galera/settings/configuration";
+import { galeraGroupName } from "../../../../provider/datastores/galera/settings/groupName";
 import type { Options } from "../../../../provider/datastores/galera/options";
 import { cluster, member } from "../../../support/cluster";
 
@@ -20,28 +20,28 @@ const former = (text: string, lines: Record<string, string>): string =>
 
 describe("the options file of a Galera member", () => {
   it("names a group that Galera can hold, and no other cluster has", () => {
-    equal(groupOf("a".repeat(32)), "a".repeat(32));
-    equal(groupOf(long), `orders-of-the-northern-${sha256(long).slice(0, 8)}`);
-    ok(groupOf(`${long}1`) !== groupOf(`${long}2`));
+    equal(galeraGroupName("a".repeat(32)), "a".repeat(32));
+    equal(galeraGroupName(long), `orders-of-the-northern-${sha256(long).slice(0, 8)}`);
+    ok(galeraGroupName(`${long}1`) !== galeraGroupName(`${long}2`));
     match(
-      optionsText(wantOf(["db-1"], {}, long), member("db-1"), authority),
-      new RegExp(`^wsrep_cluster_name = "${groupOf(long)}"$`, "m"),
+      renderOptionsFile(wantOf(["db-1"], {}, long), member("db-1"), authority),
+      new RegExp(`^wsrep_cluster_name = "${galeraGroupName(long)}"$`, "m"),
     );
   });
 
   it("of a member that runs alone keeps a name that is too long, and another setting changes no more than itself", () => {
     const alone = (configuration: Options["configuration"]) => wantOf(["db-1"], { configuration }, long);
-    const lines = { [`"${groupOf(long)}"`]: `"${long}"` };
-    const before = former(optionsText(alone({}), member("db-1"), authority), lines);
-    equal(optionsText(alone({}), member("db-1"), authority, before), before);
-    const next = optionsText(alone({ max_connections: 5 }), member("db-1"), authority, before);
+    const lines = { [`"${galeraGroupName(long)}"`]: `"${long}"` };
+    const before = former(renderOptionsFile(alone({}), member("db-1"), authority), lines);
+    equal(renderOptionsFile(alone({}), member("db-1"), authority, before), before);
+    const next = renderOptionsFile(alone({ max_connections: 5 }), member("db-1"), authority, before);
     match(next, new RegExp(`^wsrep_cluster_name = "${long}"$`, "m"));
-    equal(optionsText(alone({ max_connections: 5 }), member("db-1"), authority, next), next);
+    equal(renderOptionsFile(alone({ max_connections: 5 }), member("db-1"), authority, next), next);
   });
 
   it("syncs a binary log at each commit, unless there is none or a person says otherwise", () => {
     const syncs = (configuration: Options["configuration"]) =>
-      optionsText(wantOf(["db-1"], { configuration }), member("db-1"), authority)
+      renderOptionsFile(wantOf(["db-1"], { configuration }), member("db-1"), authority)
         .match(/^sync.binlog.*/gm)
         ?.join();
     for (const log of [true, "", "own-name"]) match(syncs({ "log-bin": log })!, /^sync_binlog = "?1"?$/);
@@ -52,21 +52,23 @@ describe("the options file of a Galera member", () => {
 
   it("names the group that others can join, once there are to be others", () => {
     const three = wantOf(["db-1", "db-2", "db-3"], {}, long);
-    const before = former(optionsText(three, member("db-1"), authority), { [`"${groupOf(long)}"`]: `"${long}"` });
-    ok(!optionsText(three, member("db-1"), authority, before).includes(`"${long}"`));
+    const before = former(renderOptionsFile(three, member("db-1"), authority), {
+      [`"${galeraGroupName(long)}"`]: `"${long}"`,
+    });
+    ok(!renderOptionsFile(three, member("db-1"), authority, before).includes(`"${long}"`));
   });
 
   it("stays as an earlier release wrote it for the same settings: binary logs keep their name", () => {
     const spec = wantOf(["db-1", "db-2"], { configuration: { "log-bin": true } });
-    const before = former(optionsText(spec, member("db-1"), authority), {
+    const before = former(renderOptionsFile(spec, member("db-1"), authority), {
       'log_bin = "mysqld-bin"': 'log-bin = "true"',
     });
-    equal(optionsText(spec, member("db-1"), authority, before), before);
+    equal(renderOptionsFile(spec, member("db-1"), authority, before), before);
   });
 
   it("gives a setting that is new what a person means by it, also beside a line that stays as an earlier release wrote it", () => {
     const text = (configuration: Options["configuration"], before?: string) =>
-      optionsText(wantOf(["db-1"], { configuration }), member("db-1"), authority, before);
+      renderOptionsFile(wantOf(["db-1"], { configuration }), member("db-1"), authority, before);
     const before = former(text({ slow_query_log: "yes" }), { 'slow_query_log = "1"': 'slow_query_log = "yes"' });
     const next = text({ slow_query_log: "yes", "log-bin": true }, before);
     match(next, /^slow_query_log = "yes"\nlog_bin = "mysqld-bin"$/m);
@@ -78,7 +80,7 @@ describe("the options file of a Galera member", () => {
       gcacheSize: "1G",
       configuration: { "wsrep-provider-options": " gcs.fc_limit = 256; gcs.fc_factor=0.8;", wsrep_slave_threads: 4 },
     });
-    const text = optionsText(spec, member("db-1"), authority);
+    const text = renderOptionsFile(spec, member("db-1"), authority);
     match(
       text,
       /^wsrep_provider_options = "socket\.ssl_ca=[^;]+;[^;]+;[^;]+;gcache\.size=1G;gcs\.fc_limit=256;gcs\.fc_factor=0\.8"$/m,
@@ -89,7 +91,7 @@ describe("the options file of a Galera member", () => {
 
   it("is for the same arguments what it was", () => {
     const golden = readFileSync(join(__dirname, "datastore.cnf"), "utf8");
-    const text = optionsText(
+    const text = renderOptionsFile(
       wantOf(["db-1", "db-2", "db-3"], { configuration: { max_connections: "500", "slow-query-log": true } }),
       member("db-2"),
       authority,

@@ -1,10 +1,10 @@
 import { deepEqual, equal, match, ok, throws } from "node:assert/strict";
 import fc from "fast-check";
-import { hashOf } from "../../../../provider/datastores/galera/recovery/evidence";
+import { evidenceHash } from "../../../../provider/datastores/galera/recovery/evidence";
 import { model as previewModel } from "../../../../provider/datastores/galera/model";
 import { plan, type Action } from "../../../../provider/datastores/galera/plan";
-import { isKnown, isPrepared, mayStart, runs } from "../../../../provider/datastores/galera/status";
-import { describe as lines, type Step } from "../../../../provider/planning/step";
+import { isKnownUuid, isPrepared, canBootstrapFrom, isServing } from "../../../../provider/datastores/galera/status";
+import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
 import type { Desired } from "../../../../provider/planning/spec";
 import { cuts } from "./interruptions";
 import { after, all, named, sight, type Seen } from "./model";
@@ -14,7 +14,7 @@ const { toStored: kept, assume: recall } = predictionsOf(previewModel);
 
 const of = (...words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
-const hash = (observed: Seen): string => hashOf(Object.entries(observed));
+const hash = (observed: Seen): string => evidenceHash(Object.entries(observed));
 
 describe("galera: what a decision counts on", () => {
   it("is the same in any order, and in what a preview remembers", () => {
@@ -74,7 +74,7 @@ const decided: fc.Arbitrary<{ spec: Required<Pick<Desired, "members" | "recovery
 const candidates = (observed: Seen) =>
   Object.keys(observed).filter((name) => {
     const each = observed[name]!;
-    return each.is === "down" && mayStart(each.data) && isKnown(each.data.uuid);
+    return each.is === "down" && canBootstrapFrom(each.data) && isKnownUuid(each.data.uuid);
   });
 /** More can be seen of it once it is prepared. */
 const waitsToTell = (each: Seen[string]) =>
@@ -105,7 +105,7 @@ describe("galera plan by a person's decision", () => {
       for (const [cut, halfway] of cuts(spec, observed)) {
         const steps = plan(spec, halfway);
         ok(starts(steps).length <= 1 && starts(steps).every((name) => name === spec.recovery.from), cut);
-        if (Object.values(halfway).some(runs)) deepEqual(starts(steps), [], cut);
+        if (Object.values(halfway).some(isServing)) deepEqual(starts(steps), [], cut);
         ends(
           spec,
           steps.reduce((now, step) => {
@@ -174,7 +174,7 @@ describe("galera plan by a person's decision", () => {
 
   const ends = (spec: Desired, end: Seen, cut: string) => {
     for (const [name, each] of Object.entries(end)) {
-      if (spec.members.includes(name)) ok(runs(each), `${name} is ${each.is} ${cut}`);
+      if (spec.members.includes(name)) ok(isServing(each), `${name} is ${each.is} ${cut}`);
       else ok(each.is === "down" && (each.data.is === "none" || each.left), `${name} is ${each.is} ${cut}`);
     }
     deepEqual(plan(spec, end), [], cut);
@@ -192,7 +192,7 @@ describe("galera plan by a person's decision", () => {
       each.data.is === "none" ||
       before.is !== "down" ||
       before.data.is === "none" ||
-      (before.data.is === "partial" && !isKnown(before.data.uuid))
+      (before.data.is === "partial" && !isKnownUuid(before.data.uuid))
     )
       return;
     // What a join that was cut has left is the cluster's own.

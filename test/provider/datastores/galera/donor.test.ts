@@ -1,5 +1,5 @@
 import { match, rejects } from "node:assert/strict";
-import { whyNotGiven } from "../../../../provider/datastores/galera/join/transfer";
+import { describeDonorErrors } from "../../../../provider/datastores/galera/join/transfer";
 import { loopback, type Loopback } from "./loopback";
 
 describe("a real Galera donor", function () {
@@ -21,7 +21,7 @@ describe("a real Galera donor", function () {
     );
     await rejects(members.start("db-2"));
     match(
-      await whyNotGiven(members.guest("db-1"), 1),
+      await describeDonorErrors(members.guest("db-1"), 1),
       /^\. db-1, which was to give the data, says: .*Too many open files.*Way forward: change `restartTrigger`/,
     );
     await members.stop("db-1");

@@ -1,5 +1,5 @@
 import { rejects } from "node:assert/strict";
-import { onDisk, whileItMoves } from "../../../../provider/datastores/galera/actions/gates";
+import { waitUntilFlushed, diskActivityWaitOptions } from "../../../../provider/datastores/galera/actions/gates";
 import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import { eventually } from "../../../../provider/eventually";
 import type { Guest } from "../../../../provider/guest/guest";
@@ -24,7 +24,7 @@ describe("galera: a wait for members that clients write to", () => {
     fast(async () => {
       const { three } = guests(running("db-1", "db-2", "db-3"), { traffic: written });
       await rejects(
-        eventually("the work", whileItMoves(await three.guest("db-1")), async () => "it goes on"),
+        eventually("the work", diskActivityWaitOptions(await three.guest("db-1")), async () => "it goes on"),
         { name: "TimedOut", message: /^waited 180\d s / },
       );
     }));
@@ -44,7 +44,7 @@ describe("galera: a wait for members that clients write to", () => {
 
     it("ends at its deadline where as much as before stays to be written", () =>
       fast(async () => {
-        await rejects(onDisk(await settling(() => 5000 + (Date.now() % 7))), {
+        await rejects(waitUntilFlushed(await settling(() => 5000 + (Date.now() % 7))), {
           name: "TimedOut",
           message: /^waited 9[34]\d s .*: it is being written/,
         });
@@ -53,7 +53,7 @@ describe("galera: a wait for members that clients write to", () => {
     it("goes on for as long as that becomes less", () =>
       fast(async () => {
         const began = Date.now();
-        await rejects(onDisk(await settling(() => Math.max(0, 5000 - (Date.now() - began) / 1000))), {
+        await rejects(waitUntilFlushed(await settling(() => Math.max(0, 5000 - (Date.now() - began) / 1000))), {
           name: "TimedOut",
           message: /^waited 59\d\d s .*, 4992 MiB fewer in memory alone, and no more for 930 s$/,
         });

@@ -1,5 +1,5 @@
 import { plan } from "../../../../provider/datastores/galera/plan";
-import { describe as lines } from "../../../../provider/planning/step";
+import { describeSteps as lines } from "../../../../provider/planning/step";
 import type { Desired } from "../../../../provider/planning/spec";
 import { after, during, type Seen } from "./model";
 

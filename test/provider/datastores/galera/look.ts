@@ -1,5 +1,5 @@
 import { createHash } from "node:crypto";
-import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
+import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
 import { observe } from "../../../../provider/datastores/galera/observe";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
@@ -117,7 +117,7 @@ export function probe({
       if (command.includes("sst_in_progress")) return transfer ? "yes\n" : "";
       if (command.startsWith("for name in")) return missing;
       if (command.includes("dpkg-query"))
-        return `version=${version}\nunheld=${unheld}\n${guarded ? "guarded=yes\n" : ""}options=${Buffer.from(text ?? optionsText(spec.spec, self, { certificate: authority ?? spec.authority.certificate })).toString("base64")}\n`;
+        return `version=${version}\nunheld=${unheld}\n${guarded ? "guarded=yes\n" : ""}options=${Buffer.from(text ?? renderOptionsFile(spec.spec, self, { certificate: authority ?? spec.authority.certificate })).toString("base64")}\n`;
       if (
         command.includes("SELECT 1") &&
         command.includes("wsrep_dirty_reads") &&

@@ -3,7 +3,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
-import { newAuthority, newLeaf } from "../../../../provider/security/certificates";
+import { newAuthority, newLeafCertificate } from "../../../../provider/security/certificates";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 import { mariaDbEnvironment, unpackMariaDb } from "../../../../tools/mariadb";
@@ -76,7 +76,7 @@ export async function loopback(names: string[]): Promise<Loopback> {
     const [own, etc] = [folder(name), join(folder(name), "etc")];
     for (const part of ["data", "bin", "etc/datastore", "etc/mariadb.conf.d"])
       mkdirSync(join(own, part), { recursive: true });
-    const { certificate, key } = await newLeaf(authority, name, address(name));
+    const { certificate, key } = await newLeafCertificate(authority, name, address(name));
     for (const [file, text] of [
       ["ca", authority.certificate],
       ["server", certificate],

@@ -1,11 +1,12 @@
 import { deepEqual, equal } from "node:assert/strict";
 import { newHosts } from "../../../../provider/core/predict";
 import { model } from "../../../../provider/datastores/galera/model";
-import { needs } from "../../../../provider/datastores/galera/requirements";
+import { hostRequirements } from "../../../../provider/datastores/galera/requirements";
 import { sight } from "./model";
 
 describe("what a Galera member needs of its machine", () => {
-  const of = (configuration: Record<string, string | number | boolean>) => needs({ vendor: "mariadb", configuration });
+  const of = (configuration: Record<string, string | number | boolean>) =>
+    hostRequirements({ vendor: "mariadb", configuration });
 
   for (const [configuration, mib] of [
     [{}, 128 + 256],

@@ -1,6 +1,11 @@
-import { versionsOfPercona } from "../../../../provider/datastores/galera/vendors/perconaOptions";
-import { runs, type Data, type Prepared, type Status } from "../../../../provider/datastores/galera/status";
-import { isOlder } from "../../../../provider/planning/versions";
+import { perconaVersions } from "../../../../provider/datastores/galera/vendors/perconaOptions";
+import {
+  isServing,
+  type DataDirectoryState,
+  type Prepared,
+  type Status,
+} from "../../../../provider/datastores/galera/status";
+import { isOlderVersion } from "../../../../provider/planning/versions";
 import type { Step } from "../../../../provider/planning/step";
 
 export type Seen = Record<string, Status>;
@@ -159,7 +164,7 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
         (name) =>
           step.argument === undefined ||
           observed[name]!.is === "silent" ||
-          (step.argument === "locked" && !runs(observed[name]!)),
+          (step.argument === "locked" && !isServing(observed[name]!)),
       ).forEach((name) => {
         stop(next, name);
         start(next, name, step.argument !== "locked");
@@ -197,7 +202,7 @@ export function during(observed: Seen, step: Step): Seen[] {
   const self = observed[name]!;
   const shows = (...changes: Seen[]) =>
     changes.map((change) => ({ ...structuredClone(observed), ...structuredClone(change) }));
-  const down = (data: Data): Seen => ({ [name]: { ...preparedOf(self), left: false, is: "down", data } });
+  const down = (data: DataDirectoryState): Seen => ({ [name]: { ...preparedOf(self), left: false, is: "down", data } });
   switch (step.do) {
     case "bootstrap":
     case "recover": {
@@ -205,9 +210,9 @@ export function during(observed: Seen, step: Step): Seen[] {
       // Killed: what it has committed is told by its data all the same.
       const begun =
         self.is === "down" && ["whole", "torn"].includes(self.data.is)
-          ? [{ ...self.data, is: "whole", safeToBootstrap: true } as Data]
+          ? [{ ...self.data, is: "whole", safeToBootstrap: true } as DataDirectoryState]
           : step.do === "bootstrap"
-            ? [{ is: "whole", uuid: "A", seqno: -1, safeToBootstrap: true } as Data]
+            ? [{ is: "whole", uuid: "A", seqno: -1, safeToBootstrap: true } as DataDirectoryState]
             : [];
       if (step.argument === undefined) return shows(...begun.map(down));
       const [marked, decided] = [structuredClone(observed), structuredClone(observed)];
@@ -272,10 +277,10 @@ function haveAlike(observed: Seen, name: string): void {
   const { version } = self;
   if (
     version !== undefined &&
-    !versionsOfPercona.includes(version) &&
+    !perconaVersions.includes(version) &&
     others.some(
       (other) =>
-        isOlder(other.version!, version) ||
+        isOlderVersion(other.version!, version) ||
         (observed[name]!.is === "down" && other.olderDefaults && other.version === version),
     )
   )
@@ -331,7 +336,7 @@ function stop(observed: Seen, name: string): void {
   agree(observed);
   const self = observed[name]!;
   if (self.is === "down") return;
-  const data: Data =
+  const data: DataDirectoryState =
     self.is === "silent"
       ? { is: "whole", uuid: historyOf(observed), seqno: 9, safeToBootstrap: false }
       : self.is === "up"

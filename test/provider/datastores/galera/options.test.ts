@@ -1,18 +1,18 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { inspect } from "node:util";
 import fc from "fast-check";
-import { options, whyOurs } from "../../../../provider/datastores/galera/options";
-import { failures, parse } from "../../../../provider/document/inputs";
+import { options, reservedSettingReason } from "../../../../provider/datastores/galera/options";
+import { validationFailuresOf, parseOrThrow } from "../../../../provider/document/inputs";
 
-const problems = (value: object) => failures(options, { vendor: "mariadb", ...value });
+const problems = (value: object) => validationFailuresOf(options, { vendor: "mariadb", ...value });
 const refused = (key: string, value: unknown = "x") =>
   problems({ configuration: { [key]: value } }).some(({ property }) => property === `configuration.${key}`);
 
 describe("galera options", () => {
   it("the least that must be said is the vendor", () => {
-    deepEqual(parse(options, { vendor: "mariadb" }, "options"), { vendor: "mariadb", configuration: {} });
+    deepEqual(parseOrThrow(options, { vendor: "mariadb" }, "options"), { vendor: "mariadb", configuration: {} });
     deepEqual(
-      failures(options, {}).map(({ property }) => property),
+      validationFailuresOf(options, {}).map(({ property }) => property),
       ["vendor"],
     );
   });
@@ -185,7 +185,10 @@ describe("galera options", () => {
   for (const key of owned) it(`${key} is not`, () => ok(refused(key)));
 
   it("init_file is not, for what it does is not replicated", () =>
-    equal(whyOurs("init_file"), "what it does stays on the member that starts, so members would come to differ"));
+    equal(
+      reservedSettingReason("init_file"),
+      "what it does stays on the member that starts, so members would come to differ",
+    ));
 
   it("nor in any other spelling that MariaDB takes", () => {
     for (const key of [

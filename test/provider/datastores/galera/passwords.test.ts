@@ -1,10 +1,10 @@
 import { deepEqual, equal, match, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/galera/plan";
-import { accountsOf } from "../../../../provider/datastores/galera/accounts/logins";
+import { observeMariadbAccounts } from "../../../../provider/datastores/galera/accounts/logins";
 import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
-import { describe as lines } from "../../../../provider/planning/step";
+import { describeSteps as lines } from "../../../../provider/planning/step";
 import { cluster, member } from "../../../support/cluster";
 import { status, way } from "./look";
 import { all, named } from "./model";
@@ -71,7 +71,7 @@ function guests() {
   const run = async (passwords: Passwords): Promise<string[]> => {
     const observed = all(members, "synced");
     for (const [name, sight] of Object.entries(observed))
-      Object.assign(sight, { secured: (await accountsOf(guest(name), passwords)).secured });
+      Object.assign(sight, { secured: (await observeMariadbAccounts(guest(name), passwords)).secured });
     const planned = plan({ members }, observed);
     try {
       for (const { do: act, on } of planned.filter((step) => step.do !== "verify"))

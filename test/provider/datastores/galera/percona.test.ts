@@ -1,12 +1,12 @@
 import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { accountsOf, secureAccounts } from "../../../../provider/datastores/galera/accounts/percona";
-import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
+import { observePerconaAccounts, secureAccounts } from "../../../../provider/datastores/galera/accounts/percona";
+import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
 import { unknownSettings } from "../../../../provider/datastores/galera/settings/unknownSettings";
 import type { Options } from "../../../../provider/datastores/galera/options";
-import { guarded, install } from "../../../../provider/datastores/galera/actions/prepare";
-import { optionOf } from "../../../../provider/datastores/galera/settings/spelling";
+import { installUnitGuards, install } from "../../../../provider/datastores/galera/actions/prepare";
+import { baseOptionName } from "../../../../provider/datastores/galera/settings/spelling";
 import { withVendor } from "../../../../provider/datastores/galera/vendors/vendor";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
@@ -36,10 +36,10 @@ describe("a Galera member with Percona's server", () => {
   it("has options that this server knows, and none of MariaDB's own", () => {
     const options: Partial<Options> = { vendor: "percona", gcacheSize: "1G", configuration: { max_connections: 5 } };
     const { spec } = cluster(["db-1"], options, () => Promise.reject(new Error("nobody")));
-    const text = optionsText(spec, member("db-1"), { certificate: "" });
+    const text = renderOptionsFile(spec, member("db-1"), { certificate: "" });
     match(text, /^max_connections = "5"$/m);
     match(text, /^wsrep_provider_options = "gcache\.size=1G"$/m);
-    const keys = [...text.matchAll(/^([a-z]\w+)/gm)].map(([, key = ""]) => optionOf(key));
+    const keys = [...text.matchAll(/^([a-z]\w+)/gm)].map(([, key = ""]) => baseOptionName(key));
     ok(keys.length > 15);
     for (const version of ["8.0", "8.4"])
       deepEqual(
@@ -51,7 +51,7 @@ describe("a Galera member with Percona's server", () => {
 
   it("starts by a unit that begins a cluster too, and that makes no data of its own before a member has others'", async () => {
     const { guest, files } = guestOf();
-    await guarded(guest);
+    await installUnitGuards(guest);
     const unit = files.get("/etc/systemd/system/mysql.service.d/datastore.conf")!;
     match(unit, /\[Service\]\nExecStartPre=\nExecStop=\nExecCondition=\+\/usr\/local\/lib\/datastores\/may-start\n/);
     match(unit, /^ExecStart=\nExecStart=\/usr\/sbin\/mysqld \$MYSQLD_OPTS \$_WSREP_NEW_CLUSTER /m);
@@ -94,7 +94,7 @@ describe("a Galera member with Percona's server", () => {
         if (command.includes("mysql.user")) return row;
         return works.some((password) => input.includes(`"${password}"`)) ? "1\n" : "";
       });
-      return (await accountsOf(guest, passwords)).secured;
+      return (await observePerconaAccounts(guest, passwords)).secured;
     };
     equal(await secured("1\t0\n", ["new"], "new"), true);
     equal(await secured("1\t1\n", ["new", "old"], "new"), false);

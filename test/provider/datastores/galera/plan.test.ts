@@ -2,7 +2,7 @@ import { deepEqual, notDeepEqual, ok, throws } from "node:assert/strict";
 import { galera } from "../../../../provider/datastores/galera";
 import { model as previewModel } from "../../../../provider/datastores/galera/model";
 import { plan } from "../../../../provider/datastores/galera/plan";
-import { describe as lines } from "../../../../provider/planning/step";
+import { describeSteps as lines } from "../../../../provider/planning/step";
 import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { all, named, sight, type Seen } from "./model";

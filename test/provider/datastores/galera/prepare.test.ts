@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { guarded, judge } from "../../../../provider/datastores/galera/actions/prepare";
+import { installUnitGuards, throwIfOptionsAreInvalid } from "../../../../provider/datastores/galera/actions/prepare";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster } from "../../../support/cluster";
 
@@ -11,7 +11,7 @@ describe("galera: what a member's unit is given", () => {
   const given = async () => {
     const files = new Map<string, string>();
     const ran: string[] = [];
-    await guarded({
+    await installUnitGuards({
       name: "db-1",
       log: () => undefined,
       probe: async () => "",
@@ -118,7 +118,7 @@ describe("galera: a member that comes back with another major version", () => {
       run: async () => "",
       write: async () => true,
     });
-    const answer = await judge(
+    const answer = await throwIfOptionsAreInvalid(
       cluster(["db-1", "db-2"], {}, async (name) => guest(name)),
       guest("db-2"),
       "",

@@ -1,9 +1,9 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan, type Action } from "../../../../provider/datastores/galera/plan";
-import { isKnown, tellsPosition } from "../../../../provider/datastores/galera/status";
+import { isKnownUuid, hasRecoverablePosition } from "../../../../provider/datastores/galera/status";
 import { Refused } from "../../../../provider/errors";
-import { describe as lines, type Step } from "../../../../provider/planning/step";
+import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
 import type { Desired } from "../../../../provider/planning/spec";
 import { under } from "../../../support/cluster";
 import { after, during, sight, type Seen } from "./model";
@@ -173,7 +173,7 @@ describe("galera plan, whatever is seen", () => {
         const from = whole.find(({ name }) => name === seed);
         if (holders(observed).length === 0) return;
         ok(from);
-        deepEqual(new Set(whole.map(({ uuid }) => uuid).filter(isKnown)).size, 1);
+        deepEqual(new Set(whole.map(({ uuid }) => uuid).filter(isKnownUuid)).size, 1);
         for (const each of holders(observed))
           ok(each.seqno <= from.seqno || (each.is !== "partial" && each.uuid !== from.uuid), `${each.name} is newer`);
         const verified = whole.filter(({ hasHadData }) => hasHadData);
@@ -182,7 +182,7 @@ describe("galera plan, whatever is seen", () => {
             (verified.length > 0 ? verified : whole).every(({ seqno }) => seqno >= 0),
             "a position is unknown",
           );
-        ok(isKnown(from.uuid), "its history is unknown");
+        ok(isKnownUuid(from.uuid), "its history is unknown");
         const flagged = whole.filter(({ safeToBootstrap }) => safeToBootstrap);
         ok(flagged.length <= 1);
         if (from.is === "torn")
@@ -342,7 +342,7 @@ describe("galera plan, whatever is seen", () => {
         (observed[from] as { uuid?: string } | undefined)?.uuid;
       const joining = holders(observed)
         .filter(({ name, is }) => on(steps, "join").includes(name) && is !== "partial")
-        .filter(({ uuid }) => isKnown(uuid));
+        .filter(({ uuid }) => isKnownUuid(uuid));
       deepEqual(
         on(steps, "clean").sort(),
         joining.filter(({ uuid, left }) => left && uuid !== history).map(({ name }) => name),
@@ -429,7 +429,7 @@ describe("galera plan, whatever is seen", () => {
           ["bootstrap", "recover"].includes(steps.at(-1)!.do),
         lines(steps).join("; "),
       );
-      const telling = holders(it.seen).filter((each) => tellsPosition(each) && !each.left);
+      const telling = holders(it.seen).filter((each) => hasRecoverablePosition(each) && !each.left);
       ok(
         (holders(it.seen).length > 1 || telling[0]?.is === "torn") &&
           telling.some(

@@ -3,12 +3,12 @@ import { readdirSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { RunContext } from "../../../../provider/member/runContext";
 import { secureAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
-import { busyWrite, type BusyWrite } from "../../../../provider/datastores/galera/report/busy";
-import { accountsOf } from "../../../../provider/datastores/galera/accounts/logins";
-import { readCertificates } from "../../../../provider/datastores/galera/settings/replication";
-import { ownRows } from "../../../../provider/datastores/galera/report/engines";
-import { letsRootIn, withWayIn } from "../../../../provider/datastores/galera/accounts/rescue";
-import { execute, reads } from "../../../../provider/datastores/galera/sql";
+import { findSlowWrite, type SlowWrite } from "../../../../provider/datastores/galera/report/slowWrites";
+import { observeMariadbAccounts } from "../../../../provider/datastores/galera/accounts/logins";
+import { reloadCertificatesInMariadb } from "../../../../provider/datastores/galera/settings/providerOptions";
+import { findUnreplicatedTables } from "../../../../provider/datastores/galera/report/unreplicatedTables";
+import { tryRestoreRootLogin, restartWithRootReset } from "../../../../provider/datastores/galera/accounts/rootAccess";
+import { execute, loadDumpCommand } from "../../../../provider/datastores/galera/sql";
 import { eventually } from "../../../../provider/eventually";
 import { loopback, type Loopback } from "./loopback";
 
@@ -38,7 +38,7 @@ describe("real Galera members", function () {
   const guests = () =>
     names.map((name) => members.guest(name)) as [ReturnType<Loopback["guest"]>, ReturnType<Loopback["guest"]>];
   const secured = async (...passwords: [string, ...string[]]) =>
-    Promise.all(guests().map(async (guest) => (await accountsOf(guest, passwords)).secured));
+    Promise.all(guests().map(async (guest) => (await observeMariadbAccounts(guest, passwords)).secured));
 
   /** Does something while the members' clients begin with other settings. */
   const under = async (settings: Record<string, string>, act: () => Promise<void>) => {
@@ -92,12 +92,12 @@ describe("real Galera members", function () {
           (error) => /ERROR 1045/.test(String(error)) || String(error),
         ),
       );
-    equal(await letsRootIn(one, ["second"]), false);
-    await withWayIn(one, async () => {
+    equal(await tryRestoreRootLogin(one, ["second"]), false);
+    await restartWithRootReset(one, async () => {
       await members.stop("db-1");
       await members.start("db-1");
     });
-    ok(await letsRootIn(one, ["second"]));
+    ok(await tryRestoreRootLogin(one, ["second"]));
     await secureAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
     deepEqual(readdirSync(`${members.folder("db-1")}/etc/mariadb.conf.d`), []);
@@ -127,7 +127,9 @@ describe("real Galera members", function () {
 FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
     );
     const sums = async () =>
-      new Set(await Promise.all(guests().map(async (guest) => (await accountsOf(guest, ["third"])).accounts))).size;
+      new Set(
+        await Promise.all(guests().map(async (guest) => (await observeMariadbAccounts(guest, ["third"])).accounts)),
+      ).size;
     equal(await sums(), 2);
     const said: string[] = [];
     await secureAccounts({ ...one, log: (line) => said.push(line) }, [two], ["third"]);
@@ -144,7 +146,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
     // This mode has that of ANSI in it, too.
     await under({ tx_read_only: "ON", max_join_size: "1", sql_mode: "ORACLE" }, async () => {
       await secureAccounts(one, [two], ["third"]);
-      await execute(two, readCertificates);
+      await execute(two, reloadCertificatesInMariadb);
       deepEqual(await secured("third"), [true, true]);
     });
   });
@@ -174,8 +176,8 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
   it("let root in again without a restart where the administrator of clients still is", async () => {
     const [one, two] = guests();
     await members.sql("db-1", "DROP USER root@localhost");
-    equal(await letsRootIn(two, ["other", "third"]), true);
-    ok(await letsRootIn(one, ["none"]));
+    equal(await tryRestoreRootLogin(two, ["other", "third"]), true);
+    ok(await tryRestoreRootLogin(one, ["none"]));
   });
 
   it("let root in again on one of them that has lost its account, once another has it from the administrator of clients", async () => {
@@ -192,9 +194,9 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
   it("let root do its work again where it logs in and may do nothing", async () => {
     const [one, two] = guests();
     await members.sql("db-1", "CREATE OR REPLACE USER root@localhost IDENTIFIED VIA unix_socket");
-    match((await accountsOf(two, ["third"])).keptOut!, /^ERROR 1142 .*command denied/);
-    equal(await letsRootIn(one, ["other"]), false);
-    ok(await letsRootIn(one, ["third"]));
+    match((await observeMariadbAccounts(two, ["third"])).keptOut!, /^ERROR 1142 .*command denied/);
+    equal(await tryRestoreRootLogin(one, ["other"]), false);
+    ok(await tryRestoreRootLogin(one, ["third"]));
     await secureAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
   });
@@ -203,8 +205,8 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     const [one, two] = guests();
     await under({ lc_messages: "'de_DE'" }, async () => {
       await members.sql("db-1", "CREATE OR REPLACE USER root@localhost IDENTIFIED VIA unix_socket");
-      match((await accountsOf(one, ["third"])).keptOut ?? "", /^ERROR 1142 /);
-      ok(await letsRootIn(one, ["third"]));
+      match((await observeMariadbAccounts(one, ["third"])).keptOut ?? "", /^ERROR 1142 /);
+      ok(await tryRestoreRootLogin(one, ["third"]));
       await secureAccounts(one, [two], ["third"]);
     });
   });
@@ -213,13 +215,13 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     const [one, two] = guests();
     for (const who of ["root@'%'", "mysql@localhost"]) {
       await members.sql("db-1", `ALTER USER ${who} ACCOUNT LOCK`);
-      deepEqual((await accountsOf(one, ["third"])).secured, false, who);
+      deepEqual((await observeMariadbAccounts(one, ["third"])).secured, false, who);
       await secureAccounts(one, [two], ["third"]);
       deepEqual(await secured("third"), [true, true], who);
     }
     await members.sql("db-1", "ALTER USER root@localhost ACCOUNT LOCK");
-    match((await accountsOf(one, ["third"])).keptOut ?? "", /^ERROR 4151 /);
-    ok(await letsRootIn(one, ["third"]));
+    match((await observeMariadbAccounts(one, ["third"])).keptOut ?? "", /^ERROR 4151 /);
+    ok(await tryRestoreRootLogin(one, ["third"]));
     await secureAccounts(one, [two], ["third"]);
     deepEqual(await secured("third"), [true, true]);
   });
@@ -250,7 +252,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     const row = "x".repeat(3 * 2 ** 20);
     const dump = `CREATE DATABASE dumped; USE dumped; CREATE TABLE a (id INT PRIMARY KEY, b LONGTEXT);\nINSERT INTO a VALUES (1, '${row}');\nINSERT INTO b VALUES (2, '');\nINSERT INTO a VALUES (3, '');\n`;
     await rejects(
-      members.guest("db-1").run((await reads({} as RunContext, members.guest("db-1"))).command, dump),
+      members.guest("db-1").run((await loadDumpCommand({} as RunContext, members.guest("db-1"))).command, dump),
       /Table 'dumped\.b' doesn't exist/,
     );
     equal((await members.sql("db-1", "SELECT id, LENGTH(b) FROM dumped.a")).trim(), `1\t${row.length}`);
@@ -262,12 +264,12 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
       "db-1",
       "CREATE DATABASE `old``s`; USE `old``s`; CREATE TABLE `a'b` (id INT PRIMARY KEY) ENGINE=MyISAM; CREATE TABLE none (id INT) ENGINE=Aria; INSERT INTO `a'b` VALUES (1), (2)",
     );
-    deepEqual([await ownRows(one), await ownRows(two)], [["old`s.a'b (MyISAM)"], []]);
+    deepEqual([await findUnreplicatedTables(one), await findUnreplicatedTables(two)], [["old`s.a'b (MyISAM)"], []]);
     await members.sql(
       "db-1",
       "USE `old``s`; CREATE TABLE copy LIKE `a'b`; ALTER TABLE copy ENGINE=InnoDB; INSERT INTO copy SELECT * FROM `a'b`; RENAME TABLE `a'b` TO former, copy TO `a'b`; DROP TABLE former",
     );
-    deepEqual(await ownRows(one), []);
+    deepEqual(await findUnreplicatedTables(one), []);
     equal(await members.sql("db-2", "SET SESSION wsrep_sync_wait = 1; SELECT COUNT(*) FROM `old``s`.`a'b`"), "2\n");
   });
 
@@ -281,13 +283,13 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     // Clients read only what is up to date, and the package reads all the same.
     await members.sql("db-2", "SET GLOBAL wsrep_sync_wait = 15");
     const changed = members.sql("db-1", "UPDATE shop.big SET b = 'very secret', a = a + 1");
-    let observed: BusyWrite | undefined;
+    let observed: SlowWrite | undefined;
     // Who asks again within 100 ms is told by InnoDB what it told before.
     for (const deadline = Date.now() + 20_000; !observed && Date.now() < deadline; await sleep(200))
-      observed = await busyWrite(members.guest("db-2"), 0);
+      observed = await findSlowWrite(members.guest("db-2"), 0);
     equal(observed?.statement, "UPDATE shop.big");
     deepEqual(await secured("third"), [true, true]);
-    equal((await busyWrite(members.guest("db-2"), 0))?.statement, "UPDATE shop.big");
+    equal((await findSlowWrite(members.guest("db-2"), 0))?.statement, "UPDATE shop.big");
     await changed;
     await members.sql("db-2", "SET GLOBAL wsrep_sync_wait = 0");
   });

@@ -1,11 +1,11 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
 import type { Authority } from "../../../../provider/document/inputs";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { dataPath, optionsText } from "../../../../provider/datastores/galera/settings/configuration";
-import { makeData } from "../../../../provider/datastores/galera/settings/lasting";
+import { dataPath, renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
+import { initializeDataScript } from "../../../../provider/datastores/galera/settings/initialization";
 import type { Options } from "../../../../provider/datastores/galera/options";
 import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
-import { provideFor } from "../../../../provider/datastores/galera/actions/surroundings";
+import { ensureSettingPrerequisites } from "../../../../provider/datastores/galera/actions/settingPrerequisites";
 import { cluster, member } from "../../../support/cluster";
 import { Room } from "./room";
 
@@ -40,7 +40,7 @@ describe("Galera's settings on a real MariaDB", function () {
       slow_query_log_file: `${log}/slow.log`,
     };
     deepEqual(await configure(first), []);
-    await room.guest.run(makeData(room.guest, dataPath));
+    await room.guest.run(initializeDataScript(room.guest, dataPath));
     match(await room.start("--wsrep-new-cluster"), /ready for connections/);
     deepEqual(await has("innodb_page_size", "time_zone", "log_bin_basename", "sync_binlog"), [
       "32768",
@@ -124,11 +124,16 @@ describe("Galera's settings on a real MariaDB", function () {
   });
 
   const optionsOf = (configuration: Options["configuration"]) =>
-    optionsText(cluster(["db-1"], { configuration }, async () => room.guest).spec, member("db-1"), authority);
+    renderOptionsFile(cluster(["db-1"], { configuration }, async () => room.guest).spec, member("db-1"), authority);
   /** What becomes of these settings on a new disk, where the running members have those of `others`. */
   const provided = async (configuration: Options["configuration"], others?: Options["configuration"]) => {
     const before = room.said.length;
-    const ended = await provideFor(room.guest, "", optionsOf(configuration), others && optionsOf(others)).then(
+    const ended = await ensureSettingPrerequisites(
+      room.guest,
+      "",
+      optionsOf(configuration),
+      others && optionsOf(others),
+    ).then(
       () => "taken",
       (error: Error) => error.message,
     );

@@ -3,9 +3,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { newAuthority } from "../../../../provider/security/certificates";
 import { galera } from "../../../../provider/datastores/galera";
-import { optionsText } from "../../../../provider/datastores/galera/settings/configuration";
+import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
 import { observe } from "../../../../provider/datastores/galera/observe";
-import { differing } from "../../../../provider/datastores/galera/settings/settings";
+import { changedSettings } from "../../../../provider/datastores/galera/settings/settings";
 import type { Status } from "../../../../provider/datastores/galera/status";
 import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
@@ -55,7 +55,7 @@ async function server(
     authority,
   });
   const textOf = (wish: Wish) =>
-    optionsText(clusterOf(wish, () => Promise.reject(new Error("nobody"))).spec, self, authority);
+    renderOptionsFile(clusterOf(wish, () => Promise.reject(new Error("nobody"))).spec, self, authority);
   const files = new Map([
     [optionsFile, textOf(options)],
     ...(running ? [[runningFile, textOf(running)] as const] : []),
@@ -117,9 +117,9 @@ describe("galera settings", () => {
       textOf({ configuration: { "max-connections": 100, slow_query_log: "1" } }),
       textOf({ configuration: { MAX_CONNECTIONS: 100, Long_Query_Time: 2 }, restartTrigger: "2026-11" }),
     ];
-    deepEqual(differing(was, wanted).sort(), ["long_query_time", "restartTrigger", "slow_query_log"]);
+    deepEqual(changedSettings(was, wanted).sort(), ["long_query_time", "restartTrigger", "slow_query_log"]);
     deepEqual(
-      differing(
+      changedSettings(
         was,
         was
           .replace(/^wsrep_cluster_address.*$/m, 'wsrep_cluster_address = "gcomm://"')
@@ -137,7 +137,7 @@ describe("galera settings", () => {
     match(two, /^wsrep_provider_options = "?socket\.ssl_ca=[^;]*;[^;]*;[^;]*;gcache\.size=2G"?$/m);
     ok(!none.includes("gcache"));
     deepEqual(
-      [differing(none, one), differing(one, two), differing(one, back), differing(one, one)],
+      [changedSettings(none, one), changedSettings(one, two), changedSettings(one, back), changedSettings(one, one)],
       [["restartTrigger"], ["restartTrigger"], ["restartTrigger"], []],
     );
   });
@@ -245,7 +245,7 @@ describe("galera settings", () => {
           "SET GLOBAL slow_query_log = ON;",
           "SET GLOBAL sql_mode = 'ANSI_QUOTES,ANSI';",
         ]);
-        deepEqual(differing(files.get(runningFile)!, files.get(optionsFile)!), []);
+        deepEqual(changedSettings(files.get(runningFile)!, files.get(optionsFile)!), []);
         equal(
           files.get(optionsFile),
           textOf({ configuration: { max_connections: "1K", sql_mode: "ANSI", slow_query_log: true } }),
@@ -300,7 +300,7 @@ describe("galera settings", () => {
         );
         equal(files.get(optionsFile), textOf({}));
         // What was tried may count all the same: taken back, it is set back.
-        deepEqual(differing(files.get(runningFile)!, textOf({})), ["sql_mode"]);
+        deepEqual(changedSettings(files.get(runningFile)!, textOf({})), ["sql_mode"]);
       }));
 
     it("and that it refuses wait for a restart that is to come anyway", () =>
@@ -311,7 +311,7 @@ describe("galera settings", () => {
         );
         await configure();
         match(said.join("\n"), /ERROR 1231: it counts from the restart on/);
-        deepEqual(differing(files.get(runningFile)!, textOf({ restartTrigger: "1" })), ["sql_mode"]);
+        deepEqual(changedSettings(files.get(runningFile)!, textOf({ restartTrigger: "1" })), ["sql_mode"]);
       }));
 
     it("are given to one that was configured while it received its data", () =>
@@ -335,7 +335,7 @@ describe("galera settings", () => {
         } = await server(wish, { options: {}, types: { max_connections: "INT" }, next: { max_connections: "100" } });
         await configure();
         deepEqual(
-          [told, differing(files.get(runningFile)!, textOf({})), files.get(optionsFile)],
+          [told, changedSettings(files.get(runningFile)!, textOf({})), files.get(optionsFile)],
           [["SET GLOBAL max_connections = 100;"], ["max_connections"], textOf(wish)],
         );
         deepEqual(settled(await probe()), { configured: true, current: false });
@@ -351,7 +351,7 @@ describe("galera settings", () => {
           files,
         } = await server({}, { options: { configuration: { performance_schema: true } }, running: {} });
         await configure();
-        deepEqual(differing(files.get(runningFile)!, files.get(optionsFile)!), []);
+        deepEqual(changedSettings(files.get(runningFile)!, files.get(optionsFile)!), []);
         deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 
@@ -403,7 +403,7 @@ describe("galera settings", () => {
   });
 
   it("the names that are live are variables in lower case, each once", () => {
-    const text = readFileSync(join(__dirname, "../../../../provider/datastores/galera/settings/live.ts"), "utf8");
+    const text = readFileSync(join(__dirname, "../../../../provider/datastores/galera/settings/dynamic.ts"), "utf8");
     const [, list = ""] = /new Set\(\s*`([^`]*)`/.exec(text) ?? [];
     const names = list.trim().split(/\s+/);
     ok(names.length > 300 && names.every((name) => /^[a-z][a-z0-9_]+$/.test(name)));

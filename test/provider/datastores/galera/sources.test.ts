@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
-import { ofVersion } from "../../../../provider/datastores/galera/settings/configuration";
+import { packagesForVersion } from "../../../../provider/datastores/galera/settings/configuration";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { install } from "../../../../provider/datastores/galera/actions/prepare";
 import { cluster, member } from "../../../support/cluster";
@@ -88,7 +88,7 @@ describe("galera: package sources that offer several major versions", function (
       await execa("apt-get", ["update"], { env });
       const { stdout } = await execa(
         "apt-get",
-        ["--simulate", "--no-install-recommends", "install", ...ofVersion(mariadb, version)],
+        ["--simulate", "--no-install-recommends", "install", ...packagesForVersion(mariadb, version)],
         { env },
       );
       match(stdout, new RegExp(`^Inst mariadb-server \\(1:${version.replace(".", "\\.")}\\.`, "m"));

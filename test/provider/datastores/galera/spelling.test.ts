@@ -1,5 +1,5 @@
 import { equal } from "node:assert/strict";
-import { optionOf, settingLine } from "../../../../provider/datastores/galera/settings/spelling";
+import { baseOptionName, settingLine } from "../../../../provider/datastores/galera/settings/spelling";
 
 describe("a setting as people write it", () => {
   for (const [option, value, line] of [
@@ -36,5 +36,5 @@ describe("a setting as people write it", () => {
     ["loose_skip_name_resolve", "skip_name_resolve"],
     ["skip-log-bin", "log_bin"],
   ] as const)
-    it(`${option} sets ${name}`, () => equal(optionOf(option), name));
+    it(`${option} sets ${name}`, () => equal(baseOptionName(option), name));
 });

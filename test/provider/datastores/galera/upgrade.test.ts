@@ -2,8 +2,8 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
-import { noteTables } from "../../../../provider/datastores/galera/upgrade/tables";
-import { signed } from "../../../../provider/guest/guard";
+import { recordTableVersionScript } from "../../../../provider/datastores/galera/upgrade/tables";
+import { recordDataVersionScript } from "../../../../provider/guest/guard";
 import type { Step } from "../../../../provider/planning/step";
 import type { Action } from "../../../../provider/datastores/galera/plan";
 import { fast } from "../../../support/clock";
@@ -44,14 +44,14 @@ describe("galera: a rebuild for another major version", () => {
       const places = [
         "db-2 writes /usr/local/lib/datastores/take",
         stop,
-        `db-2 runs ${signed}`,
+        `db-2 runs ${recordDataVersionScript}`,
         "Nova rebuilds db-2",
       ].map((what) => ran.findIndex((line) => line.startsWith(what)));
       ok(
         places.every((place, index) => place > (places[index - 1] ?? -1)),
         ran.join("\n"),
       );
-      ok(ran[places[2]!]!.endsWith(noteTables));
+      ok(ran[places[2]!]!.endsWith(recordTableVersionScript));
     }));
 
   it("stops nobody for whom the others keep too little, and says what else there is to do", () =>

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
-import type { Galera } from "../../../../provider/datastores/galera/actions/gates";
+import type { GaleraContext } from "../../../../provider/datastores/galera/actions/gates";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
@@ -231,7 +231,7 @@ exec ${programs}/usr/lib64/ld-linux-x86-64.so.2 --library-path "$libraries" ${bi
     },
   });
 
-  get cluster(): Galera {
+  get cluster(): GaleraContext {
     return cluster(this.members, {}, async (name) => this.guest(name));
   }
 

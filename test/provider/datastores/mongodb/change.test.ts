@@ -1,9 +1,9 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import { withPendingChange } from "../../../../provider/datastores/mongodb/change";
-import { needs } from "../../../../provider/datastores/mongodb/requirements";
+import { hostRequirements } from "../../../../provider/datastores/mongodb/requirements";
 import { options as schema, type Options } from "../../../../provider/datastores/mongodb/options";
 import { plan } from "../../../../provider/datastores/mongodb/plan";
-import { describe as lines } from "../../../../provider/planning/step";
+import { describeSteps as lines } from "../../../../provider/planning/step";
 import { named, running } from "./model";
 import type { Seen } from "./server";
 
@@ -54,7 +54,7 @@ describe("mongodb options", () => {
 });
 
 describe("mongodb: what a machine needs", () => {
-  const of = (name: string) => needs(options(), name);
+  const of = (name: string) => hostRequirements(options(), name);
 
   it("differs by role", () => {
     deepEqual(

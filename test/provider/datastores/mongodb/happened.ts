@@ -1,5 +1,5 @@
 import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import { runningMembers, type Sharding, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import { runningMembers, type ShardingState, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import { during } from "./interruptions";
 import { after, copied, stop } from "./model";
 import { settle } from "./replication";
@@ -69,7 +69,7 @@ const happens: Record<string, Happens> = {
   },
   balancer: (observed, _, [balancer]) => {
     for (const [, view] of runningMembers(Object.entries(observed)))
-      if (view.sharding) view.sharding = { ...view.sharding, balancer: balancer as Sharding["balancer"] };
+      if (view.sharding) view.sharding = { ...view.sharding, balancer: balancer as ShardingState["balancer"] };
   },
   held: (observed, name) => {
     stop(observed, name);

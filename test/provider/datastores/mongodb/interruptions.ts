@@ -1,5 +1,5 @@
 import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import { serves, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import { isServing, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import type { Step } from "../../../../provider/planning/step";
 import { after, copied, reshard, stop } from "./model";
 import { reconfigure, stagesOf, stepDown } from "./replication";
@@ -70,7 +70,7 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
     case "restart":
     case "resize":
     case "rebuild":
-      if (step.argument === "idle" || !serves(observed[name]!)) return [];
+      if (step.argument === "idle" || !isServing(observed[name]!)) return [];
       return stages(observed, name, [(now) => stepDown(now, name)]);
     case "leave":
       return halfOut(observed, name, step);

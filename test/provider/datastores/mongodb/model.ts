@@ -1,9 +1,9 @@
 import { groupOf, hasVolume, roleOf } from "../../../../provider/datastores/mongodb/roles";
 import {
-  serves,
+  isServing,
   runningMembers,
-  type Prepared,
-  type Sharding,
+  type HostStatus,
+  type ShardingState,
   type RunningStatus,
 } from "../../../../provider/datastores/mongodb/status";
 import type { Step } from "../../../../provider/planning/step";
@@ -55,12 +55,12 @@ export const copied = (observed: Seen): Seen =>
   Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, { ...status }]));
 
 /** What the config servers have of the cluster. */
-export const shardingIn = (observed: Seen): Sharding | undefined =>
+export const shardingIn = (observed: Seen): ShardingState | undefined =>
   runningMembers(Object.entries(observed)).find(([, { state, sharding }]) => state === "primary" && sharding)?.[1]
     .sharding;
 
 /** Changes what the config servers have, as a router does it. */
-export function reshard(observed: Seen, what: string, change: (now: Sharding) => Partial<Sharding>): void {
+export function reshard(observed: Seen, what: string, change: (now: ShardingState) => Partial<ShardingState>): void {
   const now = shardingIn(observed);
   if (!now) throw new Error(`${what} waits in vain for the config servers`);
   if (!Object.values(observed).some((status) => status.is === "up" && status.state === "routes"))
@@ -131,7 +131,7 @@ function leave(observed: Seen, name: string, { argument: what }: Step): void {
 /** Fails where another member with a vote in the same set is away. */
 function expectOthers(observed: Seen, name: string, what: string): void {
   const { voters = [] } = observed[name] as Partial<RunningStatus>;
-  const away = voters.filter((other) => other !== name && !(observed[other] && serves(observed[other])));
+  const away = voters.filter((other) => other !== name && !(observed[other] && isServing(observed[other])));
   if (away.length > 0) throw new Error(`a ${what} of ${name} waits in vain for ${away.join(", ")}`);
 }
 
@@ -170,7 +170,7 @@ function hold(observed: Seen, name: string): void {
 }
 
 /** The version that is wanted, where that is another; else the one that was there. */
-function install(self: Prepared, words: string | undefined): void {
+function install(self: HostStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
   delete self.unheld;
@@ -191,7 +191,7 @@ function clean(observed: Seen, name: string): void {
 type Act = (observed: Seen, name: string, step: Step) => void;
 
 const acts: Record<string, Act> = {
-  install: (observed, name, { note: words }) => install(observed[name] as Prepared, words),
+  install: (observed, name, { note: words }) => install(observed[name] as HostStatus, words),
   mount: (observed, name) => {
     if (!hasVolume(name)) throw new Error(`${name} has no volume`);
     Object.assign(observed[name]!, { mounted: true });
@@ -268,11 +268,11 @@ function drain(observed: Seen, { on: all, argument: what = "" }: Step, on: strin
 }
 
 function verify(observed: Seen, wanted: string[], on: string[]): void {
-  const missing = wanted.filter((name) => !serves(observed[name]!));
+  const missing = wanted.filter((name) => !isServing(observed[name]!));
   if (missing.length > 0) throw new Error(`a verification waits in vain for ${missing.join(", ")}`);
   for (const name of on) {
     if (hasVolume(name)) Object.assign(observed[name]!, { hasHadData: true, left: false });
-    delete (observed[name] as Prepared).held;
+    delete (observed[name] as HostStatus).held;
   }
 }
 

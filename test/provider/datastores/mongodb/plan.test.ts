@@ -1,7 +1,7 @@
 import { deepEqual, match } from "node:assert/strict";
 import { model as previewModel } from "../../../../provider/datastores/mongodb/model";
 import { plan, type Action } from "../../../../provider/datastores/mongodb/plan";
-import { unreachable } from "../../../../provider/member/model";
+import { unreachableStatus } from "../../../../provider/member/model";
 import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
 import { happened } from "./happened";
@@ -105,7 +105,7 @@ describe("mongodb: what a preview remembers", () => {
   it("of members that are to be forgotten is that the others do not reach them", () => {
     const gone = ["db-2-2"];
     const there = cluster.filter((name) => !gone.includes(name));
-    const observed = { ...recall(there, kept(seenAs())), "db-2-2": unreachable("gone") };
+    const observed = { ...recall(there, kept(seenAs())), "db-2-2": unreachableStatus("gone") };
     deepEqual(answer({ members: there, forget: gone }, observed).slice(0, 1), [
       "remove db-2-1 (db-2-2 is gone for good)",
     ]);

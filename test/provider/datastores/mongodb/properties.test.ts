@@ -2,11 +2,11 @@ import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/mongodb/plan";
 import { groupOf, hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import { serves, runningMembers } from "../../../../provider/datastores/mongodb/status";
+import { isServing, runningMembers } from "../../../../provider/datastores/mongodb/status";
 import { Refused } from "../../../../provider/errors";
 import { approval } from "../../../../provider/datastores/mongodb/approval";
 import { unapprovedSteps } from "../../../../provider/planning/approval";
-import { describe as lines, type Step } from "../../../../provider/planning/step";
+import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
 import type { Desired } from "../../../../provider/planning/spec";
 import { during } from "./interruptions";
 import { happened } from "./happened";
@@ -62,7 +62,7 @@ describe("mongodb plan, at any moment of a change", () => {
               voters.filter((name) => isEmpty(name, now)),
               [],
             );
-            const away = voters.filter((name) => !serves(now[name] ?? blank));
+            const away = voters.filter((name) => !isServing(now[name] ?? blank));
             ok(away.length <= (loses ? 2 : 1), `${away.join()} of ${voters.join()} are away`);
           }
       }),

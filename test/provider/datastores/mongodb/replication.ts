@@ -1,5 +1,5 @@
 import { groupOf } from "../../../../provider/datastores/mongodb/roles";
-import { serves, runningMembers, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import { isServing, runningMembers, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import { startEmpty, type Seen } from "./server";
 
 /** The members of a set that run in it. */
@@ -26,7 +26,7 @@ export function settle(observed: Seen): void {
 
 function elect(views: [string, RunningStatus][], first: string): void {
   const { voters, others } = views.find(([name]) => name === first)![1];
-  const able = views.filter(([name, view]) => voters.includes(name) && serves(view));
+  const able = views.filter(([name, view]) => voters.includes(name) && isServing(view));
   const leader = able.find(([, { state }]) => state === "primary") ?? able[0];
   for (const [, view] of able) {
     view.state = "secondary";
@@ -54,10 +54,10 @@ export function reconfigure(observed: Seen, group: string, change: Change): void
   if (votes.length > 1) throw new Error(`${group} changes only one vote at a time, not ${votes.join(", ")}`);
   if (next.voters.length > 7) throw new Error(`${group} has seven votes at most`);
   const [vote] = votes;
-  if (vote !== undefined && next.voters.includes(vote) && !serves(observed[vote]!))
+  if (vote !== undefined && next.voters.includes(vote) && !isServing(observed[vote]!))
     throw new Error(`${vote} has not all data: it gets no vote`);
   for (const all of [voters, next.voters])
-    if (all.filter((name) => serves(observed[name] ?? { is: "unreachable", why: "" })).length <= all.length / 2)
+    if (all.filter((name) => isServing(observed[name] ?? { is: "unreachable", why: "" })).length <= all.length / 2)
       throw new Error(`${group} waits in vain for most of ${all.join(", ")}`);
   Object.assign(primary[1], next);
   settle(observed);
@@ -77,7 +77,7 @@ export function stepDown(observed: Seen, name: string): void {
   const self = observed[name]!;
   if (self.is !== "up" || self.state !== "primary" || self.voters.length === 1) return;
   const heir = viewsOf(observed, groupOf(name)).find(
-    ([other, view]) => other !== name && self.voters.includes(other) && serves(view),
+    ([other, view]) => other !== name && self.voters.includes(other) && isServing(view),
   );
   if (!heir) throw new Error(`${name} does not step down: nobody could take over`);
   self.state = "secondary";
@@ -97,7 +97,7 @@ export function stagesOf(observed: Seen, name: string): ((observed: Seen) => voi
     (now) => {
       if (![...voters, ...others].includes(name)) reconfigure(now, group, { add: name });
       const self = now[name] as RunningStatus;
-      if (!serves(self)) Object.assign(self, { state: "syncing", set });
+      if (!isServing(self)) Object.assign(self, { state: "syncing", set });
       settle(now);
     },
     (now) => {

@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { plan } from "../../../../provider/datastores/mongodb/plan";
 import { groupOf, hasVolume, roleOf } from "../../../../provider/datastores/mongodb/roles";
-import { serves } from "../../../../provider/datastores/mongodb/status";
+import { isServing } from "../../../../provider/datastores/mongodb/status";
 import { runBy } from "../../../support/rounds";
 import { after, shardingIn } from "./model";
 import type { Seen } from "./server";
@@ -24,7 +24,7 @@ export function isWell(members: string[], observed: Seen): string[] {
 
 function wrongWith(name: string, members: string[], observed: Seen): string[] {
   const status = observed[name]!;
-  if (status.is !== "up" || !serves(status)) return [`${name} does not serve`];
+  if (status.is !== "up" || !isServing(status)) return [`${name} does not serve`];
   const well = { secured: true, current: true, installed: true, configured: true, left: false, held: undefined };
   const wrong = Object.entries({ ...well, ...(hasVolume(name) && { mounted: true, hasHadData: true }) }).filter(
     ([key, value]) => (status as unknown as Record<string, unknown>)[key] !== value,

@@ -1,5 +1,5 @@
 import { hasVolume } from "../../../../provider/datastores/mongodb/roles";
-import type { Prepared, Status as Shown, RunningStatus } from "../../../../provider/datastores/mongodb/status";
+import type { HostStatus, Status as Shown, RunningStatus } from "../../../../provider/datastores/mongodb/status";
 
 /** What a guest shows, and what its volume holds of it while its server does not run. */
 export type Status = Shown & { was?: RunningStatus };
@@ -31,11 +31,11 @@ export const fresh = (name: string): RunningStatus => ({
 });
 
 /** What is on the volume of a member, or on its server's own disk, whether it runs or not. */
-export const marksOf = (status: Status): Prepared => {
-  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as Prepared;
+export const marksOf = (status: Status): HostStatus => {
+  const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as HostStatus;
   const { version, writtenBy, held, unheld } = others;
   const marks = { installed, mounted, configured, hasHadData, left, version, writtenBy, held, unheld };
-  return JSON.parse(JSON.stringify(marks)) as Prepared;
+  return JSON.parse(JSON.stringify(marks)) as HostStatus;
 };
 
 /** Starts a member's server without data. */

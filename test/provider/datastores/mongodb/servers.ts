@@ -1,7 +1,7 @@
-import { hostOf, type MongoDb } from "../../../../provider/datastores/mongodb/configuration";
+import { hostAndPortOf, type MongoDbContext } from "../../../../provider/datastores/mongodb/configuration";
 import { options } from "../../../../provider/datastores/mongodb/options";
-import type { Entry } from "../../../../provider/datastores/mongodb/replication";
-import type { Command, Request } from "../../../../provider/datastores/mongodb/shell";
+import type { ReplicaSetConfigMember } from "../../../../provider/datastores/mongodb/replication";
+import type { Command, MongoshRequest } from "../../../../provider/datastores/mongodb/mongosh";
 import { cluster, member } from "../../../support/cluster";
 
 export const shard = ["db-1-1", "db-1-2", "db-1-3"];
@@ -17,7 +17,12 @@ type State = keyof typeof states | "down";
 export function servers(first: Record<string, State>, refused: Record<string, string> = {}, ahead?: string) {
   const now = { ...first };
   const done: string[] = [];
-  const entryOf = (name: string, _id: number): Entry => ({ _id, host: hostOf(member(name)), votes: 1, priority: 1 });
+  const entryOf = (name: string, _id: number): ReplicaSetConfigMember => ({
+    _id,
+    host: hostAndPortOf(member(name)),
+    votes: 1,
+    priority: 1,
+  });
   let config = { version: 1, members: shard.map(entryOf) };
   let looks = 0;
 
@@ -30,7 +35,7 @@ export function servers(first: Record<string, State>, refused: Record<string, st
     return {
       myState: numberOf(name),
       optimes: { appliedOpTime: { t: 1, ts: { $timestamp: { t: name === ahead ? 101 : 100, i: 1 } } } },
-      members: shard.map((each) => ({ name: hostOf(member(each)), state: numberOf(each), health: 1 })),
+      members: shard.map((each) => ({ name: hostAndPortOf(member(each)), state: numberOf(each), health: 1 })),
     };
   }
 
@@ -56,7 +61,9 @@ export function servers(first: Record<string, State>, refused: Record<string, st
 
   function answer(name: string, command: string, input = ""): string {
     if (command.includes("mongosh"))
-      return JSON.stringify((JSON.parse(input) as Request).commands.map((each) => ({ ok: 1, ...replyTo(name, each) })));
+      return JSON.stringify(
+        (JSON.parse(input) as MongoshRequest).commands.map((each) => ({ ok: 1, ...replyTo(name, each) })),
+      );
     const [, act] = /systemctl (start|stop)/.exec(command) ?? [];
     if (act) {
       now[name] = act === "start" ? "syncing" : "down";
@@ -73,6 +80,6 @@ export function servers(first: Record<string, State>, refused: Record<string, st
     write: async (_: string, text: string) => done.push(`mark ${name} ${/"hasHadData".*[^}\n]/.exec(text)?.[0]}`) > 0,
   });
   const { spec, ...rest } = cluster(shard, {}, guest);
-  const set: MongoDb = { ...rest, spec: { ...spec, options: options.parse({}) } };
+  const set: MongoDbContext = { ...rest, spec: { ...spec, options: options.parse({}) } };
   return { set, done };
 }

@@ -1,7 +1,7 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import { shardOf } from "../../../../provider/datastores/redis/status";
-import { count, read, slotCount } from "../../../../provider/datastores/redis/slots/slots";
+import { countSlots, parseSlots, slotCount } from "../../../../provider/datastores/redis/slots/slots";
 import { blank, isCovered, named, running, runningMembers, type Seen } from "./model";
 
 export const sizes = fc.record({ shards: fc.integer({ min: 3, max: 6 }), replicas: fc.integer({ min: 0, max: 2 }) });
@@ -39,7 +39,7 @@ export function isWell(members: string[], observed: Seen): void {
     deepEqual(owners.length, 1, `shard ${shard} has ${owners.length} owners`);
     const share = slotCount / new Set(members.map(shardOf)).size;
     ok(
-      Math.abs(count(read(owners[0]![1].slots)) - share) <= Math.max(1, share * 0.02),
+      Math.abs(countSlots(parseSlots(owners[0]![1].slots)) - share) <= Math.max(1, share * 0.02),
       `shard ${shard} owns ${owners[0]![1].slots}`,
     );
     for (const [name, view] of ofShard)

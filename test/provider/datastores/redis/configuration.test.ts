@@ -1,27 +1,31 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import {
-  changes,
-  header,
-  isCurrent,
-  optionsText,
-  settings,
-  clientLine,
-  users,
-  withClient,
-  withoutClient,
+  describeSettingChanges,
+  configHeader,
+  needsNoRestart,
+  renderConfigFile,
+  serverSettings,
+  clientUserLine,
+  aclUsers,
+  withClientUser,
+  withoutClientUser,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { needs, sizeOf, tooLittle } from "../../../../provider/datastores/redis/requirements";
+import {
+  hostRequirements,
+  parseMemorySize,
+  lowMemoryWarning,
+} from "../../../../provider/datastores/redis/requirements";
 import { options, type Options } from "../../../../provider/datastores/redis/options";
-import { parse } from "../../../../provider/document/inputs";
+import { parseOrThrow } from "../../../../provider/document/inputs";
 
-const wanted = (value: object = {}): Options => parse(options, { vendor: "redis", ...value }, "options");
+const wanted = (value: object = {}): Options => parseOrThrow(options, { vendor: "redis", ...value }, "options");
 const authority = {
   key: "-----BEGIN PRIVATE KEY-----\nof nobody\n",
   certificate: "-----BEGIN CERTIFICATE-----\nof nobody\n",
 };
 const self = { name: "sessions-1-1", address: "198.18.0.11", server: "a", volume: "b" };
 const text = (value: object = {}, passwords: [string, ...string[]] = ["s3cr3t-pass-w0rd", "f0rmer-pass-w0rd"]) =>
-  optionsText(
+  renderConfigFile(
     { owner: { project: "shop", stack: "test", cluster: "sessions" }, members: [self], options: wanted(value) },
     self,
     passwords,
@@ -83,17 +87,17 @@ describe("a Redis member's configuration", () => {
   });
 
   it("has its users apart: with those of others and without any, the rest stays as it was", () => {
-    const lines = clientLine(["another-password"]);
-    equal(withClient(text(), lines), text({}, ["another-password"]));
-    equal(withoutClient(text()), withoutClient(text({}, ["another-password"])));
-    doesNotMatch(withoutClient(text()), /^user default /m);
-    match(withoutClient(text()), /^masteruser "replica"$/m);
+    const lines = clientUserLine(["another-password"]);
+    equal(withClientUser(text(), lines), text({}, ["another-password"]));
+    equal(withoutClientUser(text()), withoutClientUser(text({}, ["another-password"])));
+    doesNotMatch(withoutClientUser(text()), /^user default /m);
+    match(withoutClientUser(text()), /^masteruser "replica"$/m);
   });
 
   it("has other passwords under another authority", () =>
     deepEqual(
-      Object.values(users(["same"], authority)).map(
-        (rules, index) => rules === Object.values(users(["same"], { ...authority, key: "another" }))[index],
+      Object.values(aclUsers(["same"], authority)).map(
+        (rules, index) => rules === Object.values(aclUsers(["same"], { ...authority, key: "another" }))[index],
       ),
       [true, false, false],
     ));
@@ -102,21 +106,21 @@ describe("a Redis member's configuration", () => {
     const other = { key: "another", certificate: "-----BEGIN CERTIFICATE-----\nof another\n" };
     const both = { ...other, trusted: [authority] };
     const of = (one: typeof both) =>
-      optionsText(
+      renderConfigFile(
         { owner: { project: "shop", stack: "test", cluster: "sessions" }, members: [self], options: wanted() },
         self,
         ["s3cr3t-pass-w0rd"],
         one,
       );
-    const hash = (who: string, one: object) => /#\w+/.exec(users(["same"], one as never)[who]!)![0];
+    const hash = (who: string, one: object) => /#\w+/.exec(aclUsers(["same"], one as never)[who]!)![0];
     for (const who of ["datastores", "replica"])
-      ok(users(["same"], both)[who]!.startsWith(`reset on ${hash(who, other)} ${hash(who, authority)} `), who);
+      ok(aclUsers(["same"], both)[who]!.startsWith(`reset on ${hash(who, other)} ${hash(who, authority)} `), who);
     const masterauth = (text: string) => /^masterauth .*$/m.exec(text)![0];
     deepEqual(
       [masterauth(of(both)), masterauth(of(both)) === masterauth(text())],
       [
         masterauth(
-          optionsText(
+          renderConfigFile(
             { owner: { project: "", stack: "", cluster: "" }, members: [self], options: wanted() },
             self,
             ["x"],
@@ -127,11 +131,11 @@ describe("a Redis member's configuration", () => {
       ],
     );
     // One whose key this run does not know is trusted, and has nobody to let in.
-    deepEqual(users(["same"], { ...other, trusted: [{ ...authority, key: "" }] }), users(["same"], other));
+    deepEqual(aclUsers(["same"], { ...other, trusted: [{ ...authority, key: "" }] }), aclUsers(["same"], other));
   });
 
   it("tells by its first lines what a server has to be started anew for", () => {
-    const started = header(wanted({ configuration: { "io-threads": "2", maxclients: "500" } }));
+    const started = configHeader(wanted({ configuration: { "io-threads": "2", maxclients: "500" } }));
     for (const [change, current] of [
       [{ "io-threads": "2", maxclients: "500" }, true],
       [{ maxclients: "600", "io-threads": "2" }, true],
@@ -141,13 +145,13 @@ describe("a Redis member's configuration", () => {
       // A server goes back to its own default only when it starts.
       [{ "io-threads": "2" }, false],
     ] as const)
-      equal(isCurrent(wanted({ configuration: change }), started), current, JSON.stringify(change));
-    equal(isCurrent(wanted(), ""), false);
-    equal(isCurrent(wanted(), header(wanted())), true);
+      equal(needsNoRestart(wanted({ configuration: change }), started), current, JSON.stringify(change));
+    equal(needsNoRestart(wanted(), ""), false);
+    equal(needsNoRestart(wanted(), configHeader(wanted())), true);
   });
 
   it("says of each setting that changes how it comes to count", () => {
-    const of = (was: object, now: object) => changes(wanted(was), wanted(now));
+    const of = (was: object, now: object) => describeSettingChanges(wanted(was), wanted(now));
     equal(
       of(
         { configuration: { maxclients: "500", timeout: "5" } },
@@ -161,18 +165,18 @@ describe("a Redis member's configuration", () => {
   });
 
   it("is to be started anew for another upgradeTrigger, and not for none", () => {
-    const started = header(wanted());
-    equal(isCurrent(wanted({ upgradeTrigger: "" }), started), true);
-    equal(isCurrent(wanted({ upgradeTrigger: "today" }), started), false);
+    const started = configHeader(wanted());
+    equal(needsNoRestart(wanted({ upgradeTrigger: "" }), started), true);
+    equal(needsNoRestart(wanted({ upgradeTrigger: "today" }), started), false);
   });
 
   it("is to be started anew for another restartTrigger, and does not tell which", () => {
-    const started = header(wanted({ restartTrigger: "because" }));
+    const started = configHeader(wanted({ restartTrigger: "because" }));
     deepEqual(
       [
-        isCurrent(wanted({ restartTrigger: "because" }), started),
-        isCurrent(wanted({ restartTrigger: "again" }), started),
-        isCurrent(wanted(), started),
+        needsNoRestart(wanted({ restartTrigger: "because" }), started),
+        needsNoRestart(wanted({ restartTrigger: "again" }), started),
+        needsNoRestart(wanted(), started),
       ],
       [true, false, false],
     );
@@ -180,7 +184,7 @@ describe("a Redis member's configuration", () => {
   });
 
   it("knows which settings are live in any spelling", () =>
-    deepEqual(settings(wanted({ configuration: { "IO-Threads": 2, MaxClients: "5" } })), {
+    deepEqual(serverSettings(wanted({ configuration: { "IO-Threads": 2, MaxClients: "5" } })), {
       live: { maxclients: "5", appendonly: "yes", appendfsync: "everysec", save: "" },
       fixed: { "io-threads": "2" },
     }));
@@ -188,7 +192,7 @@ describe("a Redis member's configuration", () => {
 
 describe("a Redis member's machine", () => {
   it("has memory for its keys, and for what changes while they are written anew", () => {
-    deepEqual(needs(wanted({ maxMemory: "512mb" })).memory, {
+    deepEqual(hostRequirements(wanted({ maxMemory: "512mb" })).memory, {
       mib: 640,
       by: "maxMemory = 512mb and 128 MiB beside it",
       room: {
@@ -196,17 +200,17 @@ describe("a Redis member's machine", () => {
         by: "maxMemory = 512mb and as much again, for what changes while a server writes its data anew,",
       },
     });
-    deepEqual(tooLittle(wanted({ maxMemory: "512mb" }), String(2 ** 30)), undefined);
+    deepEqual(lowMemoryWarning(wanted({ maxMemory: "512mb" }), String(2 ** 30)), undefined);
     match(
-      tooLittle(wanted({ maxMemory: "768mb" }), String(2 ** 30))!,
+      lowMemoryWarning(wanted({ maxMemory: "768mb" }), String(2 ** 30))!,
       /are 1536 MiB, and the machine has 1024 MiB: the kernel may end the server while clients write much\. Lower `maxMemory`, or take a larger `flavor`/,
     );
     deepEqual(
-      [tooLittle(wanted(), String(2 ** 30)), tooLittle(wanted({ maxMemory: "9gb" }), undefined)],
+      [lowMemoryWarning(wanted(), String(2 ** 30)), lowMemoryWarning(wanted({ maxMemory: "9gb" }), undefined)],
       [undefined, undefined],
     );
-    deepEqual(needs(wanted()).memory, { mib: 128, by: "128 MiB beside the keys" });
-    deepEqual(["1", "1k", "1kb", "2M", "2mb", "1g", "1GB", undefined].map(sizeOf), [
+    deepEqual(hostRequirements(wanted()).memory, { mib: 128, by: "128 MiB beside the keys" });
+    deepEqual(["1", "1k", "1kb", "2M", "2mb", "1g", "1GB", undefined].map(parseMemorySize), [
       1,
       1000,
       1024,

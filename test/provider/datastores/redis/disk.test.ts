@@ -1,5 +1,10 @@
 import { deepEqual, equal, match } from "node:assert/strict";
-import { countCuts, isFirstRewrite, linkOf, unsaved } from "../../../../provider/datastores/redis/persistence/disk";
+import {
+  createFailedSyncCounter,
+  isFirstRewritePending,
+  describeSyncProgress,
+  describeUnsavedData,
+} from "../../../../provider/datastores/redis/persistence/disk";
 
 /** What a replica says in INFO, as Redis 7.0.15, 8.0.2 and Valkey 8.1.1 do. */
 const well = {
@@ -14,10 +19,10 @@ const well = {
 
 describe("what a redis server has on its disk", () => {
   it("is all that it has, once a rewrite after its last full sync has ended well", () => {
-    equal(unsaved(well, "every-second", undefined), undefined);
+    equal(describeUnsavedData(well, "every-second", undefined), undefined);
     // It goes on with the file that it had.
-    equal(unsaved({ ...well, aof_last_bgrewrite_status: "err" }, "every-second", undefined), undefined);
-    equal(unsaved({ ...well, aof_rewrite_in_progress: "1" }, "every-second", undefined), undefined);
+    equal(describeUnsavedData({ ...well, aof_last_bgrewrite_status: "err" }, "every-second", undefined), undefined);
+    equal(describeUnsavedData({ ...well, aof_rewrite_in_progress: "1" }, "every-second", undefined), undefined);
     for (const [observed, why] of [
       [{ aof_rewrite_in_progress: "1" }, /still being written/],
       // The first rewrite has failed, and is about to begin anew.
@@ -25,20 +30,23 @@ describe("what a redis server has on its disk", () => {
       [{ aof_last_write_status: "err" }, /the last write/],
       [{ aof_enabled: "0" }, /not open yet/],
     ] as const)
-      match(unsaved({ ...well, ...observed }, "always", "yes")!, why);
+      match(describeUnsavedData({ ...well, ...observed }, "always", "yes")!, why);
   });
 
   it("is with snapshots the last of them, and the data of a full sync, which come as one", () => {
     const snapshots = { ...well, aof_enabled: "0", rdb_last_bgsave_status: "ok" };
-    equal(unsaved(snapshots, "snapshots", undefined), undefined);
-    match(unsaved({ ...snapshots, rdb_last_bgsave_status: "err" }, "snapshots", undefined)!, /snapshot failed/);
+    equal(describeUnsavedData(snapshots, "snapshots", undefined), undefined);
+    match(
+      describeUnsavedData({ ...snapshots, rdb_last_bgsave_status: "err" }, "snapshots", undefined)!,
+      /snapshot failed/,
+    );
   });
 
   it("is in memory alone only in the first rewrite after a full sync, which has a file of its own", () => {
-    equal(isFirstRewrite({ ...well, aof_rewrite_in_progress: "1" }, "yes"), true);
-    equal(isFirstRewrite({ ...well, aof_rewrite_in_progress: "1" }, undefined), false);
-    equal(isFirstRewrite(well, "yes"), false);
-    equal(isFirstRewrite({ ...well, aof_rewrite_scheduled: "1" }, undefined), true);
+    equal(isFirstRewritePending({ ...well, aof_rewrite_in_progress: "1" }, "yes"), true);
+    equal(isFirstRewritePending({ ...well, aof_rewrite_in_progress: "1" }, undefined), false);
+    equal(isFirstRewritePending(well, "yes"), false);
+    equal(isFirstRewritePending({ ...well, aof_rewrite_scheduled: "1" }, undefined), true);
   });
 });
 
@@ -46,13 +54,13 @@ describe("how far a redis replica is", () => {
   const syncing = { master_link_status: "down", master_sync_in_progress: "1" };
 
   it("is told in bytes, never below none, also where its primary tells no size", () => {
-    equal(linkOf(well), undefined);
+    equal(describeSyncProgress(well), undefined);
     equal(
-      linkOf({ ...syncing, master_sync_total_bytes: "1000", master_sync_read_bytes: "400" }),
+      describeSyncProgress({ ...syncing, master_sync_total_bytes: "1000", master_sync_read_bytes: "400" }),
       "its link is down, 600 bytes to come",
     );
     equal(
-      linkOf({
+      describeSyncProgress({
         ...syncing,
         master_sync_total_bytes: "-1",
         master_sync_read_bytes: "400",
@@ -61,14 +69,19 @@ describe("how far a redis replica is", () => {
       "its link is down, 400 bytes have come",
     );
     equal(
-      linkOf({ ...syncing, master_sync_total_bytes: "-1", master_sync_read_bytes: "0", master_sync_left_bytes: "-1" }),
+      describeSyncProgress({
+        ...syncing,
+        master_sync_total_bytes: "-1",
+        master_sync_read_bytes: "0",
+        master_sync_left_bytes: "-1",
+      }),
       "its link is down",
     );
   });
 
   it("is for nothing once its primary cuts it off, which is counted", () => {
     const counts = (looks: Record<string, string>[]) => {
-      const count = countCuts();
+      const count = createFailedSyncCounter();
       return looks.map((info) => count({ master_link_status: "down", ...info }));
     };
     const at = (offset: number) => ({ slave_repl_offset: `${offset}` });

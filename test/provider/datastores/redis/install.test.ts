@@ -3,7 +3,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { pinFile, pins } from "../../../../provider/datastores/redis/settings/configuration";
+import { aptPreferencesFile, aptPreferences } from "../../../../provider/datastores/redis/settings/configuration";
 import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
@@ -85,7 +85,7 @@ describe("the packages of a Redis member", function () {
 
   it("are of the major version that is asked for, also of a vendor's own and where there are later ones, or are none", () => {
     const installed = (vendor: "redis" | "valkey", version: string) =>
-      source.installs(`${vendor}-server`, pins(vendor, version));
+      source.installs(`${vendor}-server`, aptPreferences(vendor, version));
     deepEqual(installed("redis", "7.0"), ["redis-tools 5:7.0.15-1~deb12u5", "redis-server 5:7.0.15-1~deb12u5"]);
     deepEqual(installed("redis", "7.2"), ["redis-tools 6:7.2.4-1rl1~bookworm1", "redis-server 6:7.2.4-1rl1~bookworm1"]);
     deepEqual(installed("valkey", "8.0"), ["valkey-tools 8.0.2+dfsg-1", "valkey-server 8.0.2+dfsg-1"]);
@@ -120,8 +120,8 @@ describe("the packages of a Redis member", function () {
         /db-1-1 is offered 5:7\.0\.15-1~deb12u5, 5:7\.0\.11-1, wanted 7\.2/,
       );
       deepEqual(
-        written.filter((path) => path === pinFile),
-        [pinFile],
+        written.filter((path) => path === aptPreferencesFile),
+        [aptPreferencesFile],
       );
     }));
 });

@@ -1,5 +1,5 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
-import { viewOf } from "../../../../provider/datastores/redis/cluster/client";
+import { queryServer } from "../../../../provider/datastores/redis/cluster/client";
 import { canHaveLab, Lab, until } from "./lab";
 
 /** Real servers with the configuration that the package renders: what it asks and tells them is understood. */
@@ -16,7 +16,7 @@ describe("a lab of real redis servers", function () {
   after(() => lab?.end());
 
   it("is a cluster as the package sees one", async () => {
-    const { said, why } = await viewOf(lab.guest("db-1-1"), lab.authority);
+    const { said, why } = await queryServer(lab.guest("db-1-1"), lab.authority);
     deepEqual([why, said?.cluster.cluster_state, said?.nodes.length], ["", "ok", 4]);
   });
 

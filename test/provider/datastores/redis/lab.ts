@@ -17,20 +17,25 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import { Redis } from "ioredis";
-import { newAuthority, newLeaf } from "../../../../provider/security/certificates";
+import { newAuthority, newLeafCertificate } from "../../../../provider/security/certificates";
 import {
-  accounts,
+  internalAccounts,
   dataPath,
   nodesFile,
-  optionsText,
+  renderConfigFile,
   port,
   vendorOf,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { firstRewrite } from "../../../../provider/datastores/redis/persistence/disk";
-import { isSelf, nodesOf, signature, type Node } from "../../../../provider/datastores/redis/cluster/nodes";
+import { printFirstRewriteScript } from "../../../../provider/datastores/redis/persistence/disk";
+import {
+  isSelf,
+  parseClusterNodes,
+  slotOwnershipSignature,
+  type Node,
+} from "../../../../provider/datastores/redis/cluster/nodes";
 import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
 import { shardOf } from "../../../../provider/datastores/redis/status";
-import { evenly } from "../../../../provider/datastores/redis/slots/slots";
+import { divideSlotsEvenly } from "../../../../provider/datastores/redis/slots/slots";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 import type { Authority } from "../../../../provider/document/inputs";
@@ -170,7 +175,7 @@ export class Lab {
   log = (name: string): string => readFileSync(join(this.folder, name, "log"), "utf8");
 
   private async certify(name: string): Promise<void> {
-    const { key, certificate } = await newLeaf(this.authority, name, this.addressOf(name));
+    const { key, certificate } = await newLeafCertificate(this.authority, name, this.addressOf(name));
     writeFileSync(join(this.folder, name, "ca.pem"), this.authority.certificate);
     writeFileSync(join(this.folder, name, "server.pem"), certificate);
     writeFileSync(join(this.folder, name, "server.key"), key);
@@ -181,7 +186,7 @@ export class Lab {
     const { configuration = {}, persistence } = this.wanted;
     const options = schema.parse({ vendor, configuration, ...(persistence && { persistence }) });
     const spec = { owner: { project: "shop", stack: "test", cluster: "db" }, members: this.members, options };
-    return this.here(name, optionsText(spec, this.member(name), [password], this.authority))
+    return this.here(name, renderConfigFile(spec, this.member(name), [password], this.authority))
       .replace(/^bind .*$/m, `bind ${this.addressOf(name)}\nbind-source-addr ${this.addressOf(name)}`)
       .replace(/^cluster-config-file .*$/m, `cluster-config-file ${nodesFile}`);
   }
@@ -200,7 +205,7 @@ export class Lab {
   private connectionTo(name: string): Redis {
     const found = this.connections.get(name);
     if (found) return found;
-    const { administrator } = accounts(this.authority);
+    const { administrator } = internalAccounts(this.authority);
     const connection = new Redis({
       host: this.addressOf(name),
       port,
@@ -224,7 +229,7 @@ export class Lab {
     );
   }
 
-  nodes = async (name: string): Promise<Node[]> => nodesOf(String(await this.ask(name, "CLUSTER", "NODES")));
+  nodes = async (name: string): Promise<Node[]> => parseClusterNodes(String(await this.ask(name, "CLUSTER", "NODES")));
 
   /** What a member says of itself. */
   self = async (name: string): Promise<Node> => (await this.nodes(name)).find(isSelf)!;
@@ -248,7 +253,7 @@ export class Lab {
     for (const name of others) await this.ask(first, "CLUSTER", "MEET", this.addressOf(name), port);
     const heads = members.filter((name) => this.headOf(name) === name);
     const owners = heads.filter((name) => !empty.includes(name));
-    for (const [index, [[from, to] = [0, 0]]] of evenly(owners.length).entries())
+    for (const [index, [[from, to] = [0, 0]]] of divideSlotsEvenly(owners.length).entries())
       await this.ask(owners[index]!, "CLUSTER", "ADDSLOTSRANGE", from, to);
     const ids = new Map(await Promise.all(members.map(async (name) => [name, (await this.self(name)).id] as const)));
     await until("all to know each other", async () => {
@@ -281,7 +286,7 @@ export class Lab {
             return `${name}: ${state}`;
           const { role, master_link_status: link } = await this.info(name, "replication");
           if (role === "slave" && link !== "up") return `${name} has no link to its primary`;
-          signatures.add(signature(await this.nodes(name)));
+          signatures.add(slotOwnershipSignature(await this.nodes(name)));
         }
         return signatures.size === 1 || `there are ${signatures.size} views`;
       },
@@ -321,7 +326,7 @@ export class Lab {
    */
   guest(name: string): Guest {
     const run = async (command: string, stdin = ""): Promise<string> => {
-      if (!command.startsWith("python3 -c ") && command !== firstRewrite(dataPath))
+      if (!command.startsWith("python3 -c ") && command !== printFirstRewriteScript(dataPath))
         throw new Error(`the lab has only servers, and no machine that runs ${command.slice(0, 60)}`);
       // A program that ends without a look at its input breaks the pipe to it.
       const given =

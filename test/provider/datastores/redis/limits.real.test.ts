@@ -4,8 +4,8 @@ import { tmpdir, totalmem } from "node:os";
 import { dirname, join } from "node:path";
 import execa from "execa";
 import { Redis } from "ioredis";
-import { optionsFile } from "../../../../provider/datastores/redis/settings/configuration";
-import { startFile, writeStartFile } from "../../../../provider/datastores/redis/settings/limits";
+import { configFile } from "../../../../provider/datastores/redis/settings/configuration";
+import { startupConfigFile, writeStartupConfigScript } from "../../../../provider/datastores/redis/settings/limits";
 import { unpackDebianPackage } from "../../../../tools/unpacked";
 import { canHaveLab } from "./lab";
 
@@ -23,7 +23,7 @@ describe("the limits of a real Redis server", function () {
       );
       await execa("sh", [
         "-c",
-        `umask 007; mkdir ${dirname(start)}; ${writeStartFile({ persistence: "every-second" }).replaceAll(startFile, start).replaceAll(dirname(startFile), dirname(start)).replaceAll(optionsFile, options)}`,
+        `umask 007; mkdir ${dirname(start)}; ${writeStartupConfigScript({ persistence: "every-second" }).replaceAll(startupConfigFile, start).replaceAll(dirname(startupConfigFile), dirname(start)).replaceAll(configFile, options)}`,
       ]);
       deepEqual(
         [dirname(start), start].map((path) => (statSync(path).mode & 0o777).toString(8)),

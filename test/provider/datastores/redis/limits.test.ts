@@ -1,8 +1,8 @@
 import { deepEqual, equal } from "node:assert/strict";
-import { limitsOf } from "../../../../provider/datastores/redis/settings/limits";
+import { memoryBasedLimits } from "../../../../provider/datastores/redis/settings/limits";
 
 const gib = 2 ** 30;
-const of = (memory: number, configuration = {}) => limitsOf(String(memory), { configuration });
+const of = (memory: number, configuration = {}) => memoryBasedLimits(String(memory), { configuration });
 
 describe("the limits of a Redis server", () => {
   it("follow from the memory of its machine, and are never less than the server's own", () => {

@@ -2,17 +2,17 @@ import { deepEqual, equal, match, ok, rejects } from "node:assert/strict";
 import { basename, join } from "node:path";
 import execa from "execa";
 import {
-  header,
-  isCurrent,
+  configHeader,
+  needsNoRestart,
   needsRestart,
-  optionsFile,
-  runningFile,
+  configFile,
+  runningHeaderFile,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { tellSettings } from "../../../../provider/datastores/redis/settings/live";
-import { judge } from "../../../../provider/datastores/redis/actions/prepare";
+import { applyLiveSettings } from "../../../../provider/datastores/redis/settings/live";
+import { validateConfiguration } from "../../../../provider/datastores/redis/actions/prepare";
 import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
 import type { Guest } from "../../../../provider/guest/guest";
-import { failures } from "../../../../provider/document/inputs";
+import { validationFailuresOf } from "../../../../provider/document/inputs";
 import { golden } from "../../../support/goldens";
 import { wordsIn } from "../words";
 import { canHaveLab, Lab, programOf, type Build } from "./lab";
@@ -44,7 +44,7 @@ async function tellAll(
     members: lab.members,
     options: wanted(configuration),
   };
-  await tellSettings({ authority: lab.authority, spec }, guest, []);
+  await applyLiveSettings({ authority: lab.authority, spec }, guest, []);
 }
 
 /** All that a server says of its settings. */
@@ -63,7 +63,8 @@ const past = {
 };
 
 const isRefused = (name: string): boolean =>
-  failures(schema, { vendor: "redis", persistence: "snapshots", configuration: { [name]: "x" } }).length > 0;
+  validationFailuresOf(schema, { vendor: "redis", persistence: "snapshots", configuration: { [name]: "x" } }).length >
+  0;
 
 for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies Build[])
   describe(`the settings of ${build}`, function () {
@@ -133,15 +134,15 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
     it("that the server itself takes only at its start let it be started anew, once", async () => {
       // Here no list says of this one that it needs a restart: as if it were of a later version.
       const configuration = { "cluster-port": 0 };
-      const files = { [runningFile]: header(wanted(configuration)), [optionsFile]: "bind *\n" };
+      const files = { [runningHeaderFile]: configHeader(wanted(configuration)), [configFile]: "bind *\n" };
       await tellAll(lab, configuration, files);
-      equal(isCurrent(wanted(configuration), files[runningFile]!), false);
+      equal(needsNoRestart(wanted(configuration), files[runningHeaderFile]!), false);
       Object.assign(files, {
-        [runningFile]: header(wanted(configuration)),
-        [optionsFile]: 'bind *\ncluster-port "0"\n',
+        [runningHeaderFile]: configHeader(wanted(configuration)),
+        [configFile]: 'bind *\ncluster-port "0"\n',
       });
       await tellAll(lab, configuration, files);
-      equal(isCurrent(wanted(configuration), files[runningFile]!), true);
+      equal(needsNoRestart(wanted(configuration), files[runningHeaderFile]!), true);
     });
 
     it("are refused before a server has them, where it would not start with them", async () => {
@@ -150,7 +151,8 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
         const here = command.replace(/^runuser .* \/usr\/bin\//, `${join(program, "../../../run")} `);
         return (await execa("bash", ["-c", here], { input, timeout: 10_000 })).stdout;
       };
-      const judged = (text: string) => judge({ ...lab.guest(member), probe }, basename(program), "", text);
+      const judged = (text: string) =>
+        validateConfiguration({ ...lab.guest(member), probe }, basename(program), "", text);
       await judged("maxclients 500\n");
       await rejects(
         judged("maxclients 500\nno-such-setting 1\n"),

@@ -1,17 +1,22 @@
-import { isOlder } from "../../../../provider/planning/versions";
+import { isOlderVersion } from "../../../../provider/planning/versions";
 import type { Step } from "../../../../provider/planning/step";
-import { shardOf, type Prepared, type Status, type RunningStatus } from "../../../../provider/datastores/redis/status";
 import {
-  count,
-  evenly,
+  shardOf,
+  type HostStatus,
+  type Status,
+  type RunningStatus,
+} from "../../../../provider/datastores/redis/status";
+import {
+  countSlots,
+  divideSlotsEvenly,
   hasSlot,
-  joined,
-  missing,
-  parted,
-  read,
+  unionSlots,
+  complementSlots,
+  splitSlots,
+  parseSlots,
   slotCount,
-  without,
-  written,
+  subtractSlots,
+  formatSlots,
   type Slots,
 } from "../../../../provider/datastores/redis/slots/slots";
 
@@ -59,7 +64,7 @@ const alone = (name: string, id = `id-of-${name}`): Status => ({
 /** A cluster that runs; `primary` says which of a shard's members is its primary. */
 export function running(shards: number, replicas: number, primary: (shard: number) => number = () => 0): Seen {
   const names = named(shards, replicas);
-  const dealt = evenly(shards);
+  const dealt = divideSlotsEvenly(shards);
   const knows = names.map((name) => `id-of-${name}`);
   return Object.fromEntries(
     names.map((name): [string, Status] => {
@@ -69,7 +74,7 @@ export function running(shards: number, replicas: number, primary: (shard: numbe
       return [
         name,
         name === head
-          ? { ...self, slots: written(dealt[shard - 1]!) }
+          ? { ...self, slots: formatSlots(dealt[shard - 1]!) }
           : { ...self, role: "replica", of: `id-of-${head}`, linked: true },
       ];
     }),
@@ -93,7 +98,8 @@ function meet(observed: Seen, names: string[]): void {
   ];
   for (const [, view] of [...inIt(observed), ...runningMembers(observed).filter(([name]) => names.includes(name))])
     view.knows = [...all];
-  const covered = missing(joined(...runningMembers(observed).map(([, { slots }]) => read(slots)))).length === 0;
+  const covered =
+    complementSlots(unionSlots(...runningMembers(observed).map(([, { slots }]) => parseSlots(slots)))).length === 0;
   for (const [, view] of inIt(observed)) view.ok = covered;
 }
 
@@ -116,23 +122,23 @@ function give(observed: Seen, from: string, to: string, slots: Slots): void {
     [to, taker],
   ] as const)
     if (role !== "primary") throw new Error(`${name} is no primary: it neither gives nor takes slots`);
-  if (giver.version !== undefined && taker.version !== undefined && isOlder(taker.version, giver.version))
+  if (giver.version !== undefined && taker.version !== undefined && isOlderVersion(taker.version, giver.version))
     throw new Error(`${to} cannot read what ${from} sends, which has a later version`);
-  giver.slots = written(without(read(giver.slots), slots));
-  taker.slots = written(joined(read(taker.slots), slots));
+  giver.slots = formatSlots(subtractSlots(parseSlots(giver.slots), slots));
+  taker.slots = formatSlots(unionSlots(parseSlots(taker.slots), slots));
   const moved = (open: RunningStatus["open"]) => open.filter(({ slot }) => !hasSlot(slots, slot));
   giver.open = moved(giver.open);
   taker.open = moved(taker.open);
 }
 
 /** The version that is wanted, where that is another; else the one that was there. */
-function install(self: Prepared, words: string | undefined): void {
+function install(self: HostStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
   delete self.unheld;
 }
 
-const opened = (self: Prepared): void => void (self.version !== undefined && (self.writtenBy = self.version));
+const opened = (self: HostStatus): void => void (self.version !== undefined && (self.writtenBy = self.version));
 
 /** What is not on its volume is gone. */
 function onNewDisk(status: Status): Status {
@@ -147,7 +153,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
   const change = (some: object) => on.forEach((name) => Object.assign(next[name]!, some));
   switch (step.do) {
     case "install":
-      on.forEach((name) => install(next[name] as Prepared, step.note));
+      on.forEach((name) => install(next[name] as HostStatus, step.note));
       break;
     case "mount":
       change({ mounted: true });
@@ -172,14 +178,14 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
           ...marks(next[name]!),
           current: true,
         } as Status;
-        opened(next[name] as Prepared);
+        opened(next[name] as HostStatus);
       });
       break;
     case "bootstrap": {
       const heads = [...new Set(wanted.map(shardOf))].map((shard) => wanted.find((name) => shardOf(name) === shard)!);
       meet(next, heads);
-      evenly(heads.length).forEach((slots, index) => {
-        (next[heads[index]!] as RunningStatus).slots = written(slots);
+      divideSlotsEvenly(heads.length).forEach((slots, index) => {
+        (next[heads[index]!] as RunningStatus).slots = formatSlots(slots);
       });
       meet(next, heads);
       break;
@@ -191,7 +197,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
       });
       break;
     case "move":
-      give(next, on[0]!, step.to!, read(step.argument!));
+      give(next, on[0]!, step.to!, parseSlots(step.argument!));
       break;
     case "promote":
       on.forEach((name) => {
@@ -314,7 +320,7 @@ const marks = (status: Status) => {
   const { installed, mounted, configured, secured, hasHadData, version, writtenBy, unheld } = {
     ...prepared,
     ...status,
-  } as Prepared;
+  } as HostStatus;
   return {
     installed,
     mounted,
@@ -344,7 +350,7 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
         shown((next) => meet(next, heads)),
         shown((next) => {
           meet(next, heads);
-          (next[heads[0]!] as RunningStatus).slots = written(evenly(heads.length)[0]!);
+          (next[heads[0]!] as RunningStatus).slots = formatSlots(divideSlotsEvenly(heads.length)[0]!);
         }),
       ];
     }
@@ -362,11 +368,11 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
         ),
       ];
     case "move": {
-      const slots = read(step.argument!);
-      const [half, rest] = parted(slots, Math.floor(count(slots) / 2));
+      const slots = parseSlots(step.argument!);
+      const [half, rest] = splitSlots(slots, Math.floor(countSlots(slots) / 2));
       const cut = (outToo: boolean, inToo: boolean) =>
         shown((next) => {
-          if (count(half) > 0) give(next, step.on[0]!, step.to!, half);
+          if (countSlots(half) > 0) give(next, step.on[0]!, step.to!, half);
           const [giver, taker] = [next[step.on[0]!] as RunningStatus, next[step.to!] as RunningStatus];
           const slot = rest[0]![0];
           if (inToo)
@@ -400,6 +406,9 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
 
 /** All slots are owned, each once. */
 export const isCovered = (observed: Seen): boolean => {
-  const all = runningMembers(observed).map(([, { slots }]) => read(slots));
-  return all.reduce((sum, slots) => sum + count(slots), 0) === slotCount && missing(joined(...all)).length === 0;
+  const all = runningMembers(observed).map(([, { slots }]) => parseSlots(slots));
+  return (
+    all.reduce((sum, slots) => sum + countSlots(slots), 0) === slotCount &&
+    complementSlots(unionSlots(...all)).length === 0
+  );
 };

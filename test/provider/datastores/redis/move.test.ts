@@ -1,8 +1,12 @@
 import { deepEqual, doesNotMatch, equal, match, ok } from "node:assert/strict";
 import execa from "execa";
-import { loginsOf } from "../../../../provider/datastores/redis/cluster/client";
-import { failure, moveProgram, progressIn } from "../../../../provider/datastores/redis/slots/move";
-import { read, written, type Slots } from "../../../../provider/datastores/redis/slots/slots";
+import { adminCredentials } from "../../../../provider/datastores/redis/cluster/client";
+import {
+  parseMoveFailure,
+  moveProgramFiles,
+  parseMoveProgress,
+} from "../../../../provider/datastores/redis/slots/move";
+import { parseSlots, formatSlots, type Slots } from "../../../../provider/datastores/redis/slots/slots";
 import type { Writer } from "../../../harness/writer";
 import { canHaveLab, Lab, until, type Desired } from "./lab";
 import { keyIn, moving } from "./moving";
@@ -70,7 +74,7 @@ describe("a move of redis slots", function () {
       await losingNothing(slots, async () =>
         match(await ended(await moving(lab, "db-1-1", "db-4-1", slots)), /1366 of 1366 slots/),
       );
-      equal((await lab.self("db-4-1")).slots, written(slots));
+      equal((await lab.self("db-4-1")).slots, formatSlots(slots));
       const left = Number(await lab.ask("db-4-1", "PTTL", `${key}ends`));
       ok(left > 0 && left <= 100_000, `${left}`);
       equal(await lab.ask("db-4-1", "FCALL", "own", 0), "called");
@@ -78,7 +82,7 @@ describe("a move of redis slots", function () {
 
     it("is done already where it was", async () => {
       const lines = (await ended(await moving(lab, "db-1-1", "db-4-1", slots))).split("\n");
-      deepEqual(progressIn(lines.at(-1)!), { slots: 1366, keys: 0 });
+      deepEqual(parseMoveProgress(lines.at(-1)!), { slots: 1366, keys: 0 });
     });
 
     slow(
@@ -88,7 +92,7 @@ describe("a move of redis slots", function () {
         const members = "for i = 1, 500 do for j = 1, 1000 do redis.call('SADD', KEYS[1] .. i, 'member' .. j) end end";
         await lab.ask("db-1-1", "EVAL", members, 1, key);
         await lab.ask("db-1-1", "CONFIG", "RESETSTAT");
-        await ended(await moving(lab, "db-1-1", "db-4-1", read("1402")));
+        await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1402")));
         const [, calls] =
           /cmdstat_eval:calls=(\d+)/.exec(String(await lab.ask("db-1-1", "INFO", "commandstats"))) ?? [];
         ok(Number(calls) >= 10, `half a million elements in ${calls} calls`);
@@ -103,7 +107,7 @@ describe("a move of redis slots", function () {
         await lab.ask(name, "ASKING");
         await lab.ask(name, "SET", key, "older");
       }
-      for (const [name, text] of Object.entries(moveProgram())) lab.program("db-3-1", name, text);
+      for (const [name, text] of Object.entries(moveProgramFiles())) lab.program("db-3-1", name, text);
       const program = lab.program(
         "db-3-1",
         "compare.py",
@@ -126,10 +130,10 @@ except Failure as failure:
 `,
       );
       const { stdout } = await execa("python3", ["-B", program], {
-        input: JSON.stringify([...["db-4-1", "db-1-1"].map(lab.addressOf), loginsOf(lab.authority)]),
+        input: JSON.stringify([...["db-4-1", "db-1-1"].map(lab.addressOf), adminCredentials(lab.authority)]),
       });
       match(stdout, /changed while it was compared: a client wrote to it/);
-      await ended(await moving(lab, "db-1-1", "db-4-1", read("1401")));
+      await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1401")));
       equal(await lab.ask("db-4-1", "GET", key), "later");
     });
 
@@ -144,7 +148,7 @@ except Failure as failure:
         ["slowlog-max-len", 10_000],
       ] as const)
         await lab.ask("db-4-1", "CONFIG", "SET", name, value);
-      match(await ended(await moving(lab, "db-1-1", "db-4-1", read("1403"))), /; 1 keys were there twice/);
+      match(await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1403"))), /; 1 keys were there twice/);
       const calls = ((await lab.ask("db-4-1", "SLOWLOG", "GET", -1)) as [number, number, number, string[]][]).map(
         ([, , , words]) => words,
       );
@@ -164,7 +168,7 @@ except Failure as failure:
       await lab.ask("db-4-1", "CLUSTER", "SETSLOT", 1400, "IMPORTING", (await lab.self("db-1-1")).id);
       await lab.ask("db-4-1", "ASKING");
       await lab.ask("db-4-1", "SET", key, "older");
-      match(await ended(await moving(lab, "db-1-1", "db-4-1", read("1400"))), /; 1 keys were there twice/);
+      match(await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1400"))), /; 1 keys were there twice/);
       equal(await lab.ask("db-4-1", "GET", key), "later");
     });
   });
@@ -205,7 +209,7 @@ except Failure as failure:
           lab.signal(fails, "SIGCONT");
         });
         const taker = who.startsWith("takes") ? heir : "db-4-1";
-        equal((await lab.self(taker)).slots, written(slots));
+        equal((await lab.self(taker)).slots, formatSlots(slots));
         if (who === "gives hangs")
           for (const key of keys) deepEqual([key, await lab.ask(taker, "EVAL", old, 1, key, 1000, "newer")], [key, 0]);
         const numbers = Array.from({ length: 1000 }, (_, index) => index + 1);
@@ -226,7 +230,7 @@ except Failure as failure:
       const { exitCode, all = "" } = await (await moving(lab, "db-1-1", "db-4-1", slots)).ended;
       equal(exitCode, 3, all);
       for (const name of ["db-1-1", "db-4-1"]) deepEqual((await lab.self(name)).open, []);
-      return failure(all, "the move").message;
+      return parseMoveFailure(all, "the move").message;
     };
     /** Follows the message: sets what it says as it says, on all members. */
     const follow = async (message: string) => {
@@ -243,13 +247,13 @@ except Failure as failure:
         1,
         `${keyIn(100)}large\n"`,
       );
-      const message = await refused(read("100"));
+      const message = await refused(parseSlots("100"));
       match(
         message,
         /^refused: slots are moved only when each key in them can be\. Seen: "\{\d+\}large\\x0a\\x22", of \d MiB, has \d+ bytes on its way, and `proto-max-bulk-len` is 1048576\. Way forward: set /,
       );
       await follow(message);
-      await ended(await moving(lab, "db-1-1", "db-4-1", read("100")));
+      await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("100")));
     });
 
     slow(
@@ -265,13 +269,13 @@ except Failure as failure:
             part,
           );
         for (const name of ["db-1-1", "db-4-1"]) await lab.ask(name, "CONFIG", "SET", "cluster-node-timeout", 1000);
-        const message = await refused(read("101"));
+        const message = await refused(parseSlots("101"));
         match(
           message,
           /Seen: "\{\d+\}many", of \d+ MiB, keeps both servers from answering for some \d+ s, and `cluster-node-timeout` is 1 s;/,
         );
         await follow(message);
-        await ended(await moving(lab, "db-1-1", "db-4-1", read("101")));
+        await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("101")));
         equal(await lab.ask("db-4-1", "ZCARD", `${keyIn(101)}many`), 350_000);
       },
     );
@@ -281,13 +285,13 @@ except Failure as failure:
       await lab.start("db-1-1", "redis 8.0");
       await lab.settled();
       match(
-        await refused(read("102")),
+        await refused(parseSlots("102")),
         /has a later version of the database than .* Way forward: let the upgrade end first/,
       );
       await lab.stop("db-4-1", "SIGTERM");
       await lab.start("db-4-1", "redis 8.0");
       await lab.settled();
-      await ended(await moving(lab, "db-1-1", "db-4-1", read("102")));
+      await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("102")));
     });
   });
 
@@ -296,7 +300,7 @@ except Failure as failure:
 
     it("waits for a replica that is late", async () => {
       await lab.ask("db-1-1", "EVAL", made, 1, keyIn(3), 1000);
-      const run = await moving(lab, "db-1-1", "db-4-1", read("0-40"));
+      const run = await moving(lab, "db-1-1", "db-4-1", parseSlots("0-40"));
       lab.signal("db-4-2", "SIGSTOP");
       await until(
         "the taker to have asked it in vain",

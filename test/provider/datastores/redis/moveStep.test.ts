@@ -1,6 +1,6 @@
 import { deepEqual, match, rejects } from "node:assert/strict";
 import type { Guest } from "../../../../provider/guest/guest";
-import { move } from "../../../../provider/datastores/redis/slots/move";
+import { moveSlots } from "../../../../provider/datastores/redis/slots/move";
 import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import { guests } from "./servers";
 
@@ -42,7 +42,7 @@ describe("the step that moves redis slots", () => {
 
   it("runs on a member of a third shard", async () => {
     const { redis, began, input, member } = machines("10 of 10 slots, 0 keys, 0 a second\n", "success");
-    await move(redis, member, step);
+    await moveSlots(redis, member, step);
     match(began.join("\n"), /^db-3-1: systemd-run .* python3 -B \/etc\/datastores\/redis\/move\.py$/);
     const { giving, taking, others, slots } = JSON.parse(input[0]!) as Record<string, unknown>;
     deepEqual(
@@ -56,7 +56,7 @@ describe("the step that moves redis slots", () => {
       "10 of 10 slots, 9 keys, 5 a second; 2 keys were there twice, and what the older ones had is in keys called datastores-replaced:…\n",
       "success",
     );
-    await move(redis, member, step);
+    await moveSlots(redis, member, step);
     match(
       told.join("\n"),
       /^2 keys were there twice, and what the older ones had is in keys called datastores-replaced:… on db-2-1: clients did not find them /m,
@@ -73,6 +73,6 @@ describe("the step that moves redis slots", () => {
 
   it("says what is refused in its own words", async () => {
     const { redis, member } = machines('{"refused": ["a rule", "a key", "split it"]}\n', "exit-code");
-    await rejects(move(redis, member, step), { message: "refused: a rule. Seen: a key. Way forward: split it." });
+    await rejects(moveSlots(redis, member, step), { message: "refused: a rule. Seen: a key. Way forward: split it." });
   });
 });

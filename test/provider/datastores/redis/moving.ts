@@ -1,6 +1,6 @@
 import execa from "execa";
-import { viewsOf } from "../../../../provider/datastores/redis/cluster/answering";
-import { asked, moveProgram } from "../../../../provider/datastores/redis/slots/move";
+import { queryServers } from "../../../../provider/datastores/redis/cluster/polling";
+import { buildMoveInput, moveProgramFiles } from "../../../../provider/datastores/redis/slots/move";
 import { slotCount, type Slots } from "../../../../provider/datastores/redis/slots/slots";
 import { cluster } from "../../../support/cluster";
 import type { Lab } from "./lab";
@@ -43,14 +43,14 @@ export async function moving(
       options: { vendor: "redis" as const, persistence: "every-second" as const, configuration: {} },
     },
   };
-  const said = await viewsOf(
+  const said = await queryServers(
     redis,
     lab.members.map(({ name }) => name),
   );
-  const files = Object.entries(moveProgram()).map(([name, text]) => lab.program("db-3-1", name, text));
+  const files = Object.entries(moveProgramFiles()).map(([name, text]) => lab.program("db-3-1", name, text));
   return {
     ended: execa("python3", ["-B", files.at(-1)!], {
-      input: asked(redis, said, { from, to, slots }),
+      input: buildMoveInput(redis, said, { from, to, slots }),
       reject: false,
       all: true,
     }),

@@ -1,11 +1,11 @@
 import { deepEqual, equal, notEqual } from "node:assert/strict";
 import {
   hasFailed,
-  isInDoubt,
-  isKnown,
+  isHealthUndecided,
+  isEstablished,
   isSelf,
-  nodesOf,
-  signature,
+  parseClusterNodes,
+  slotOwnershipSignature,
 } from "../../../../provider/datastores/redis/cluster/nodes";
 
 /** What Redis 7.0.15 said, in the middle of a move that was cut. */
@@ -17,7 +17,7 @@ a9ab43f6355d04fc45acc82f002b46b10a9eac3c 127.0.0.1:7005@17005 slave d90cbfe1879b
 
 describe("CLUSTER NODES", () => {
   it("tells ids, addresses, roles and slots", () => {
-    const [third, self, replica, empty] = nodesOf(cut);
+    const [third, self, replica, empty] = parseClusterNodes(cut);
     deepEqual(third, {
       id: "4ee73f61d06544c35921cb474068d7cb8e5681dc",
       address: "127.0.0.1",
@@ -33,24 +33,29 @@ describe("CLUSTER NODES", () => {
   });
 
   it("tells of a slot that is on its way, at either end", () => {
-    deepEqual(nodesOf(cut)[1]!.open, [{ slot: 0, peer: "8e53a0470f2047d32d13ac8f92c5ef60a15ce688", way: "out" }]);
-    deepEqual(nodesOf("8e53 10.0.0.4:6379@16379 myself,master - 0 0 7 connected 5000 [0-<-4357] [5462-<-d90c]")[0], {
-      id: "8e53",
-      address: "10.0.0.4",
-      flags: ["myself", "master"],
-      epoch: 7,
-      connected: true,
-      slots: "5000",
-      open: [
-        { slot: 0, peer: "4357", way: "in" },
-        { slot: 5462, peer: "d90c", way: "in" },
-      ],
-    });
+    deepEqual(parseClusterNodes(cut)[1]!.open, [
+      { slot: 0, peer: "8e53a0470f2047d32d13ac8f92c5ef60a15ce688", way: "out" },
+    ]);
+    deepEqual(
+      parseClusterNodes("8e53 10.0.0.4:6379@16379 myself,master - 0 0 7 connected 5000 [0-<-4357] [5462-<-d90c]")[0],
+      {
+        id: "8e53",
+        address: "10.0.0.4",
+        flags: ["myself", "master"],
+        epoch: 7,
+        connected: true,
+        slots: "5000",
+        open: [
+          { slot: 0, peer: "4357", way: "in" },
+          { slot: 5462, peer: "d90c", way: "in" },
+        ],
+      },
+    );
   });
 
   it("tells an address of IPv6, and beside one a name", () => {
     deepEqual(
-      nodesOf(
+      parseClusterNodes(
         "a fd00::7:6379@16379 master - 0 0 1 connected\nb 10.0.0.4:6379@16379,orders-1-1 master - 0 0 1 connected",
       ).map(({ address }) => address),
       ["fd00::7", "10.0.0.4"],
@@ -58,12 +63,12 @@ describe("CLUSTER NODES", () => {
   });
 
   it("tells who is being met, who is nowhere, who failed, and of whom that is soon known", () => {
-    const nodes = nodesOf(
+    const nodes = parseClusterNodes(
       "a 10.0.0.1:6379@16379 handshake - 0 0 0 disconnected\nb :0@0 slave,noaddr c 0 0 1 disconnected\nc 10.0.0.3:6379@16379 master,fail - 0 0 1 disconnected 0-5\nd 10.0.0.4:6379@16379 master,fail? - 0 0 1 connected\ne 10.0.0.5:6379@16379 master - 0 0 1 disconnected 6-9\nf 10.0.0.6:6379@16379 myself,slave e 0 0 1 disconnected",
     );
-    deepEqual(nodes.map(isKnown), [false, false, true, true, true, true]);
+    deepEqual(nodes.map(isEstablished), [false, false, true, true, true, true]);
     deepEqual(nodes.map(hasFailed), [false, true, true, false, false, false]);
-    deepEqual(nodes.map(isInDoubt), [true, false, false, true, true, false]);
+    deepEqual(nodes.map(isHealthUndecided), [true, false, false, true, true, false]);
     deepEqual(
       nodes.map(({ address }) => address),
       ["10.0.0.1", undefined, "10.0.0.3", "10.0.0.4", "10.0.0.5", "10.0.0.6"],
@@ -72,12 +77,16 @@ describe("CLUSTER NODES", () => {
 
   it("is the same of nodes that agree whose the slots are, in whatever order and however they tell them", () => {
     equal(
-      signature(nodesOf("a x:1@1 master - 0 0 1 connected 0-5 6-9\nb y:1@1 slave a 0 0 1 connected")),
-      signature(nodesOf("b y:1@1 myself,slave a 0 0 1 connected\na x:1@1 myself,master - 0 0 1 connected 0-9")),
+      slotOwnershipSignature(
+        parseClusterNodes("a x:1@1 master - 0 0 1 connected 0-5 6-9\nb y:1@1 slave a 0 0 1 connected"),
+      ),
+      slotOwnershipSignature(
+        parseClusterNodes("b y:1@1 myself,slave a 0 0 1 connected\na x:1@1 myself,master - 0 0 1 connected 0-9"),
+      ),
     );
     notEqual(
-      signature(nodesOf("a x:1@1 master - 0 0 1 connected 0-9")),
-      signature(nodesOf("a x:1@1 master - 0 0 1 connected 0-8")),
+      slotOwnershipSignature(parseClusterNodes("a x:1@1 master - 0 0 1 connected 0-9")),
+      slotOwnershipSignature(parseClusterNodes("a x:1@1 master - 0 0 1 connected 0-8")),
     );
   });
 });

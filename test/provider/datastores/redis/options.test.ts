@@ -1,21 +1,21 @@
 import { deepEqual, ok } from "node:assert/strict";
 import { inspect } from "node:util";
 import { options } from "../../../../provider/datastores/redis/options";
-import { failures, parse } from "../../../../provider/document/inputs";
+import { validationFailuresOf, parseOrThrow } from "../../../../provider/document/inputs";
 
-const problems = (value: object) => failures(options, { vendor: "redis", ...value });
+const problems = (value: object) => validationFailuresOf(options, { vendor: "redis", ...value });
 const refused = (key: string, value: unknown = "x") =>
   problems({ configuration: { [key]: value } }).some(({ property }) => property === `configuration.${key}`);
 
 describe("redis options", () => {
   it("the least that must be said is the vendor", () => {
-    deepEqual(parse(options, { vendor: "valkey" }, "options"), {
+    deepEqual(parseOrThrow(options, { vendor: "valkey" }, "options"), {
       vendor: "valkey",
       persistence: "every-second",
       configuration: {},
     });
     deepEqual(
-      failures(options, {}).map(({ property }) => property),
+      validationFailuresOf(options, {}).map(({ property }) => property),
       ["vendor"],
     );
   });

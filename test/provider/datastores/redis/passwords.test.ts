@@ -1,16 +1,16 @@
 import { deepEqual, ok } from "node:assert/strict";
 import fc from "fast-check";
 import {
-  clientLine,
-  clientLines,
+  clientUserLine,
+  acceptedClientUserLines,
   sha256,
-  withoutClient,
+  withoutClientUser,
 } from "../../../../provider/datastores/redis/settings/configuration";
 import { observe } from "../../../../provider/datastores/redis/observe";
 import { plan } from "../../../../provider/datastores/redis/plan";
 import type { Status } from "../../../../provider/datastores/redis/status";
 import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
-import { describe as lines } from "../../../../provider/planning/step";
+import { describeSteps as lines } from "../../../../provider/planning/step";
 import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests } from "./servers";
@@ -39,7 +39,7 @@ async function run({ redis, memberOf }: ReturnType<typeof guests>, passwords: Pa
 const holds = (all: ReturnType<typeof guests>, passwords: Passwords): void => {
   for (const { name, users, file } of Object.values(all.servers)) {
     deepEqual([...users.default!].sort(), passwords.map(sha256).sort(), name);
-    ok(file.includes(clientLine(passwords)), name);
+    ok(file.includes(clientUserLine(passwords)), name);
   }
 };
 
@@ -53,7 +53,7 @@ describe("a rotation of Redis' passwords", () => {
         `verify ${six.join(" ")}`,
       ]);
       holds(all, ["new-password", "not-a-secret"]);
-      deepEqual(withoutClient(all.servers["db-1-1"]!.file), withoutClient(before));
+      deepEqual(withoutClientUser(all.servers["db-1-1"]!.file), withoutClientUser(before));
       deepEqual(
         all.ran.filter((line) => !/ACL SETUSER|writes its options|systemctl enable|marked/.test(line)),
         [],
@@ -65,7 +65,7 @@ describe("a rotation of Redis' passwords", () => {
   it("gives clients at its end the same commands on all members, also where an earlier version has set one up", () =>
     fast(async () => {
       const all = guests(six);
-      const former = clientLines(["not-a-secret"])[1]!;
+      const former = acceptedClientUserLines(["not-a-secret"])[1]!;
       for (const name of ["db-1-1", "db-3-2"])
         all.servers[name]!.file = all.servers[name]!.file.replace(/^user default .*\n/m, former);
       // By itself that is no change.

@@ -1,7 +1,7 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { redis } from "../../../../provider/datastores/redis";
 import { model as previewModel } from "../../../../provider/datastores/redis/model";
-import { stillNeeded } from "../../../../provider/datastores/redis/rules";
+import { checkReplaceable } from "../../../../provider/datastores/redis/rules";
 import type { Status, RunningStatus } from "../../../../provider/datastores/redis/status";
 import type { Desired } from "../../../../provider/planning/spec";
 import { answerOf, goldens } from "../../../support/plans";
@@ -169,14 +169,14 @@ describe("redis servers that Pulumi is to take away", () => {
 
   it("stay while another of their shard has its data in memory alone", () => {
     match(
-      stillNeeded(["db-2-1"], observed("db-2-2=unsaved"))!.message,
+      checkReplaceable(["db-2-1"], observed("db-2-2=unsaved"))!.message,
       /Seen: .*db-2-2 is replica, has its data in memory, not yet on its disk.* wait until db-2-2 has them there, and `pulumi refresh`/,
     );
     match(
-      stillNeeded(["db-2-2"], observed("db-2-1=unsaved"))!.message,
+      checkReplaceable(["db-2-2"], observed("db-2-1=unsaved"))!.message,
       /^refused: a server is taken away only while the others of its shard have their data on their disks\. Seen: db-2-1 is primary .* wait until db-2-1 has/,
     );
-    equal(stillNeeded(["db-2-2"], observed("db-1-1=unsaved")), undefined);
+    equal(checkReplaceable(["db-2-2"], observed("db-1-1=unsaved")), undefined);
   });
 });
 

@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { createServer, type Server } from "node:tls";
 import type { AddressInfo } from "node:net";
 import execa from "execa";
-import { newAuthority, newLeaf } from "../../../../provider/security/certificates";
-import { isEstranged, programText, viewOf } from "../../../../provider/datastores/redis/cluster/client";
+import { newAuthority, newLeafCertificate } from "../../../../provider/security/certificates";
+import { isCredentialMismatch, clientScript, queryServer } from "../../../../provider/datastores/redis/cluster/client";
 import { CommandFailed } from "../../../../provider/errors";
 import type { Guest } from "../../../../provider/guest/guest";
 
@@ -20,7 +20,7 @@ describe("redis program", () => {
   before(async () => {
     folder = mkdtempSync(join(tmpdir(), "redis-program-"));
     const authority = await newAuthority("db");
-    const { key, certificate: cert } = await newLeaf(authority, "db-1-1", "127.0.0.1");
+    const { key, certificate: cert } = await newLeafCertificate(authority, "db-1-1", "127.0.0.1");
     writeFileSync(join(folder, "ca.pem"), authority.certificate);
     server = createServer({ key, cert }, (socket) => {
       const all = [...answers];
@@ -37,7 +37,7 @@ describe("redis program", () => {
   });
 
   const program = () =>
-    programText()
+    clientScript()
       .replace(/^PORT = .*$/m, `PORT = ${(server.address() as AddressInfo).port}`)
       .replace(/^CA = .*$/m, `CA = "${join(folder, "ca.pem")}"`);
   const asked = (commands: string[][]) =>
@@ -83,11 +83,11 @@ describe("redis program", () => {
         throw new CommandFailed("db-1-1", "python3 -c …", 1, (await asked([["PING"]])).all!);
       },
     } as unknown as Guest;
-    const { said, why } = await viewOf(guest, { certificate: "", key: "of the authority" });
-    deepEqual([said, isEstranged(why)], [undefined, true]);
+    const { said, why } = await queryServer(guest, { certificate: "", key: "of the authority" });
+    deepEqual([said, isCredentialMismatch(why)], [undefined, true]);
     match(why, /^127\.0\.0\.1 refuses datastores: WRONGPASS/);
     // That one's file is there already, and the server has yet its former certificate.
     writeFileSync(join(folder, "ca.pem"), (await newAuthority("db")).certificate);
-    ok(isEstranged((await viewOf(guest, { certificate: "", key: "of the authority" })).why));
+    ok(isCredentialMismatch((await queryServer(guest, { certificate: "", key: "of the authority" })).why));
   });
 });

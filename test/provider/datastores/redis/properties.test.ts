@@ -6,7 +6,7 @@ import { shardOf, type Status } from "../../../../provider/datastores/redis/stat
 import { Refused } from "../../../../provider/errors";
 import { approval } from "../../../../provider/datastores/redis/approval";
 import { unapprovedSteps } from "../../../../provider/planning/approval";
-import { describe as lines, type Step } from "../../../../provider/planning/step";
+import { describeSteps as lines, type Step } from "../../../../provider/planning/step";
 import { under } from "../../../support/cluster";
 import { changes, isWell, sizes } from "./changes";
 import { after, blank, during, isCovered, named, outage, running, silence, runningMembers, type Seen } from "./model";

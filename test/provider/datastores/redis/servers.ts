@@ -1,25 +1,25 @@
-import type { Answer, Command, Redis } from "../../../../provider/datastores/redis/cluster/client";
+import type { Reply, Command, RedisContext } from "../../../../provider/datastores/redis/cluster/client";
 import {
-  header,
-  optionsText,
+  configHeader,
+  renderConfigFile,
   sha256,
-  users,
-  withoutClient,
+  aclUsers,
+  withoutClientUser,
 } from "../../../../provider/datastores/redis/settings/configuration";
-import { firstRewrite } from "../../../../provider/datastores/redis/persistence/disk";
-import type { OnItsWay } from "../../../../provider/datastores/redis/cluster/nodes";
+import { printFirstRewriteScript } from "../../../../provider/datastores/redis/persistence/disk";
+import type { MigratingSlot } from "../../../../provider/datastores/redis/cluster/nodes";
 import { shardOf } from "../../../../provider/datastores/redis/status";
 import {
-  count,
-  evenly,
+  countSlots,
+  divideSlotsEvenly,
   hasSlot,
-  joined,
-  without,
-  written,
+  unionSlots,
+  subtractSlots,
+  formatSlots,
   type Slots,
 } from "../../../../provider/datastores/redis/slots/slots";
 import { CommandFailed } from "../../../../provider/errors";
-import { letStart } from "../../../../provider/guest/guard";
+import { allowStartScript } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 
@@ -56,7 +56,7 @@ export interface Server {
   view: Map<string, Node>;
   /** Whom it was told to forget: it hears of them from nobody, until they are met again. */
   forgotten: Set<string>;
-  open: OnItsWay[];
+  open: MigratingSlot[];
   keys: number;
   /** How many keys it has of slots that it does not own. */
   strays: Record<number, number>;
@@ -145,13 +145,13 @@ export function guests(
     alone = [] as string[],
     leaving = [] as string[],
     strangers = [] as string[],
-    vendor = "redis" as Redis["spec"]["options"]["vendor"],
-    persistence = "every-second" as Redis["spec"]["options"]["persistence"],
-    authority = { certificate: "", key: "of the authority" } as Redis["authority"],
+    vendor = "redis" as RedisContext["spec"]["options"]["vendor"],
+    persistence = "every-second" as RedisContext["spec"]["options"]["persistence"],
+    authority = { certificate: "", key: "of the authority" } as RedisContext["authority"],
   } = {},
 ) {
-  const passwords: Redis["passwords"] = ["not-a-secret"];
-  const file = `masteruser "replica"\n${Object.entries(users(passwords, authority))
+  const passwords: RedisContext["passwords"] = ["not-a-secret"];
+  const file = `masteruser "replica"\n${Object.entries(aclUsers(passwords, authority))
     .map(([name, rules]) => `user ${name} ${rules}\n`)
     .join("")}maxmemory "0"\n`;
   const all = [...inCluster, ...alone].map((name): Server => ({
@@ -224,7 +224,7 @@ export function guests(
       idOf(name),
       {
         ...(name !== head && { of: idOf(head) }),
-        slots: name === head && shard >= 0 ? evenly(shards.length)[shard]! : [],
+        slots: name === head && shard >= 0 ? divideSlotsEvenly(shards.length)[shard]! : [],
         epoch: shard + 1,
       },
     ];
@@ -252,9 +252,11 @@ export function guests(
    */
   const claims = (self: Server, other: Server): Slots => {
     const { of, slots } = own(other);
-    const coming = joined(...self.open.filter(({ way }) => way === "in").map(({ slot }): Slots => [[slot, slot]]));
+    const coming = unionSlots(...self.open.filter(({ way }) => way === "in").map(({ slot }): Slots => [[slot, slot]]));
     const had = self.view.get(other.id)?.slots ?? [];
-    return of !== undefined ? [] : joined(without(slots, coming), without(had, without(had, coming)));
+    return of !== undefined
+      ? []
+      : unionSlots(subtractSlots(slots, coming), subtractSlots(had, subtractSlots(had, coming)));
   };
   /**
    * Whoever says with the greater epoch that it owns a slot is believed (Redis: Cluster specification, Hash slots
@@ -268,20 +270,25 @@ export function guests(
     let { slots } = said;
     for (const [id, node] of self.view) {
       if (id === other.id) continue;
-      if (node.epoch < said.epoch) node.slots = without(node.slots, said.slots);
-      else slots = without(slots, node.slots);
+      if (node.epoch < said.epoch) node.slots = subtractSlots(node.slots, said.slots);
+      else slots = subtractSlots(slots, node.slots);
     }
     // What a primary does not claim any more stays its own in the eyes of others until somebody else does.
     const kept =
       said.of === undefined
-        ? without(
+        ? subtractSlots(
             self.view.get(other.id)!.slots,
-            joined(...[...self.view].filter(([id]) => id !== other.id).map(([, node]) => node.slots)),
+            unionSlots(...[...self.view].filter(([id]) => id !== other.id).map(([, node]) => node.slots)),
           )
         : [];
-    self.view.set(other.id, { ...said, slots: joined(slots, kept) });
+    self.view.set(other.id, { ...said, slots: unionSlots(slots, kept) });
     const others = self.view.get(primary);
-    if (other.id !== primary && count(had) > 0 && count(others!.slots) === 0 && written(said.slots) === written(had))
+    if (
+      other.id !== primary &&
+      countSlots(had) > 0 &&
+      countSlots(others!.slots) === 0 &&
+      formatSlots(said.slots) === formatSlots(had)
+    )
       follow(self, other.id);
     else if (primary !== self.id && others?.of !== undefined && others.of !== self.id) follow(self, others.of);
   };
@@ -324,7 +331,7 @@ export function guests(
         0,
         epoch,
         hasLink(self, id) ? "connected" : "disconnected",
-        ...(count(slots) > 0 ? [written(slots)] : []),
+        ...(countSlots(slots) > 0 ? [formatSlots(slots)] : []),
         ...(id === self.id ? self.open : []).map(
           ({ slot, peer, way }) => `[${slot}-${way === "out" ? ">" : "<"}-${peer}]`,
         ),
@@ -351,9 +358,9 @@ export function guests(
       .map(([key, value]) => `${key}:${value}\r\n`)
       .join("");
   const clusterInfo = (self: Server): string => {
-    const owners = [...self.view].filter(([, { slots }]) => count(slots) > 0);
+    const owners = [...self.view].filter(([, { slots }]) => countSlots(slots) > 0);
     const well = owners.filter(([id]) => health(at(id)).length === 0);
-    const slotsOf = (those: typeof owners) => those.reduce((sum, [, { slots }]) => sum + count(slots), 0);
+    const slotsOf = (those: typeof owners) => those.reduce((sum, [, { slots }]) => sum + countSlots(slots), 0);
     // Slots that nobody owns are no matter: cluster-require-full-coverage is off.
     return lines({
       cluster_state: well.length * 2 > owners.length ? "ok" : "fail",
@@ -389,7 +396,7 @@ export function guests(
     });
   };
 
-  const questions: Record<string, (self: Server) => Answer> = {
+  const questions: Record<string, (self: Server) => Reply> = {
     "CLUSTER MYID": ({ id }) => id,
     "CLUSTER NODES": (self) => {
       self.told += 1;
@@ -430,8 +437,8 @@ export function guests(
       [],
     ],
   };
-  const error = (words: string): Answer => ({ error: `ERR ${words}` });
-  const shutDown = (self: Server, force: boolean): Answer => {
+  const error = (words: string): Reply => ({ error: `ERR ${words}` });
+  const shutDown = (self: Server, force: boolean): Reply => {
     if (self.saving > 0) {
       self.ends = Date.now() + self.saving * 1000;
       throw new CommandFailed(self.name, "python3 -c", 1, "TimeoutError: The read operation timed out");
@@ -440,7 +447,7 @@ export function guests(
     Object.assign(self, { saved: !self.full && !isWriting(self), down: Date.now() });
     return "OK";
   };
-  const changes: Record<string, (self: Server, ...words: string[]) => Answer> = {
+  const changes: Record<string, (self: Server, ...words: string[]) => Reply> = {
     "ACL SETUSER": (self, name = "", ...rules) => {
       self.users[name] = letIn(rules, self.users[name]);
       return "OK";
@@ -460,12 +467,12 @@ export function guests(
     },
     "CLUSTER ADDSLOTSRANGE": (self, ...ends) => {
       if (ends.length % 2 === 1) return error("wrong number of arguments for 'cluster|addslotsrange' command");
-      const slots = joined(
+      const slots = unionSlots(
         ends.flatMap((first, index) => (index % 2 === 0 ? [[Number(first), Number(ends[index + 1])] as const] : [])),
       );
-      if ([...self.view.values()].some((node) => count(without(slots, node.slots)) < count(slots)))
+      if ([...self.view.values()].some((node) => countSlots(subtractSlots(slots, node.slots)) < countSlots(slots)))
         return error("Slot is already busy");
-      own(self).slots = joined(own(self).slots, slots);
+      own(self).slots = unionSlots(own(self).slots, slots);
       return "OK";
     },
     "CLUSTER REPLICATE": (self, id = "") => {
@@ -474,7 +481,7 @@ export function guests(
       if (id === self.id) return error("Can't replicate myself");
       if (other.of !== undefined) return error("I can only replicate a master, not a replica.");
       const { of, slots } = own(self);
-      if (of === undefined && (count(slots) > 0 || self.keys > 0))
+      if (of === undefined && (countSlots(slots) > 0 || self.keys > 0))
         return error("To set a master the node must be empty and without assigned slots.");
       follow(self, id);
       return "OK";
@@ -535,7 +542,7 @@ export function guests(
     if (ran.length >= cut.after) throw new Error("the run is cut");
     ran.push(what);
   };
-  const answer = (self: Server, command: Command, mayChange: boolean): Answer => {
+  const answer = (self: Server, command: Command, mayChange: boolean): Reply => {
     const words = command.map(String);
     const what = words.slice(0, 2).join(" ");
     if (words[0] === "EVAL" && words[1]!.includes("COUNTKEYSINSLOT")) {
@@ -624,15 +631,15 @@ export function guests(
         catchUp();
         return self.down === undefined ? "active\n" : "inactive\n";
       }
-      if (command === firstRewrite("/var/lib/datastore/redis")) return isWriting(self) ? "first=yes\n" : "";
+      if (command === printFirstRewriteScript("/var/lib/datastore/redis")) return isWriting(self) ? "first=yes\n" : "";
       if (command === "systemctl is-active datastores-move || true")
         return Date.now() < self.moves ? "activating\n" : "inactive\n";
       if (command === "journalctl -q -o cat -n 1 -u datastores-move") return "0 of 9 slots, 0 keys, 0 a second\n";
       if (command.startsWith("for name in")) return "";
       if (command.startsWith("dpkg-query")) return `5:${self.version}.15-1~deb12u5\n`;
       if (command.includes("dpkg-query")) {
-        const [client, others] = [/^user default .*\n/m.exec(self.file)![0], withoutClient(self.file)];
-        return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === withoutClient(file) ? sha256(withoutClient(optionsText(redis.spec, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${header(redis.spec.options)}`;
+        const [client, others] = [/^user default .*\n/m.exec(self.file)![0], withoutClientUser(self.file)];
+        return `version=5:7.0.15-1~deb12u5\nguarded=yes\noptions=${others === withoutClientUser(file) ? sha256(withoutClientUser(renderConfigFile(redis.spec, memberOf(self.name), passwords, authority))) : ""}\nclient=${sha256(client)}\n---\n${configHeader(redis.spec.options)}`;
       }
       if (command === "cat /etc/datastores/redis/server.conf") return self.file;
       const [, path] = /^(?:\[ -s \S+ \] && )?cat (\S+) 2>\/dev\/null \|\| true$/.exec(command) ?? [];
@@ -647,7 +654,7 @@ export function guests(
       if (command.startsWith("python3 -c")) return told(self, command, stdin, true);
       if (command.startsWith("mkdir -p /usr/local/lib/datastores") || command === "systemctl daemon-reload") return "";
       for (const line of command
-        .replace(letStart, "")
+        .replace(allowStartScript, "")
         .split(/[;\n]/)
         .map((each) => each.trim())
         .filter(Boolean)) {
@@ -705,7 +712,7 @@ export function guests(
   const memberOf = (name: string) => ({ ...member(name), address: addressOf(name) });
   const of = cluster([], {}, async (name) => guest(servers[name]!));
   const members = all.map(({ name }) => name).filter((name) => !leaving.includes(name) && !strangers.includes(name));
-  const redis: Redis = {
+  const redis: RedisContext = {
     ...of,
     passwords,
     authority,
@@ -716,8 +723,8 @@ export function guests(
   const owners = (name: string): Record<string, string> =>
     Object.fromEntries(
       [...servers[name]!.view]
-        .filter(([, { slots }]) => count(slots) > 0)
-        .map(([id, { slots }]) => [at(id).name, written(slots)]),
+        .filter(([, { slots }]) => countSlots(slots) > 0)
+        .map(([id, { slots }]) => [at(id).name, formatSlots(slots)]),
     );
   /** It ends by itself, and systemd starts it again. */
   const crash = (name: string): void => units.restart!(servers[name]!);

@@ -1,6 +1,6 @@
 import { deepEqual, equal, ok, rejects } from "node:assert/strict";
 import { newAuthority } from "../../../../provider/security/certificates";
-import { optionsFile, optionsText } from "../../../../provider/datastores/redis/settings/configuration";
+import { configFile, renderConfigFile } from "../../../../provider/datastores/redis/settings/configuration";
 import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
@@ -21,7 +21,7 @@ async function wanting(value: string) {
     cluster,
     self,
     server: all.servers["db-2-2"]!,
-    text: optionsText(cluster.spec, self, passwords, authority),
+    text: renderConfigFile(cluster.spec, self, passwords, authority),
   };
 }
 
@@ -68,7 +68,7 @@ describe("a setting that a redis server takes while it runs", () => {
       const crashing: Guest = {
         ...guest,
         write: async (path, content, file) => {
-          if (path === optionsFile && server.invocations === 0) crash("db-2-2");
+          if (path === configFile && server.invocations === 0) crash("db-2-2");
           return guest.write(path, content, file);
         },
       };

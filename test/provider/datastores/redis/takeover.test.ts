@@ -1,9 +1,9 @@
 import { deepEqual, equal, match, rejects } from "node:assert/strict";
-import type { Redis } from "../../../../provider/datastores/redis/cluster/client";
-import { nobodys } from "../../../../provider/datastores/redis/cluster/nodes";
+import type { RedisContext } from "../../../../provider/datastores/redis/cluster/client";
+import { unownedOpenSlots } from "../../../../provider/datastores/redis/cluster/nodes";
 import type { Action } from "../../../../provider/datastores/redis/plan";
 import { report } from "../../../../provider/datastores/redis/report";
-import { written } from "../../../../provider/datastores/redis/slots/slots";
+import { formatSlots } from "../../../../provider/datastores/redis/slots/slots";
 import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster } from "../../../support/cluster";
@@ -11,7 +11,7 @@ import { canHaveLab, Lab, until, type Build } from "./lab";
 import { slow, variants } from "../../../support/depth";
 
 /** How the package runs a lab's servers: where it asks for more than these, it is told that all is well. */
-function cared(lab: Lab, persistence: Redis["spec"]["options"]["persistence"] = "every-second"): Redis {
+function cared(lab: Lab, persistence: RedisContext["spec"]["options"]["persistence"] = "every-second"): RedisContext {
   const guestOf = (name: string): Guest => {
     const guest = lab.guest(name);
     const probe = async (command: string, stdin?: string): Promise<string> => {
@@ -264,7 +264,7 @@ describe("a redis slot whose giver fails in the middle of its move", function ()
         if (build === "redis 7.0")
           await until(
             "the taker to know no owner",
-            async () => written(nobodys(await lab.nodes("db-2-1"))) === String(slot) || "it does",
+            async () => formatSlots(unownedOpenSlots(await lab.nodes("db-2-1"))) === String(slot) || "it does",
           );
         const wrong = async () => (await report(cared(lab), lab.member("db-2-1"))).wrong?.what ?? "";
         if (build === "redis 7.0") match(await wrong(), new RegExp(`^db-2-1 answers CLUSTERDOWN for slots ${slot}: `));
@@ -470,7 +470,7 @@ describe("a redis primary that crashes while a replica of a later version gets r
   });
 });
 
-const perform = async (redis: Redis, act: Action, name: string): Promise<void> =>
+const perform = async (redis: RedisContext, act: Action, name: string): Promise<void> =>
   handlers[act](
     redis,
     redis.spec.members.find((member) => member.name === name)!,

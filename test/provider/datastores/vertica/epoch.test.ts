@@ -1,5 +1,5 @@
 import { equal, match, notEqual } from "node:assert/strict";
-import { evidenceOf, undecided } from "../../../../provider/datastores/vertica/epoch";
+import { recoveryEvidence, recoveryRefusal } from "../../../../provider/datastores/vertica/epoch";
 
 const logOf = (epoch: string, time: string) =>
   `Last good epoch: ${epoch} ended at '2026-03-04 ${time}+00'\nLast good catalog version: 0xc\nK-safety: 1\n`;
@@ -8,23 +8,23 @@ describe("the refusal to start Vertica from its last good epoch", () => {
   it("names that epoch and its time, and the member that has later commits", () => {
     const logs = { "w-1": logOf("0x2a", "10:00:09"), "w-2": logOf("0x1f", "10:00:00"), "w-3": "" };
     match(
-      undecided({ epoch: 31, logs }).message,
+      recoveryRefusal({ epoch: 31, logs }).message,
       /w-1, w-2, w-3 is 31, which ended at 2026-03-04 10:00:00\+00; w-1 has epoch 42, which ended at 2026-03-04 10:00:09\+00\b(?!;)/,
     );
   });
 
   it("does not give it the time of another epoch", () => {
     match(
-      undecided({ epoch: 32, logs: { "w-1": logOf("0x1f", "10:00:00") } }).message,
+      recoveryRefusal({ epoch: 32, logs: { "w-1": logOf("0x1f", "10:00:00") } }).message,
       /is 32, and no Epoch\.log says when it ended; w-1 has epoch 31/,
     );
   });
 
   it("prints evidence that counts for that epoch and those members alone", () => {
     const observed = { epoch: 31, logs: { "w-1": "", "w-2": "" } };
-    match(undecided(observed).message, new RegExp(`from: "w-1", evidence: "${evidenceOf(observed)}"`));
-    equal(evidenceOf({ epoch: 31, logs: { "w-2": "", "w-1": "" } }), evidenceOf(observed));
-    notEqual(evidenceOf({ ...observed, epoch: 30 }), evidenceOf(observed));
-    notEqual(evidenceOf({ ...observed, logs: { "w-1": "" } }), evidenceOf(observed));
+    match(recoveryRefusal(observed).message, new RegExp(`from: "w-1", evidence: "${recoveryEvidence(observed)}"`));
+    equal(recoveryEvidence({ epoch: 31, logs: { "w-2": "", "w-1": "" } }), recoveryEvidence(observed));
+    notEqual(recoveryEvidence({ ...observed, epoch: 30 }), recoveryEvidence(observed));
+    notEqual(recoveryEvidence({ ...observed, logs: { "w-1": "" } }), recoveryEvidence(observed));
   });
 });

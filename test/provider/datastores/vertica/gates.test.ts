@@ -1,5 +1,5 @@
 import { rejects } from "node:assert/strict";
-import { gate } from "../../../../provider/datastores/vertica/gates";
+import { waitForAllNodesUp } from "../../../../provider/datastores/vertica/gates";
 import { CommandFailed } from "../../../../provider/errors";
 import { fast } from "../../../support/clock";
 import { cluster, member } from "../../../support/cluster";
@@ -15,7 +15,7 @@ function gateWith(code: number | null): Promise<void> {
     probe: (command: string) =>
       name === "db-3" ? Promise.reject(new CommandFailed(name, command, code, "no")) : Promise.resolve(rows),
   });
-  return fast(() => gate(cluster(names, {}, guest as never) as never));
+  return fast(() => waitForAllNodesUp(cluster(names, {}, guest as never) as never));
 }
 
 describe("vertica: the wait for all nodes", () => {

@@ -1,10 +1,10 @@
 import { model as previewModel } from "../../../../provider/datastores/vertica/model";
 import type { Action } from "../../../../provider/datastores/vertica/plan";
 import {
-  answering,
+  reachableMembers,
   holdsData,
   runningMembers,
-  type Prepared,
+  type HostStatus,
   type Status,
   type RunningStatus,
 } from "../../../../provider/datastores/vertica/status";
@@ -31,7 +31,7 @@ export const copied = (observed: Seen): Seen =>
   Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, { ...status }]));
 
 const views = (observed: Seen): RunningStatus[] => runningMembers(Object.entries(observed)).map(([, view]) => view);
-const hostsIn = (observed: Seen) => answering(Object.entries(observed));
+const hostsIn = (observed: Seen) => reachableMembers(Object.entries(observed));
 
 function catalogIn(observed: Seen, what: string): RunningStatus {
   const [view] = views(observed);
@@ -50,9 +50,9 @@ function expectAllUp(observed: Seen, what: string): RunningStatus {
   return view;
 }
 
-function hostOf(status: Seen[string]): Prepared {
+function hostOf(status: Seen[string]): HostStatus {
   const own = ["is", "data", "nodes", "ephemeral", "kSafety", "tuned", "secured", "current", "catalog", "settings"];
-  return Object.fromEntries(Object.entries(status).filter(([key]) => !own.includes(key))) as unknown as Prepared;
+  return Object.fromEntries(Object.entries(status).filter(([key]) => !own.includes(key))) as unknown as HostStatus;
 }
 
 export function stop(observed: Seen, name: string): void {
@@ -89,7 +89,7 @@ function stopInTurn(observed: Seen, name: string): void {
 /** Gives all hosts of the cluster one admintools.conf. */
 function distribute(
   observed: Seen,
-  change: (now: Required<Pick<Prepared, "hosts" | "listed">>) => Partial<Prepared>,
+  change: (now: Required<Pick<HostStatus, "hosts" | "listed">>) => Partial<HostStatus>,
 ): void {
   const all = hostsIn(observed).flatMap(([, status]) => (status.left ? [] : [status]));
   const { hosts = [], listed = [] } = all.find((each) => each.listed?.length) ?? all.find((each) => each.hosts) ?? {};
@@ -151,7 +151,7 @@ const each =
   (act: (observed: Seen, name: string, step: Step) => unknown): Act =>
   (observed, on, step) =>
     on.forEach((name) => act(observed, name, step));
-const set = (facts: Partial<Prepared>): Act => each((observed, name) => Object.assign(observed[name]!, facts));
+const set = (facts: Partial<HostStatus>): Act => each((observed, name) => Object.assign(observed[name]!, facts));
 
 const restart = each((observed, name, { argument: what }) => {
   if (what === "idle") return;
@@ -165,10 +165,10 @@ const start: Act = (observed, on, step, wanted) => {
 };
 
 const acts: Record<Action, Act> = {
-  wait: each((observed, name) => delete (observed[name] as Prepared).busy),
+  wait: each((observed, name) => delete (observed[name] as HostStatus).busy),
   fetch: () => undefined,
   install: each((observed, name, { note: release }) => {
-    const self = observed[name] as Status & Prepared;
+    const self = observed[name] as Status & HostStatus;
     if (release !== undefined && release !== self.release) {
       if (self.is === "up") throw new Error(`${name} runs: it gets no other release`);
       delete self.enrolled;
@@ -184,7 +184,7 @@ const acts: Record<Action, Act> = {
   }),
   enrol: (observed, on) => {
     distribute(observed, ({ hosts }) => ({ hosts: [...new Set([...hosts, ...on])] }));
-    for (const name of (observed[on[0]!] as Prepared).hosts!) Object.assign(observed[name]!, { enrolled: true });
+    for (const name of (observed[on[0]!] as HostStatus).hosts!) Object.assign(observed[name]!, { enrolled: true });
   },
   bootstrap,
   start,
@@ -214,7 +214,7 @@ const acts: Record<Action, Act> = {
     const { nodes } = expectAllUp(observed, "a verification");
     for (const name of on) {
       if (!(name in nodes)) throw new Error(`${name} has no node`);
-      delete (observed[name] as Prepared).held;
+      delete (observed[name] as HostStatus).held;
     }
   },
 };

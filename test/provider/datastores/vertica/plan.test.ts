@@ -1,8 +1,8 @@
 import { deepEqual, equal, match } from "node:assert/strict";
 import { vertica } from "../../../../provider/datastores/vertica";
-import { nextAfter } from "../../../../provider/datastores/vertica/upgradePaths";
+import { nextMajorVersion } from "../../../../provider/datastores/vertica/upgradePaths";
 import { options } from "../../../../provider/datastores/vertica/options";
-import { lackOfRoom } from "../../../../provider/datastores/vertica/rules";
+import { checkRebalanceSpace } from "../../../../provider/datastores/vertica/rules";
 import { answerOf, goldens } from "../../../support/plans";
 import { asking, happened } from "./happened";
 import { blank, named, running, safetyOf, type Seen } from "./model";
@@ -68,13 +68,13 @@ describe("vertica's options", () => {
 
 describe("vertica's major versions", () => {
   it("follow each other by quarters", () =>
-    deepEqual(["12.0", "24.3", "24.4"].map(nextAfter), ["23.3", "24.4", "25.1"]));
+    deepEqual(["12.0", "24.3", "24.4"].map(nextMajorVersion), ["23.3", "24.4", "25.1"]));
 });
 
 describe("room for Vertica's rows", () => {
   const gib = 2 ** 30;
   const withFree = (free: number) =>
-    lackOfRoom({
+    checkRebalanceSpace({
       total: 600 * gib,
       largest: 150 * gib,
       members: Object.fromEntries(

@@ -1,7 +1,7 @@
 import { deepEqual, equal, rejects } from "node:assert/strict";
 import { once } from "node:events";
 import { join } from "node:path";
-import { lease } from "../../../../../provider/guest/lease";
+import { acquireLeases } from "../../../../../provider/guest/lease";
 import { Box, needsRoot } from "../../../guest/box";
 import { modulesOfSuite } from "./modules";
 
@@ -17,7 +17,7 @@ describe("Galera's recovery agent beside a run's lease", () => {
     modules().evaluate<boolean>("import lease\nwith lease.without_runs(given) as result: pass", folder());
 
   it("does not act while a run holds the lease, and acts once the run has released it", async () => {
-    const held = await lease([box.guest("run-1")], "run-1", "a test");
+    const held = await acquireLeases([box.guest("run-1")], "run-1", "a test");
     try {
       equal(await mayAct(), false);
       equal(box.held[0], "run-1");
@@ -44,7 +44,7 @@ describe("Galera's recovery agent beside a run's lease", () => {
     const program = "import lease, sys\nwith lease.without_runs(sys.argv[1]): print(flush=True); sys.stdin.read()";
     const agent = modules().start(["-c", program, folder()]);
     await once(agent.stdout!, "data");
-    const taking = lease([box.guest("run-1")], "run-1", "a test");
+    const taking = acquireLeases([box.guest("run-1")], "run-1", "a test");
     await new Promise((resolve) => setTimeout(resolve, 500));
     const during = box.held;
     agent.stdin!.end();

@@ -1,11 +1,16 @@
 import { deepEqual, equal, ok } from "node:assert/strict";
 import fc from "fast-check";
-import { dataOf } from "../../../../../provider/datastores/galera/recovery/data";
+import { classifyDataDirectory } from "../../../../../provider/datastores/galera/recovery/data";
 import { plan } from "../../../../../provider/datastores/galera/plan";
-import { startOf } from "../../../../../provider/datastores/galera/recovery/origin";
-import { isKnown, tellsPosition, type Data, type Status } from "../../../../../provider/datastores/galera/status";
+import { chooseClusterStart } from "../../../../../provider/datastores/galera/recovery/origin";
+import {
+  isKnownUuid,
+  hasRecoverablePosition,
+  type DataDirectoryState,
+  type Status,
+} from "../../../../../provider/datastores/galera/status";
 import { Refused } from "../../../../../provider/errors";
-import { prepared } from "../../../../../provider/member/model";
+import { readyHostStatus } from "../../../../../provider/member/model";
 import { nil, uuid } from "../look";
 import { named } from "../model";
 import { modulesOfSuite } from "./modules";
@@ -31,10 +36,18 @@ type Disk = typeof disks extends fc.Arbitrary<infer T> ? T : never;
 
 /** As `observe` sees it. */
 function sightOf({ files, found, marks }: Disk): Status {
-  const data = dataOf(files, marks.hasHadData);
+  const data = classifyDataDirectory(files, marks.hasHadData);
   const isFound =
-    tellsPosition(data) && data.seqno < 0 && isKnown(found.uuid) && (found.uuid === data.uuid || !isKnown(data.uuid));
-  return { is: "down", data: (isFound ? { ...data, ...found } : data) as Data, ...prepared, ...marks };
+    hasRecoverablePosition(data) &&
+    data.seqno < 0 &&
+    isKnownUuid(found.uuid) &&
+    (found.uuid === data.uuid || !isKnownUuid(data.uuid));
+  return {
+    is: "down",
+    data: (isFound ? { ...data, ...found } : data) as DataDirectoryState,
+    ...readyHostStatus,
+    ...marks,
+  };
 }
 
 /** As the agent's script prints it. */
@@ -86,7 +99,7 @@ describe("the member that Galera's recovery agent chooses", function () {
         counts.unfit += 1;
         continue;
       }
-      const start = orRefused(() => startOf(Object.entries(observed)));
+      const start = orRefused(() => chooseClusterStart(Object.entries(observed)));
       deepEqual(opens, start ? [start.on] : [], context);
       const [first] = orRefused(() => plan({ members: Object.keys(observed) }, observed)) ?? [];
       equal(first && `${first.do} ${first.on.join()}`, start && `recover ${start.on}`, context);

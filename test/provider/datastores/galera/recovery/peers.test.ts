@@ -6,7 +6,7 @@ import { text } from "node:stream/consumers";
 import { connect } from "node:tls";
 import type execa from "execa";
 import type { Authority } from "../../../../../provider/document/inputs";
-import { newAuthority, newLeaf } from "../../../../../provider/security/certificates";
+import { newAuthority, newLeafCertificate } from "../../../../../provider/security/certificates";
 import { modulesOfSuite } from "./modules";
 
 const serve = `import peers, socket, sys
@@ -23,7 +23,7 @@ describe("the connections between Galera's recovery agents", () => {
 
   async function certify(name: string, signer: Authority, trusted: Authority[]): Promise<void> {
     const folder = join(modules().folder, name);
-    const { certificate, key } = await newLeaf(signer, name, "198.18.0.11");
+    const { certificate, key } = await newLeafCertificate(signer, name, "198.18.0.11");
     mkdirSync(folder, { recursive: true });
     writeFileSync(join(folder, "ca.pem"), trusted.map((each) => each.certificate).join("\n"));
     writeFileSync(join(folder, "server.pem"), certificate);

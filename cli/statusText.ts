@@ -1,0 +1,44 @@
+import { styleText } from "node:util";
+import { formatDiskUsage, type ClusterStatus, type MemberStatus } from "./status";
+import { formatTable } from "./table";
+
+type Style = Parameters<typeof styleText>[0];
+
+/** Replaces control characters in text from a member with spaces, so that the terminal does not interpret them. */
+export const stripControlCharacters = (value: string): string => value.replace(/\p{Cc}+/gu, " ");
+
+/** Formats a cluster's status for the terminal: a table of members, then each problem with its suggested command. */
+export function formatClusterStatus(
+  { name, datastore, well, underWay, members, warnings, wrong }: ClusterStatus,
+  colours: boolean,
+): string {
+  const paint = (style: Style, value: string) =>
+    colours
+      ? styleText(style, stripControlCharacters(value), { validateStream: false })
+      : stripControlCharacters(value);
+  const unhealthyMembers = new Set(wrong.map(({ member }) => member));
+  const row = (member: MemberStatus) => [
+    member.leaving ? `${member.name} (leaving)` : member.name,
+    paint(unhealthyMembers.has(member.name) ? "red" : "green", member.role),
+    stripControlCharacters(member.state),
+    member.lag?.words ?? "",
+    member.disk ? formatDiskUsage(member.disk) : "",
+    member.version ?? "",
+    member.address,
+  ];
+  const headings = ["member", "role", "state", "lag", "disk", "version", "address"].map((word) => paint("dim", word));
+  const count = members.length === 1 ? "1 member" : `${members.length} members`;
+  const lines = [
+    paint("bold", `${name} (${datastore}, ${count})`),
+    formatTable(headings, members.map(row), "state"),
+    "",
+  ];
+  if (underWay !== null) lines.push(paint("yellow", `a run is changing this cluster: ${underWay}`));
+  for (const warning of warnings) lines.push(`${paint("yellow", "!")} ${stripControlCharacters(warning)}`);
+  for (const { what, next } of wrong) {
+    lines.push(`${paint("red", "✗")} ${stripControlCharacters(what)}`);
+    if (next !== null) lines.push(`  ${paint("bold", next)}`);
+  }
+  if (well) lines.push(paint("green", "all healthy"));
+  return lines.join("\n");
+}

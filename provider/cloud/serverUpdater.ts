@@ -1,0 +1,230 @@
+import { isServerIdle, type Cloud } from "./nova";
+import { errorMessage, Refused } from "../errors";
+import { eventually } from "../eventually";
+import { flavorOf, imageOf, unknownFlavorOrImage } from "../document/servers";
+import type { PendingServerChanges, Member } from "../planning/spec";
+
+/**
+ * The flavor and the image last applied to each member's server, if known, by member name. The value is `unsettled` if
+ * the outcome of the last change is unknown.
+ */
+export interface AppliedServerSpecs {
+  flavors: Record<string, string>;
+  images: Record<string, string>;
+}
+
+/** Timeout for a rebuilt server to print its host keys on the console. */
+const hostKeysTimeoutSeconds = 120;
+
+interface PreviousState {
+  known: Member[];
+  servers: Record<string, unknown>;
+  flavors?: Record<string, string>;
+  images?: Record<string, string>;
+}
+
+/**
+ * Returns each server's flavor and image as recorded in the previous state, or else as requested in that state. New and
+ * replaced servers are omitted, because they were created with the requested values.
+ */
+export function recordedServerSpecs(members: Member[], olds?: PreviousState): AppliedServerSpecs {
+  const keptMembers = members.filter(({ name, server }) =>
+    olds?.known.some((old) => old.name === name && old.server === server),
+  );
+  const collect = (valueOf: (name: string) => string | undefined) =>
+    Object.fromEntries(
+      keptMembers.flatMap(({ name }) => {
+        const value = valueOf(name);
+        return value === undefined ? [] : [[name, value]];
+      }),
+    );
+  return {
+    flavors: collect((name) => olds!.flavors?.[name] ?? flavorOf(olds!.servers, name)),
+    images: collect((name) => olds!.images?.[name] ?? imageOf(olds!.servers)),
+  };
+}
+
+/**
+ * Returns the resizes and rebuilds that are needed because a recorded flavor or image differs from the requested one.
+ * Members without a record are skipped.
+ */
+export function findPendingServerChanges(
+  names: string[],
+  given: AppliedServerSpecs,
+  servers: Record<string, unknown>,
+): PendingServerChanges {
+  const pending = (given: Record<string, string>, desiredOf: (name: string) => string | undefined) =>
+    Object.fromEntries(
+      names.flatMap((name) => {
+        const desired = desiredOf(name);
+        return desired !== undefined && given[name] !== undefined && given[name] !== desired ? [[name, desired]] : [];
+      }),
+    );
+  return {
+    resize: pending(given.flavors, (name) => flavorOf(servers, name)),
+    rebuild: pending(given.images, () => imageOf(servers)),
+  };
+}
+
+/** The remedy to suggest when an operation needs Nova and no credentials are set. */
+export const missingCredentialsRemedy =
+  "provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument";
+
+/** Checks whether a server has the desired flavor or image. */
+type Comparison = (nova: Cloud, server: string, desired: string) => Promise<boolean>;
+
+/**
+ * Checks whether a server has the desired flavor. Throws if that flavor has a smaller disk, which Nova would reject.
+ */
+const hasFlavor: Comparison = async (nova, server, desired) => {
+  const { flavor, disk, status } = await nova.server(server);
+  if (flavor === desired) return status !== "VERIFY_RESIZE";
+  const desiredDisk = await nova.flavorDiskGiB(desired);
+  if (desiredDisk < disk)
+    throw new Refused(
+      "cannot resize a server to a flavor with a smaller disk",
+      `the current flavor ${flavor} has ${disk} GiB, and ${desired} has ${desiredDisk} GiB`,
+      `choose a flavor with a disk of at least ${disk} GiB`,
+    );
+  return false;
+};
+
+/** Checks whether a server has the desired image. A server that boots from a volume has no image, and always passes. */
+const hasImage: Comparison = async (nova, server, desired) => {
+  const { image, status } = await nova.server(server);
+  return image === undefined || (image === (await nova.imageId(desired)) && status !== "REBUILD");
+};
+
+/** Resizes and rebuilds a cluster's servers, and tracks the flavor and image that were applied to each. */
+export class ServerUpdater {
+  constructor(
+    private readonly members: Member[],
+    private readonly servers: Record<string, unknown>,
+    readonly given: AppliedServerSpecs,
+    private readonly cloud: () => Promise<Cloud | undefined>,
+  ) {}
+
+  /**
+   * Returns the members whose servers, according to Nova, differ from the desired flavor or image. A server whose
+   * record already matches is not checked, so a manual change to it is left alone. If Nova is unavailable, new servers
+   * are assumed to match.
+   *
+   * `unreached` members keep their recorded image. It is the evidence by which a later run accepts their new host keys.
+   */
+  async pending(unreached: string[] = []): Promise<PendingServerChanges> {
+    const [resize, rebuild] = await Promise.all([
+      this.differences("flavors", (name) => flavorOf(this.servers, name), hasFlavor),
+      this.differences("images", () => imageOf(this.servers), hasImage, unreached),
+    ]);
+    return { resize, rebuild };
+  }
+
+  /** Returns the desired flavor or image of each member whose server fails the comparison. */
+  private async differences(
+    field: keyof AppliedServerSpecs,
+    desiredOf: (name: string) => string | undefined,
+    matches: Comparison,
+    unrecorded: string[] = [],
+  ): Promise<Record<string, string>> {
+    const given = this.given[field];
+    const findDifference = async ({ name, server }: Member): Promise<[string, string][]> => {
+      const desired = desiredOf(name);
+      if (desired === undefined || given[name] === desired) return [];
+      const isSame = await this.nova(name)
+        .then((nova) => matches(nova, server, desired))
+        .catch((error) => {
+          if (given[name] !== undefined) throw error;
+          return undefined;
+        });
+      if (isSame && !unrecorded.includes(name)) given[name] = desired;
+      return isSame === false ? [[name, desired]] : [];
+    };
+    return Object.fromEntries((await Promise.all(this.members.map(findDifference))).flat());
+  }
+
+  /** Resizes a server to the desired flavor. */
+  async resize(member: Member, log: (line: string) => void): Promise<void> {
+    const flavor = flavorOf(this.servers, member.name)!;
+    await this.applyAndRecord("flavors", member, flavor, (nova) => nova.resize(member.server, flavor, log));
+  }
+
+  /** Rebuilds a server with the desired image. Returns the new host keys that its console shows. */
+  async rebuild(member: Member, log: (line: string) => void): Promise<string[]> {
+    const image = imageOf(this.servers)!;
+    const { name, server } = member;
+    const nova = await this.nova(name);
+    const before = await nova.hostKeys(server);
+    await this.updateKeyPairs([member]);
+    await this.applyAndRecord("images", member, image, () => nova.rebuild(server, image, log));
+    if (before === undefined) {
+      log(
+        "cannot read the new host keys, because the cloud provides no console log; trusting the first key that the server presents",
+      );
+      return [];
+    }
+    let keys: string[] = [];
+    await eventually(
+      "the console log to show the new host keys",
+      { seconds: hostKeysTimeoutSeconds, every: 1000, log },
+      async () => {
+        keys = (await nova.hostKeys(server))?.filter((key) => !before.includes(key)) ?? [];
+        return keys.length > 0 || "no new keys yet";
+      },
+    ).catch((error) => log(`${errorMessage(error)}; trusting the first key that the server presents`));
+    return keys;
+  }
+
+  /**
+   * Runs a resize or rebuild and records the result. Nova may continue an action after it has failed here, so the old
+   * value is restored only if the server is confirmed to be idle and unchanged.
+   */
+  private async applyAndRecord(
+    field: keyof AppliedServerSpecs,
+    { name, server }: Member,
+    desired: string,
+    action: (nova: Cloud) => Promise<void>,
+  ): Promise<void> {
+    const nova = await this.nova(name);
+    const given = this.given[field];
+    const [recorded, before] = [given[name], await nova.server(server)];
+    given[name] = unknownFlavorOrImage;
+    await action(nova).catch(async (error) => {
+      const current = await nova.server(server).catch(() => undefined);
+      if (
+        recorded !== undefined &&
+        current &&
+        isServerIdle(current) &&
+        current.flavor === before.flavor &&
+        current.image === before.image
+      )
+        given[name] = recorded;
+      throw error;
+    });
+    given[name] = desired;
+  }
+
+  /**
+   * Updates the Nova key pair to the desired public key, for servers that are created or rebuilt from now on. Members
+   * share a key pair, which is updated only once.
+   */
+  async updateKeyPairs(members: Pick<Member, "name" | "server">[] = this.members): Promise<void> {
+    const { publicKey } = this.servers;
+    const nova = await this.nova(members.map(({ name }) => name).join(", "));
+    const keyPairs = new Set(
+      (await Promise.all(members.map(({ server }) => nova.server(server)))).map(({ keyPair }) => keyPair),
+    );
+    for (const keyPair of keyPairs)
+      if (typeof publicKey === "string" && keyPair !== undefined) await nova.setKeyPair(keyPair, publicKey);
+  }
+
+  private async nova(name: string): Promise<Cloud> {
+    const cloud = await this.cloud();
+    if (!cloud)
+      throw new Refused(
+        "cannot change a server's flavor, image or key without access to Nova",
+        `no OpenStack credentials were found, and such a change is pending for ${name}`,
+        missingCredentialsRemedy,
+      );
+    return cloud;
+  }
+}

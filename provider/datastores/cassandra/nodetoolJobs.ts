@@ -1,0 +1,92 @@
+import { eventually } from "../../eventually";
+import type { Guest } from "../../guest/guest";
+import { sh } from "../../guest/shell";
+import { readUnitState } from "../../guest/unit";
+import { allMemberNames } from "../../member/runContext";
+import { recordUpgradedSstableVersion } from "./sstableVersion";
+import { waitForHealthyRing, findServingMembers } from "./gates";
+import { cleanupMarkerFile } from "./observe";
+import type { ActionHandler } from "./prepare";
+import { readStreamProgress, stallTimeoutSeconds } from "./streams";
+
+const jobUnit = "datastores-upkeep.service";
+
+/** Waits until no `nodetool` job is running on a member, including one left by an interrupted run. */
+const waitForJob = (guest: Guest, task: string): Promise<void> =>
+  eventually(
+    `${guest.name} to ${task}`,
+    { seconds: stallTimeoutSeconds, every: 2000, log: guest.log, progress: () => readStreamProgress(guest) },
+    async () =>
+      ["active", "activating"].includes(await readUnitState(guest, jobUnit)) ? "the job is still running" : true,
+  );
+
+/**
+ * Runs a `nodetool` command that may take hours, in a systemd unit that survives a dropped connection. A job from an
+ * earlier run is awaited first but not reused: it may be a different command, or predate a write that this one must
+ * cover.
+ */
+export async function runNodetoolJob(guest: Guest, task: string, args: string[]): Promise<void> {
+  await waitForJob(guest, "finish a job from an earlier run");
+  await guest.run(sh`systemctl reset-failed ${jobUnit} 2>/dev/null || true
+systemd-run --quiet --no-block --unit=${jobUnit} --service-type=oneshot nodetool ${args}`);
+  await waitForJob(guest, task);
+  if ((await readUnitState(guest, jobUnit)) !== "failed") return;
+  // `nodetool` prints the cause of a failure before the stack trace.
+  const noise = `^\\s|^-- StackTrace|^$|${jobUnit}`;
+  const log = await guest.probe(sh`journalctl -q -o cat -n 200 -u ${jobUnit} | grep -vE ${noise} | tail -n 3 || true`);
+  throw new Error(`${guest.name} could not ${task}: ${log.trim()}. Fix the cause, then run \`pulumi up\` again`);
+}
+
+export const runFullRepair = (guest: Guest): Promise<void> =>
+  runNodetoolJob(guest, "complete a full repair", ["repair", "--full", "--force", "-iuk"]);
+
+export const runCleanup = (guest: Guest): Promise<void> =>
+  runNodetoolJob(guest, "clean up data that it no longer owns", ["cleanup"]);
+
+/**
+ * Runs a full repair between a member and all other members that are up. It first waits until they all see each other,
+ * because the repair silently skips a member that appears to be down.
+ */
+export const repair: ActionHandler = async (cluster, { name }) => {
+  const guest = await cluster.guest(name);
+  const servingNames = await findServingMembers(cluster);
+  await waitForHealthyRing(cluster, servingNames, guest, {
+    except: allMemberNames(cluster).filter((each) => !servingNames.includes(each)),
+  });
+  await runFullRepair(guest);
+};
+
+/** Runs `nodetool cleanup`, which drops the data that now belongs to members that joined later. */
+export const tidy: ActionHandler = async (cluster, { name }) => {
+  const guest = await cluster.guest(name);
+  await waitForHealthyRing(cluster, await findServingMembers(cluster), guest);
+  await runCleanup(guest);
+  await guest.run(sh`rm -f ${cleanupMarkerFile}`);
+};
+
+/** Rewrites a member's SSTables in the format of its current version. */
+export const upgrade: ActionHandler = async (cluster, { name }) => {
+  const guest = await cluster.guest(name);
+  await runNodetoolJob(guest, "upgrade its SSTables", ["upgradesstables"]);
+  await recordUpgradedSstableVersion(guest);
+};
+
+/**
+ * Removes a permanently dead member from the ring with `nodetool removenode`. The others take over its token ranges.
+ */
+export const remove: ActionHandler = async (cluster, { name }, { argument: deadMember = "" }) => {
+  const guest = await cluster.guest(name);
+  await waitForJob(guest, "finish a job from an earlier run");
+  const { address } = [...cluster.spec.members, ...cluster.leaving].find((member) => member.name === deadMember)!;
+  const line = await guest.probe(sh`nodetool status | grep -E "^[UD?][NLJM] +${address} " || true`);
+  const [id] = /[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}/.exec(line) ?? [];
+  if (id === undefined) return;
+  if (!line.startsWith("D"))
+    throw new Error(`cannot remove ${deadMember} from the ring, because ${name} still sees it as up`);
+  await runNodetoolJob(guest, `remove ${deadMember} from the ring`, ["removenode", id]);
+  await waitForHealthyRing(
+    cluster,
+    (await findServingMembers(cluster)).filter((each) => allMemberNames(cluster).includes(each) && each !== deadMember),
+    guest,
+  );
+};

@@ -1,0 +1,63 @@
+import type { Guest } from "../../guest/guest";
+import { sh, enableUnitScript } from "../../guest/shell";
+import { internodePort, optionsFile, serverPackage } from "./configuration";
+
+const retryUnit = "datastores-cassandra-retry.service";
+const retryScript = "/usr/local/lib/datastores/cassandra-retry";
+
+/** A shell command that prints `retry=yes` if the retry service is enabled on the member. */
+export const printRetryEnabledScript = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
+
+/**
+ * Returns the script that starts Cassandra again after systemd has given up on it, as soon as a seed listens.
+ *
+ * A member that is not a seed exits if it finds no other member within a minute, so it reaches systemd's start limit if
+ * it boots long before the seeds. Without a limit it would be starting forever, which blocks the run that repairs the
+ * seeds. For the same reason the script retries only once per boot, and never after a run has started the member.
+ */
+export const renderRetryScript = (
+  options = optionsFile,
+  startedByRun = "/run/datastores/let-start",
+): string => `#!/bin/bash
+unit=${serverPackage.name}.service
+a_seed_listens() {
+  for seed in $(grep '^seed_provider:' ${options} | grep -oE '[0-9a-fA-F.:]+:${internodePort}'); do
+    timeout 3 bash -c "exec 3<>/dev/tcp/\${seed%:*}/${internodePort}" 2>/dev/null && return
+  done
+  return 1
+}
+until [ -e ${startedByRun} ]; do
+  case $(systemctl show -P ActiveState $unit) in
+    active) exit 0 ;;
+    inactive) [ -n "$(systemctl show -P Job $unit)" ] || exit 0 ;;
+    failed)
+      # A unit that is stopped while it starts is also failed, and must stay down.
+      journalctl -q -b -o cat -n 10 -u $unit | grep -q 'Start request repeated too quickly' || exit 0
+      if a_seed_listens; then
+        echo "a seed is back: starting Cassandra again"
+        systemctl reset-failed $unit
+        exec systemctl start --no-block $unit
+      fi
+      ;;
+  esac
+  sleep 5
+done
+`;
+
+const unitText = `[Unit]
+Description=Start Cassandra again when a seed is back
+After=${serverPackage.name}.service
+
+[Service]
+ExecStart=${retryScript}
+
+[Install]
+WantedBy=multi-user.target
+`;
+
+/** Installs the retry service, which first runs at the next boot. A running server is not affected. */
+export async function installRetryService(guest: Guest): Promise<void> {
+  await guest.write(retryScript, renderRetryScript(), { mode: "0755" });
+  await guest.write(`/etc/systemd/system/${retryUnit}`, unitText);
+  await guest.run(enableUnitScript(retryUnit));
+}

@@ -1,0 +1,64 @@
+import { eventually } from "../../../eventually";
+import type { Guest } from "../../../guest/guest";
+import { sh } from "../../../guest/shell";
+import { certificateDirectory } from "../settings/configuration";
+import { throwIfStartFailed, startTimeoutSeconds, diskActivityWaitOptions } from "../actions/gates";
+import { grantProxyToRoot, localRootStatements } from "./grants";
+import { administratorClientOptions, isRootLockedOut, isLockoutError, type Passwords } from "./logins";
+import { queryWsrepStatus, databaseUnitState } from "../sql";
+import { normalStartScript } from "../actions/start";
+import { vendorOf } from "../vendors/vendor";
+
+/**
+ * Checks whether root@localhost can log in. Returns false if the server is stopped. If root is locked out, first tries
+ * to restore its access on all members through the administrator account, which may still work.
+ */
+export async function tryRestoreRootLogin(guest: Guest, passwords: Passwords): Promise<boolean> {
+  if (await isStopped(guest)) return false;
+  if (!(await isRootLockedOut(guest))) return true;
+  for (const password of passwords)
+    await guest.run(
+      sh`${vendorOf(guest).client} --defaults-file=/dev/stdin ${vendorOf(guest).verify} --batch -e ${localRootStatements(guest).join("; ")} 2>/dev/null || true`,
+      administratorClientOptions(guest, password),
+    );
+  return !(await isRootLockedOut(guest));
+}
+
+/** The SQL file that the server runs at startup, before it joins the cluster. */
+const initFile = `${certificateDirectory}/accounts.sql`;
+/** Returns the path of the options file that sets `init_file` to that SQL file. */
+const initOptionsFile = (guest: Guest): string => vendorOf(guest).optionsFile.replace(".cnf", "-accounts.cnf");
+
+/** Returns the paths of the files that restore root's access at startup. */
+export const rootResetFiles = (guest: Guest): string[] => [initOptionsFile(guest), initFile];
+
+/**
+ * Restores root's access by restarting the server with `init_file`. This is MariaDB's documented way to reset a lost
+ * password, and authentication stays enabled throughout. If the server is down, for example after an interrupted run,
+ * it is started without calling `restart`.
+ *
+ * An interrupted run leaves the files behind. They change nothing at later starts, and the next account change removes
+ * them.
+ */
+export async function restartWithRootReset(guest: Guest, restart: () => Promise<void>): Promise<void> {
+  await guest.write(initFile, `${[...localRootStatements(guest), grantProxyToRoot].join(";\n")};\n`);
+  await guest.write(initOptionsFile(guest), `[mysqld]\ninit_file = ${initFile}\n`);
+  await ((await isStopped(guest)) ? startStoppedServer(guest) : restart());
+  await guest.run(sh`rm -f ${rootResetFiles(guest)}`);
+}
+
+/** Checks whether the server is stopped: nothing listens on its socket, and its unit is not active. */
+const isStopped = async (guest: Guest): Promise<boolean> =>
+  /ERROR 2002/.test((await queryWsrepStatus(guest)).why) && (await databaseUnitState(guest)) !== "active";
+
+/** Starts a stopped server, and waits until it has joined the cluster or rejects root's login. */
+async function startStoppedServer(guest: Guest): Promise<void> {
+  await guest.run(normalStartScript(guest));
+  const waitOptions = { ...diskActivityWaitOptions(guest), seconds: startTimeoutSeconds };
+  await eventually(`${vendorOf(guest).title} on ${guest.name} to find the cluster`, waitOptions, async () => {
+    await throwIfStartFailed(guest);
+    const { view, why } = await queryWsrepStatus(guest);
+    if (view?.cluster_status === "Primary" || isLockoutError(why)) return true;
+    return view ? `it is up, and ${view.cluster_status}` : why;
+  });
+}

@@ -1,0 +1,24 @@
+import type { GaleraContext } from "./gates";
+import { galeraGroupName } from "../settings/groupName";
+import { execute, query } from "../sql";
+
+/**
+ * Shortens the group name of a single running member if it is too long for other members to join. The data and its
+ * state UUID are kept, but client connections are closed. One statement sets both the name and the address, so that a
+ * dropped connection cannot leave only one of them changed.
+ */
+export async function shortenGroupName({ guest: connectTo, spec }: GaleraContext, running: string[]): Promise<void> {
+  const { cluster } = spec.owner;
+  const [onlyMember, ...others] = running;
+  if (galeraGroupName(cluster) === cluster || onlyMember === undefined || others.length > 0) return;
+  const guest = await connectTo(onlyMember);
+  const group = (await query(guest, "SELECT @@GLOBAL.wsrep_cluster_name")).trim();
+  if (group !== cluster) return;
+  guest.log(
+    `renaming the Galera group to ${galeraGroupName(cluster)}, because members cannot join a group whose name has ${group.length} bytes. Clients must reconnect`,
+  );
+  await execute(
+    guest,
+    `SET GLOBAL wsrep_cluster_name = '${galeraGroupName(cluster)}', GLOBAL wsrep_cluster_address = 'gcomm://';`,
+  );
+}

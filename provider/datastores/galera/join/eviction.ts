@@ -1,0 +1,34 @@
+import type { Guest } from "../../../guest/guest";
+import { sh } from "../../../guest/shell";
+import { dataPath, evictedMarkerFile } from "../settings/configuration";
+import { vendorOf } from "../vendors/vendor";
+
+const markerFile = `${dataPath}/${evictedMarkerFile}`;
+const scriptPath = "/usr/local/lib/datastores/note-exclusion";
+
+/** Shell commands that record that the cluster evicted this member because its data is inconsistent. */
+export const recordEvictionScript = sh`touch ${markerFile}; sync -f ${dataPath}`;
+/** A shell command that prints `differs` if an eviction is recorded. */
+export const printIfEvictedScript = sh`[ ! -e ${markerFile} ] || echo differs`;
+
+/**
+ * Returns the script that records an eviction. The member's unit runs it before stopping the server, because only a
+ * running server reports that it was evicted. The script has a timeout, because a hung server never responds.
+ */
+export const evictionStopHook = (guest: Guest): { path: string; text: string } => ({
+  path: scriptPath,
+  text: `#!/bin/sh
+timeout 10 ${vendorOf(guest).client} --connect-timeout=2 --batch --execute="SHOW GLOBAL STATUS LIKE 'wsrep_local_state_comment'" | grep -q Inconsistent || exit 0
+${recordEvictionScript}
+`,
+});
+
+/**
+ * Lines for the member's systemd unit that keep an evicted member from starting by itself. A start would trigger a full
+ * state transfer and overwrite what may be the only copy of some rows. `pulumi up` moves the data aside first, and then
+ * starts the member.
+ */
+export const evictionGuardLines = [
+  `ExecCondition=+/bin/sh -c '[ ! -e ${markerFile} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,
+  `ExecStop=-+${scriptPath}`,
+];

@@ -1,0 +1,63 @@
+import { CommandFailed, errorMessage } from "../../../errors";
+import { syncTransferScriptPath } from "../../../guest/guard";
+import type { Guest } from "../../../guest/guest";
+import { hasHadDataCondition } from "../../../guest/volume";
+import { dataPath as data } from "../settings/configuration";
+import { vendorOf } from "../vendors/vendor";
+
+/** The largest data size, in MiB, that can be copied quickly between members over the provider's SSH connections. */
+const maxCopyMiB = 128;
+
+/** A shell command that prints `yes` if the member has no data and never had any. */
+const printIfEmptyScript = `if [ -z "$(ls -A ${data} 2>/dev/null)" ] && ! ${hasHadDataCondition}; then echo yes; fi`;
+
+/**
+ * A shell command that appends the file with the tables' version to the backup. Without that file, Debian would upgrade
+ * the tables at startup.
+ */
+const streamVersionFile = `find ${data} -maxdepth 1 -name '*_upgrade_info' -printf '%f ' | xargs -r mbstream -c -C ${data}`;
+
+/**
+ * A shell script that prints a backup of a running server. It prints nothing if the data is large, or if the cluster
+ * has already been verified. It also prints nothing if the binary log is on, because the backup lacks its GTID state.
+ */
+const backupScript = `! ${hasHadDataCondition} || exit 0
+size=$(du -sm --apparent-size --exclude='ib_logfile*' --exclude='ibtmp*' --exclude='galera.cache' --exclude='gcache.page.*' ${data} | cut -f 1)
+[ "$size" -le ${maxCopyMiB} ] || exit 0
+[ "$(mariadb --batch --skip-column-names -e 'SELECT @@log_bin + @@wsrep_gtid_mode')" = 0 ] || exit 0
+folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
+{ mariadb-backup --backup --galera-info --stream=xbstream --user=root --target-dir="$folder" && ${streamVersionFile}; } 2>"$folder/log" | gzip -1 | base64 -w 0 || { tail -n 3 "$folder/log" >&2; exit 1; }`;
+
+/**
+ * A shell script that restores such a backup, along with its Galera position. It prepares the data in a temporary
+ * directory and renames that atomically, so the data is either complete or absent, and never replaces existing data.
+ */
+const restoreScript = `new=${data}.new; trap 'rm -rf "$new"' EXIT; rm -rf "$new"; mkdir -m 700 "$new"
+base64 -d | gunzip | mbstream -x -C "$new"
+mariadb-backup --prepare --target-dir="$new" >"$new/log" 2>&1 || { tail -n 3 "$new/log" >&2; exit 1; }
+set -- "$new"/*_galera_info; position=$(cut -d ' ' -f 1 "$1")
+printf '# GALERA saved state\\nversion: 2.1\\nuuid:    %s\\nseqno:   %s\\nsafe_to_bootstrap: 0\\n' "\${position%:*}" "\${position##*:}" >"$new/grastate.dat"
+rm -f "$new"/{log,backup-my.cnf,*_galera_info*,xtrabackup_*,mariadb_backup_*}
+sync -f "$new"; mv -T "$new" ${data}
+${syncTransferScriptPath}`;
+
+/**
+ * Copies another member's data to an empty member of a new cluster, following MariaDB's "Manual SST of Galera Cluster
+ * Node with mariadb-backup". The member then needs only the later writes when it joins.
+ *
+ * The server's built-in state transfer does the same, but first waits ten seconds, which is most of the time that an
+ * empty member takes to join. If the copy fails, the built-in transfer is the fallback.
+ */
+export async function copyInitialData(from: Guest, to: Guest): Promise<void> {
+  if (vendorOf(to).upgradesItself) return;
+  if ((await to.probe(printIfEmptyScript)).trim() !== "yes") return;
+  try {
+    const backup = await from.run(backupScript);
+    if (backup !== "") await to.run(restoreScript, backup);
+  } catch (error) {
+    if (!(error instanceof CommandFailed)) throw error;
+    to.log(
+      `cannot copy the data from ${from.name}, so MariaDB will use its own state transfer: ${errorMessage(error)}`,
+    );
+  }
+}

@@ -1,0 +1,68 @@
+import type { Guest } from "../../../guest/guest";
+import { serverWithOptionsScript, withInstalledPlugins } from "./settings";
+import { vendorOf } from "../vendors/vendor";
+
+/**
+ * Checks whether the installed server would start with these options. Only the server knows all valid names and values.
+ * It also reads the image's own option files, which may load plugins. Returns an error message if the server rejects
+ * the options, and logs its warnings about values that it would adjust.
+ */
+export async function validateOptionsOnServer(guest: Guest, text: string): Promise<string | undefined> {
+  const validate = async (options: string) =>
+    parseValidationOutput(
+      await guest.probe(
+        `${serverWithOptionsScript(guest)} ${vendorOf(guest).validate} 2>&1 >/dev/null || echo "exit status $?"`,
+        options,
+      ),
+    );
+  const withoutPlugins = await validate(text);
+  const { errors, warnings } = withoutPlugins.errors.some((line) => line.startsWith("unknown "))
+    ? await validate(await withInstalledPlugins(guest, text))
+    : withoutPlugins;
+  for (const warning of warnings) guest.log(`configuration: ${vendorOf(guest).title} warns: ${warning}`);
+  return errors.length > 0
+    ? `${vendorOf(guest).title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Fix it in \`configuration\``
+    : undefined;
+}
+
+const invalidBooleanWarning = /was not recognized\. Set to OFF\.$/;
+/** Warnings that the user's settings did not cause: about the shell's limits, unopened tables, and package defaults. */
+const irrelevantWarnings = /max_open_files|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
+
+/**
+ * Parses the server's output about its options, which has lines such as
+ * `2026-11-24 0:59:13 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'foo_bar=1'`.
+ * Some failures are printed without a severity label.
+ */
+export function parseValidationOutput(output: string): { errors: string[]; warnings: string[] } {
+  const lines = [
+    ...new Set(
+      output
+        .split("\n")
+        .map((line) =>
+          line
+            .replace(/^\d{4}-\d\d-\d\d[T\s]+\S+ \d+ /, "")
+            .replace(/^(\[\w+\]) \[MY-\d+\] \[\w+\]/, "$1")
+            .replace(/\S*(mariadbd|mysqld): /, "")
+            .trim(),
+        )
+        .filter(Boolean),
+    ),
+  ];
+  const linesWithLabel = (label: string) =>
+    lines.filter((line) => line.startsWith(label)).map((line) => line.slice(label.length).trim());
+  const errors = [
+    ...linesWithLabel("[ERROR]").filter((line) => line !== "Aborting"),
+    // MySQL only warns about an invalid boolean such as `yes`, and would start with the option off.
+    ...linesWithLabel("[Warning]")
+      .filter((line) => invalidBooleanWarning.test(line))
+      .map((line) => line.replace(invalidBooleanWarning, "is neither ON nor OFF")),
+  ];
+  const failed = lines.at(-1)?.startsWith("exit status");
+  return {
+    errors: errors.length > 0 || !failed ? errors : lines.filter((line) => !line.startsWith("[")),
+    warnings: linesWithLabel("[Warning]").filter(
+      (line) => !invalidBooleanWarning.test(line) && !irrelevantWarnings.test(line),
+    ),
+  };
+}

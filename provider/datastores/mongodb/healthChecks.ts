@@ -1,0 +1,146 @@
+import { isConnectionLost, errorMessage } from "../../errors";
+import { eventually } from "../../eventually";
+import type { Guest } from "../../guest/guest";
+import { sh } from "../../guest/shell";
+import { isUnitConfirmedStopped, readUnitState } from "../../guest/unit";
+import { memberNamesOf } from "../../planning/spec";
+import { summarizeMembers } from "../../member/status";
+import { memberNameOfHost, type MongoDbContext } from "./configuration";
+import {
+  hasAllData,
+  secondsBehindPrimary,
+  maxLagSeconds,
+  lastAppliedOptime,
+  reportedPrimaryHost,
+  replicaSetMembersOf,
+  queryReplicationInfo,
+  type ReplicaSetConfig,
+  type ReplicationInfo,
+} from "./replication";
+import { groupOf, hasVolume } from "./roles";
+import { systemdUnitOf } from "./vendor";
+
+/** The timeout for waits that involve no data transfer. */
+export const gateTimeoutSeconds = 300;
+/** The time without progress after which a long operation, such as an initial sync, times out. */
+export const stallTimeoutSeconds = 1800;
+
+/** Queries the replication state of these members in parallel. An unreachable member gets an undefined `state`. */
+export async function queryReplicationOfMembers(
+  cluster: MongoDbContext,
+  members: string[],
+): Promise<Map<string, ReplicationInfo>> {
+  const query = async (name: string): Promise<ReplicationInfo> => {
+    try {
+      const guest = await cluster.guest(name);
+      const unit = await readUnitState(guest, systemdUnitOf(name));
+      return unit === "active"
+        ? await queryReplicationInfo(guest)
+        : { status: { ok: 0, errmsg: `MongoDB is ${unit}` } };
+    } catch (error) {
+      return { status: { ok: 0, errmsg: errorMessage(error) }, ...(isConnectionLost(error) && { isCutOff: true }) };
+    }
+  };
+  return new Map(await Promise.all(members.map(async (name) => [name, await query(name)] as const)));
+}
+
+/** The primary of a replica set, and the set's configuration. */
+export interface Primary {
+  guest: Guest;
+  config: ReplicaSetConfig;
+  replication: ReplicationInfo;
+}
+
+/** Returns the current primary among the replies. A stale primary that has not stepped down yet has an older term. */
+const findCurrentPrimary = (replicationByMember: Map<string, ReplicationInfo>): [string, ReplicationInfo] | undefined =>
+  [...replicationByMember]
+    .filter(([, { state, config }]) => state === "primary" && config)
+    .sort(([, a], [, b]) => lastAppliedOptime(b)![0] - lastAppliedOptime(a)![0])[0];
+
+/** Waits until a member's replica set has a primary, and returns that primary. */
+export async function waitForPrimary(cluster: MongoDbContext, member: string): Promise<Primary> {
+  const { log } = await cluster.guest(member);
+  let found: [string, ReplicationInfo] | undefined;
+  await eventually(
+    `${groupOf(member)} to have a primary`,
+    { seconds: gateTimeoutSeconds, every: 2000, log },
+    async () => {
+      const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member));
+      found = findCurrentPrimary(replicationByMember);
+      return found !== undefined || summarizeReplication(replicationByMember);
+    },
+  );
+  const [name, replication] = found!;
+  return { guest: await cluster.guest(name), config: replication.config!, replication };
+}
+
+/** Describes one member's replication state for a message. */
+export const describeReplicationState = (name: string, replication: ReplicationInfo): string =>
+  `${name} is ${statePhrase(replication)}`;
+
+/** Describes the replication states of several members for a message, grouping the members with the same state. */
+export const summarizeReplication = (replicationByMember: Map<string, ReplicationInfo>): string =>
+  summarizeMembers([...replicationByMember], statePhrase);
+
+const statePhrase = ({ state, status }: ReplicationInfo): string => state ?? `not responding (${status.errmsg})`;
+
+/**
+ * Waits until a member's replica set is healthy in two consecutive checks: every voter has a full copy of the data,
+ * follows the same primary with little lag, and has the same replica set configuration.
+ */
+export async function waitForHealthyReplicaSet(cluster: MongoDbContext, member: string): Promise<void> {
+  const { log } = await cluster.guest(member);
+  const members = replicaSetMembersOf(cluster, member);
+  const waitOptions = { seconds: gateTimeoutSeconds, steady: 2, every: 1000, log };
+  await eventually(`${groupOf(member)} to be a healthy replica set`, waitOptions, async () => {
+    const replicationByMember = await queryReplicationOfMembers(cluster, members);
+    const primary = [...replicationByMember.values()].find(({ state, config }) => state === "primary" && config);
+    if (!primary) return `no primary: ${summarizeReplication(replicationByMember)}`;
+    const voters = primary
+      .config!.members.filter(({ votes }) => votes > 0)
+      .map(({ host }) => memberNameOfHost(cluster, host));
+    const disconnected = voters
+      .map((name) => replicationByMember.get(name))
+      .find((replication) => replication?.isCutOff);
+    if (disconnected) throw new Error(`${disconnected.status.errmsg}. Run \`pulumi up\` again`);
+    const problems = voters.flatMap((name) => voterProblems(name, replicationByMember.get(name), primary));
+    return problems.length === 0 || problems.join("; ");
+  });
+}
+
+/** Returns the reason why a voter is unhealthy, or an empty array if it is healthy. */
+function voterProblems(name: string, replication: ReplicationInfo | undefined, primary: ReplicationInfo): string[] {
+  if (!replication) return [`${name} has a vote but is not a member of this cluster`];
+  if (!hasAllData(replication)) return [describeReplicationState(name, replication)];
+  if (reportedPrimaryHost(replication) !== reportedPrimaryHost(primary))
+    return [`${name} does not follow the current primary`];
+  if (replication.config?.version !== primary.config!.version)
+    return [`${name} has a different replica set configuration`];
+  const lag = secondsBehindPrimary(replication, primary);
+  return lag > maxLagSeconds ? [`${name} is ${lag} s behind`] : [];
+}
+
+/** Returns a running router, to which cluster-wide commands can be sent. */
+export async function findRunningRouter(cluster: MongoDbContext): Promise<Guest> {
+  const routers = memberNamesOf(cluster.spec).filter((name) => !hasVolume(name));
+  for (const name of routers) {
+    const guest = await cluster.guest(name);
+    if ((await readUnitState(guest, systemdUnitOf(name))) === "active") return guest;
+  }
+  throw new Error(`cannot find a running router among ${routers.join(", ")}. Run \`pulumi up\` again to start them`);
+}
+
+/** Throws if a member's server has exited. The error quotes the last error lines from its journal. */
+export async function throwIfServerExited(guest: Guest): Promise<void> {
+  const unit = systemdUnitOf(guest.name);
+  if (!isUnitConfirmedStopped(await readUnitState(guest, unit))) return;
+  const errorPattern = '"s":"[EF]"|^[A-Za-z ]*(Error|BadValue|Unrecognized)|not started';
+  // An aborting server logs these lines after the real cause, and they do not name it.
+  const noisePattern = "Writing fatal message|Fatal assertion|aborting after";
+  const log = await guest.probe(
+    sh`journalctl -q -o cat -n 400 -u ${unit} | grep -E ${errorPattern} | grep -vE ${noisePattern} | tail -n 2 | cut -c -500 || true`,
+  );
+  throw new Error(
+    `MongoDB on ${guest.name} has exited: ${log.trim() || "its journal shows no cause"}. Check \`sudo journalctl -u ${unit}\` on that member, fix the cause, and run \`pulumi up\` again`,
+  );
+}

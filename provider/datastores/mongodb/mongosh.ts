@@ -1,0 +1,131 @@
+import { CommandFailed, isConnectionLost } from "../../errors";
+import type { Guest } from "../../guest/guest";
+import { sh } from "../../guest/shell";
+import { hasVolume } from "./roles";
+import { requestLoopScript, type Login } from "./mongoshScripts";
+
+/** A MongoDB database command in Extended JSON. `$db` is the database to run it on, and defaults to `admin`. */
+export type Command = Record<string, unknown> & { $db?: string };
+
+/** The fields that every command reply has. */
+export interface Reply {
+  ok: number;
+  codeName?: string;
+  errmsg?: string;
+}
+
+/** The reply to a `find` or an `aggregate`. */
+export interface CursorReply<Document> extends Reply {
+  cursor?: { firstBatch: Document[] };
+}
+
+/** The timeouts for a hung server, in seconds. The probe timeout is below the 60 s limit of `Guest.probe`. */
+const timeoutSeconds = { probe: 50, run: 150 };
+
+/**
+ * The shell prefix for a mongosh command. It sets a temporary home directory, so that mongosh leaves no log or history.
+ * It also turns standard input into a pipe, because mongosh opens it by path.
+ */
+export const mongoshPrefix = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
+
+/** A shell prefix that gives mongosh a higher CPU priority than the server, so it starts in time on a busy member. */
+const raisePriority = "renice --priority -10 $$ >/dev/null 2>&1 || true;";
+
+/** The name of the user that the provider creates for itself on the config servers. */
+export const providerUserName = "datastores";
+export const providerUserLogin: Login = { user: providerUserName, source: "admin" };
+
+/** Returns the credentials of the `admin` user, which is the account for human administrators. */
+export const administratorLogin = (password: string): Login => ({ user: "admin", password, source: "admin" });
+
+/**
+ * Returns the provider's credentials for a member. On mongod it authenticates as the members do to each other, which
+ * works before any user exists and regardless of changes to users. Routers do not accept that login.
+ */
+const providerLoginFor = (member: string): Login =>
+  hasVolume(member) ? { user: "__system", source: "local" } : providerUserLogin;
+
+/** One line of input for `requestLoopScript`. */
+export interface MongoshRequest {
+  login?: Login;
+  commands: Command[];
+  /** Forces a new login, because an open connection stays authenticated after its password changes. */
+  anew?: true;
+}
+
+/**
+ * Sends a request to mongosh and returns the raw output. Starting mongosh takes a second, so all probes in a run share
+ * one process.
+ */
+async function runMongosh(guest: Guest, mode: "probe" | "run", request: MongoshRequest): Promise<string> {
+  const shell = sh`mongosh --quiet --norc --nodb --eval ${requestLoopScript(guest.name)}`;
+  const line = `${JSON.stringify({ ...request, milliseconds: timeoutSeconds[mode] * 1000 })}\n`;
+  if (mode === "run")
+    return guest.run(`${raisePriority} ${mongoshPrefix} timeout ${timeoutSeconds.run} ${shell} 2>&1 || true`, line);
+  return guest.probe(`${raisePriority} ${mongoshPrefix} ${shell}`, line, { keep: true }).catch((error) => {
+    if (!(error instanceof CommandFailed) || isConnectionLost(error)) throw error;
+    return error.stderr;
+  });
+}
+
+/** Logs in with mongosh and sends commands. If the login fails, every reply holds that error. */
+async function sendRequest(guest: Guest, mode: "probe" | "run", request: MongoshRequest): Promise<Reply[]> {
+  const text = await runMongosh(guest, mode, request);
+  const lines = text.split("\n").filter(Boolean);
+  const answer = lines.find((line) => line.startsWith("[{"));
+  const replies = answer ? (JSON.parse(answer) as Reply[]) : [];
+  const unanswered = {
+    ok: 0,
+    errmsg: replies.at(-1)?.errmsg ?? lines[0] ?? `no answer within ${timeoutSeconds[mode]} s`,
+  };
+  return request.commands.map((_, index) => replies[index] ?? unanswered);
+}
+
+/** Sends read-only commands to a member's server, and returns their replies. */
+export async function runReadCommands<Replies extends Reply[]>(guest: Guest, ...commands: Command[]): Promise<Replies> {
+  return (await sendRequest(guest, "probe", { login: providerLoginFor(guest.name), commands })) as Replies;
+}
+
+/** Runs a command that changes something, and returns its reply even if the server rejects the command. */
+export async function tryCommand<Answer extends Reply>(guest: Guest, command: Command): Promise<Answer> {
+  return (await sendRequest(guest, "run", { login: providerLoginFor(guest.name), commands: [command] }))[0] as Answer;
+}
+
+/** Runs a command that changes something. Throws if it fails. */
+export async function runCommand(guest: Guest, command: Command): Promise<void> {
+  requireSuccess(guest, command, await tryCommand(guest, command));
+}
+
+/**
+ * Returns the reply if its command succeeded, and throws otherwise. The error omits the command's values, because they
+ * may include a password.
+ */
+export function requireSuccess<Answer extends Reply>(guest: Guest, command: Command, reply: Answer): Answer {
+  const { writeErrors = [], writeConcernError } = reply as { writeErrors?: Reply[]; writeConcernError?: Reply };
+  const failure = reply.ok === 1 ? (writeErrors[0] ?? writeConcernError) : reply;
+  if (!failure) return reply;
+  throw new Error(
+    `MongoDB command ${Object.keys(command)[0]} failed on ${guest.name}: ${failure.errmsg}. Fix the cause, then run \`pulumi up\` again`,
+  );
+}
+
+const ping = { ping: 1 };
+
+/** Pings a server without authenticating, and returns its reply. */
+export const pingWithoutLogin = async (guest: Guest): Promise<Reply> =>
+  (await sendRequest(guest, "probe", { commands: [ping] }))[0]!;
+
+/** Returns whether a server accepts these credentials. Throws on any error other than failed authentication. */
+export async function acceptsLogin(guest: Guest, login: Login): Promise<boolean> {
+  const reply = (await sendRequest(guest, "probe", { login, commands: [ping], anew: true }))[0]!;
+  return !reply.errmsg?.includes("Authentication failed") && requireSuccess(guest, ping, reply).ok === 1;
+}
+
+/** The command option that makes a write wait until a majority of the members has it. */
+export const majorityWriteConcern = { writeConcern: { w: "majority", wtimeout: 60_000 } };
+
+/** Returns a `find` command that reads all matching documents of a small collection from the server's local data. */
+export const findCommand = (namespace: string, filter: object = {}): Command => {
+  const [$db, collection] = namespace.split(".");
+  return { find: collection, $db, filter, batchSize: 10_000, readConcern: { level: "local" } };
+};

@@ -1,0 +1,69 @@
+import { authorityFile, keyFile } from "./configuration";
+import { ports } from "./requirements";
+import { roleOf } from "./roles";
+
+/** MongoDB credentials. `password` defaults to the key file's content. `source` is the authentication database. */
+export interface Login {
+  user: string;
+  password?: string;
+  source: string;
+}
+
+/** Returns the source of a mongosh function that connects to the member's local server. */
+const connectFunctionSource = (member: string): string => `function connectAs(login, milliseconds) {
+  const { user, password = fs.readFileSync("${keyFile}", "utf8").trim(), source } = login ?? { password: "" };
+  const [before, after] = login ? [user + ":" + encodeURIComponent(password) + "@", "&authSource=" + source] : ["", ""];
+  const options = "directConnection=true&serverMonitoringMode=poll&tls=true&tlsCAFile=${authorityFile}&serverSelectionTimeoutMS=20000&socketTimeoutMS=";
+  return new Mongo("mongodb://" + before + "127.0.0.1:${ports[roleOf(member)]}/?" + options + milliseconds + after);
+}`;
+
+/** Returns a script that logs in and sets mongosh's `db`, with no socket timeout. */
+export const loginScript = (member: string, login: Login): string =>
+  `${connectFunctionSource(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
+
+/** The body of a function that reads one request per line from standard input, and prints one line of replies each. */
+const requestLoopSource = `const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536), open = new Map();
+function nextLine() {
+  let line = Buffer.alloc(0);
+  while (line.at(-1) !== 10) {
+    const length = fs.readSync(input, buffer);
+    if (length === 0) return undefined;
+    line = Buffer.concat([line, buffer.subarray(0, length)]);
+  }
+  return line.toString();
+}
+const failure = (error) => ({ ok: 0, codeName: error.codeName, errmsg: error.message });
+async function repliesTo(request) {
+  const key = JSON.stringify(request.login), wasOpen = open.has(key), replies = [];
+  try {
+    if (!wasOpen) open.set(key, await connectAs(request.login, request.milliseconds));
+    for (const { $db = "admin", ...command } of request.commands) {
+      try { replies.push(await open.get(key).getDB($db).runCommand(command)); }
+      catch (error) { if (error.codeName === undefined) throw error; replies.push(failure(error)); }
+    }
+  } catch (error) {
+    await close(key);
+    // The server may have restarted since the last request.
+    return wasOpen && !/timed out/.test(error.message) ? repliesTo(request) : [...replies, failure(error)];
+  }
+  return replies;
+}
+async function close(key) {
+  try { await open.get(key)?.close(); } catch {}
+  open.delete(key);
+}
+for (let line = nextLine(); line; line = nextLine()) {
+  const request = EJSON.parse(line);
+  if (request.anew) await close(JSON.stringify(request.login));
+  await print(EJSON.stringify(await repliesTo(request)));
+}`;
+
+/**
+ * Returns a mongosh script that answers each request with one line of replies. If the server is unreachable, the last
+ * reply holds the error. The code is passed to `Function`, because mongosh transpiles all other code before running it,
+ * which takes a second for a script of this size.
+ */
+export function requestLoopScript(member: string): string {
+  const body = `return (async () => { ${connectFunctionSource(member)}\n${requestLoopSource} })()`;
+  return `Function(${JSON.stringify(body)})()`;
+}

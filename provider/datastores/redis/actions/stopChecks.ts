@@ -1,0 +1,150 @@
+import { Refused } from "../../../errors";
+import type { Guest } from "../../../guest/guest";
+import { isUnitDown } from "../../../guest/unit";
+import { isMarkedStopped } from "../../../guest/volume";
+import { allMemberNames } from "../../../member/runContext";
+import type { Step } from "../../../planning/step";
+import { memberNamesOf } from "../../../planning/spec";
+import { waitForAgreement } from "../cluster/agreement";
+import { queryServers, type ServerViews } from "../cluster/polling";
+import { memberAddress, memberNameAt, queryServer, type RedisContext } from "../cluster/client";
+import { findSelfNode, type Node } from "../cluster/nodes";
+import { serverUnitState } from "../observe";
+import type { Action } from "../plan";
+import { shardPeers } from "../shards";
+import { findStraySlots } from "../slots/strayKeys";
+
+/** A member that is about to stop, and the step that stops it. */
+export interface StopContext {
+  cluster: RedisContext;
+  guest: Guest;
+  step: Step<Action>;
+}
+
+const replanRemedy = "run `pulumi up` again to plan from the current state";
+
+/**
+ * Refuses to restart a primary while another member of its shard could take over. The plan promotes that member first,
+ * but a later failover may have reversed the promotion, so the roles are read again.
+ *
+ * The state of the other member does not matter: if it is not in sync, it could take over with incomplete data during
+ * the restart. The exception is a primary that is restarted because it was unresponsive. Only a connected replica
+ * blocks that restart.
+ */
+export async function refuseIfPrimary({ cluster, guest, step }: StopContext): Promise<ServerViews> {
+  const views = await queryServers(cluster, allMemberNames(cluster));
+  const memberView = views.get(guest.name);
+  if (!memberView || findSelfNode(memberView.nodes).slots === "") return views;
+  const knownPeers = shardPeers(memberNamesOf(cluster.spec), guest.name).filter((name) =>
+    memberView.nodes.some(({ address }) => address === memberAddress(cluster, name)),
+  );
+  const replicas = connectedReplicasOf(memberView.id, views);
+  const [candidate] = step.argument === "silent" ? replicas : [...replicas, ...knownPeers];
+  if (candidate === undefined) return views;
+  throw new Refused(
+    "cannot restart a primary before another member of its shard has taken over",
+    `${guest.name} is the primary instead of ${candidate}, because a failover happened after the plan was made`,
+    replanRemedy,
+  );
+}
+
+/** Returns the responding members that are connected replicas of the primary with this node ID. */
+export const connectedReplicasOf = (id: string, views: ServerViews): string[] =>
+  [...views]
+    .filter(([, { nodes, info }]) => findSelfNode(nodes).of === id && info.master_link_status === "up")
+    .map(([name]) => name);
+
+/**
+ * Refuses to stop a primary in parallel with its replica, which a failover after planning can cause. Before the first
+ * member of a running cluster stops, also waits until all members are in the cluster and agree.
+ */
+export async function refuseIfStoppingWithReplica({ cluster, guest, step }: StopContext): Promise<void> {
+  let views = await queryServers(cluster, allMemberNames(cluster));
+  const held = await Promise.all(
+    allMemberNames(cluster).map(async (name) => isMarkedStopped(await cluster.guest(name))),
+  );
+  if (views.size > 0 && !held.includes(true))
+    views = await waitForAgreement(cluster, memberNamesOf(cluster.spec), guest, "exactly");
+  const stopping = [...views].filter(([name]) => step.on.includes(name));
+  const replicas = stopping.flatMap(([name, { nodes }]) => {
+    const primary = stopping.find(([, { id }]) => id === findSelfNode(nodes).of);
+    return primary ? [`${name} is now a replica of ${primary[0]}`] : [];
+  });
+  if (replicas.length === 0) return;
+  throw new Refused(
+    "cannot stop a primary while its replica is running",
+    `${replicas.join(", ")}, because a failover happened after the plan was made`,
+    replanRemedy,
+  );
+}
+
+/**
+ * Refuses to remove a member that owns slots in the view of any other member. Also refuses if it has the only copy of
+ * keys from an interrupted move.
+ */
+export async function refuseIfOwnsSlotsOrKeys({ cluster, guest }: StopContext): Promise<ServerViews> {
+  const views = await queryServers(
+    cluster,
+    allMemberNames(cluster).filter((name) => name !== guest.name),
+  );
+  const { said: memberView } = await queryServer(guest, cluster.authority);
+  for (const [name, { nodes }] of views) {
+    const slots = nodes.find(({ id }) => id === memberView?.id)?.slots ?? "";
+    if (slots !== "")
+      throw new Refused(
+        "cannot remove a member that owns slots",
+        `${name} reports that ${guest.name} owns slots ${slots}`,
+        replanRemedy,
+      );
+  }
+  if (!memberView) return views;
+  const strays = await findStraySlots(guest, cluster.authority, findSelfNode(memberView.nodes));
+  if (strays.length > 0)
+    throw new Refused(
+      "cannot remove a member that has the only copy of some keys",
+      `${guest.name} has keys in ${strays.length} slots that other members own`,
+      "run `pulumi up` again, which moves these keys first",
+    );
+  return views.set(guest.name, memberView);
+}
+
+/**
+ * Refuses to stop a replica whose primary does not respond. The primary may have crashed, and the replica must then
+ * take over. Otherwise the primary would come back with only the data on its disk, and the newer writes would be lost.
+ * A primary that a run stopped is safe, because it saved all its data.
+ *
+ * If the replica itself does not respond, the other members are asked for its primary. The same cause may make the
+ * primary unresponsive too. That is safe as long as its process runs, because it still has all data in memory.
+ */
+export async function refuseIfPrimaryIsUnresponsive({ cluster, guest }: StopContext): Promise<void> {
+  const { said: view } = await queryServer(guest, cluster.authority);
+  const primary = view
+    ? primaryNameOf(cluster, view.nodes, findSelfNode(view.nodes))
+    : await findPrimaryOfUnresponsive(cluster, guest);
+  if (primary === undefined || (await queryServers(cluster, [primary])).has(primary)) return;
+  const primaryGuest = await cluster.guest(primary).catch(() => undefined);
+  if (primaryGuest && (await isMarkedStopped(primaryGuest).catch(() => false))) return;
+  if (primaryGuest && !view && (await serverUnitState(primaryGuest, cluster).catch(() => "unknown")) === "active")
+    return;
+  throw new Refused(
+    "cannot stop a replica while its primary is not responding",
+    `${primary} does not respond, and ${guest.name} may have to take over from it`,
+    replanRemedy,
+  );
+}
+
+/** Returns the name of a node's primary, if that primary owns slots. */
+const primaryNameOf = (cluster: RedisContext, nodes: Node[], { of }: Node): string | undefined =>
+  memberNameAt(cluster, nodes.find(({ id, slots }) => id === of && slots !== "")?.address);
+
+/**
+ * Returns the primary of a member that runs but does not respond, according to the first other member that knows it.
+ */
+async function findPrimaryOfUnresponsive(cluster: RedisContext, guest: Guest): Promise<string | undefined> {
+  if (isUnitDown(await serverUnitState(guest, cluster))) return undefined;
+  for (const { nodes } of (await queryServers(cluster, allMemberNames(cluster))).values()) {
+    const node = nodes.find(({ address }) => address === memberAddress(cluster, guest.name));
+    if (node) return primaryNameOf(cluster, nodes, node);
+  }
+  return undefined;
+}

@@ -1,0 +1,141 @@
+import { eventually, type Progress } from "../../../eventually";
+import type { Guest } from "../../../guest/guest";
+import { parseKeyValues, sh } from "../../../guest/shell";
+import { measureVolumeIo } from "../../../guest/traffic";
+import { isLoadingError, queryServer, type RedisContext, type ServerView } from "./client";
+import { vendorOf } from "../settings/configuration";
+import { serverUnitState } from "../observe";
+
+/** The timeout, in seconds, of waits that involve no data transfer. */
+export const shortWaitSeconds = 120;
+/**
+ * Seconds without progress after which a wait for data times out. It is long because a primary may first write the data
+ * to its own disk, during which the replica shows no progress.
+ */
+export const noProgressSeconds = 1800;
+
+/** The views of the servers that responded, by member name. */
+export type ServerViews = Map<string, ServerView>;
+
+/** Queries the servers of the given members in parallel. Members that do not respond are omitted. */
+export async function queryServers(cluster: RedisContext, members: string[]): Promise<ServerViews> {
+  const results = await Promise.all(members.map(async (name) => [name, await queryMember(cluster, name)] as const));
+  return new Map(results.flatMap(([name, view]) => (view ? [[name, view] as const] : [])));
+}
+
+async function queryMember(cluster: RedisContext, name: string): Promise<ServerView | undefined> {
+  const guest = await cluster.guest(name).catch(() => undefined);
+  return guest && (await queryServer(guest, cluster.authority)).said;
+}
+
+/** Returns a member's view. Throws if the member did not respond. */
+export function requireView(views: ServerViews, name: string): ServerView {
+  const view = views.get(name);
+  if (view) return view;
+  throw new Error(`the server on ${name} does not respond. Run \`pulumi up\` again to plan from the current state`);
+}
+
+/** Returns a function that measures a member's progress in loading, receiving or saving data. */
+export const createProgressMeter = (cluster: RedisContext, name: string) => async (): Promise<Progress> => {
+  const guest = await cluster.guest(name);
+  const [{ info = {} }, volume] = await Promise.all([queryServer(guest, cluster.authority), measureVolumeIo(guest)]);
+  const mebibytesOf = (bytes = "0") => Math.floor(Number(bytes) / 2 ** 20);
+  const received = mebibytesOf(info.master_sync_read_bytes);
+  const loaded = mebibytesOf(info.loading_loaded_bytes);
+  return { ...volume, ...(received && { "MiB received": received }), ...(loaded && { "MiB loaded": loaded }) };
+};
+
+/** A condition that each of several members must reach. */
+export interface WaitGoal {
+  /** The description of the wait in progress lines and in the timeout error. */
+  words: string;
+  /** Returns true if the member has reached the goal, or else the reason why it has not. */
+  check: (name: string, view: ServerView) => true | Promise<true | string>;
+}
+
+/**
+ * Waits until each of the given members has reached a goal. Members that do not respond are skipped. Progress is
+ * measured only on members that are still behind, because client writes on the others would extend the wait forever.
+ */
+export async function waitForMembers(
+  cluster: RedisContext,
+  members: string[],
+  logGuest: Guest,
+  { words, check }: WaitGoal,
+): Promise<void> {
+  let lagging: { name: string; saw: string }[] = [];
+  const progress = async () => {
+    const measured = await Promise.all(
+      lagging.map(async ({ name }) =>
+        Object.entries(await createProgressMeter(cluster, name)()).map(
+          ([unit, value]) => [`${unit} on ${name}`, value] as const,
+        ),
+      ),
+    );
+    return Object.fromEntries(measured.flat());
+  };
+  await eventually(words, { seconds: noProgressSeconds, steady: 2, log: logGuest.log, progress }, async () => {
+    const views = [...(await queryServers(cluster, members))];
+    const checked = await Promise.all(views.map(async ([name, view]) => ({ name, saw: await check(name, view) })));
+    lagging = checked.flatMap(({ name, saw }) => (saw === true ? [] : [{ name, saw }]));
+    return lagging.length === 0 || lagging.map(({ name, saw }) => `${name}: ${saw}`).join("; ");
+  });
+}
+
+/** Waits until a server has loaded its data and responds. */
+export async function waitUntilResponding(cluster: RedisContext, guest: Guest, seconds: number): Promise<void> {
+  await eventually(
+    `the server on ${guest.name} to respond`,
+    { seconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
+    () =>
+      checkServerView(cluster, guest, ({ info }) => (info.loading === "1" ? "the server is loading its data" : true)),
+  );
+}
+
+/**
+ * Waits until a server has loaded its data, because it accepts no settings before that, and returns its view. Returns
+ * undefined without waiting if the server is down or unresponsive.
+ */
+export async function queryServerOnceLoaded(cluster: RedisContext, guest: Guest): Promise<ServerView | undefined> {
+  let lastView: ServerView | undefined;
+  await eventually(
+    `the server on ${guest.name} to load its data`,
+    { seconds: noProgressSeconds, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
+    async () => {
+      const { said: view, why } = await queryServer(guest, cluster.authority);
+      lastView = view;
+      if (view) return true;
+      const isStarting = isLoadingError(why) || (await serverUnitState(guest, cluster)) === "activating";
+      return !isStarting || why;
+    },
+  );
+  return lastView;
+}
+
+/**
+ * Queries a server once during a wait. Returns the result of `check`, or the reason why the server did not respond.
+ * Throws if the server failed to start, because waiting would not help.
+ */
+export async function checkServerView(
+  cluster: RedisContext,
+  guest: Guest,
+  check: (view: ServerView) => true | string | Promise<true | string>,
+): Promise<true | string> {
+  await throwIfStartFailed(cluster, guest);
+  const { said: view, why } = await queryServer(guest, cluster.authority);
+  return view ? check(view) : why;
+}
+
+async function throwIfStartFailed(cluster: RedisContext, guest: Guest): Promise<void> {
+  const { server } = vendorOf(cluster.spec.options);
+  const { ActiveState, Result, Job } = parseKeyValues(
+    await guest.probe(sh`systemctl show -p ActiveState -p Result -p Job ${server}`),
+  );
+  const isSkipped = ActiveState === "inactive" && Result === "exec-condition" && !Job;
+  if (ActiveState !== "failed" && !isSkipped) return;
+  const log = await guest.probe(
+    sh`journalctl -q -o cat -n 20 -u ${server} | grep -vE '^(Starting|Stopped|Started) ' | tail -n 5 || true`,
+  );
+  const lastLines = log.trim().split("\n").join(" | ") || `result ${Result}`;
+  throw new Error(`the server failed to start on ${guest.name}: ${lastLines}`);
+}

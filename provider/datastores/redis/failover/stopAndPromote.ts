@@ -1,0 +1,217 @@
+import { CommandFailed, TimedOut } from "../../../errors";
+import { eventually } from "../../../eventually";
+import type { Guest } from "../../../guest/guest";
+import { sh } from "../../../guest/shell";
+import { measureVolumeIo } from "../../../guest/traffic";
+import { allMemberNames } from "../../../member/runContext";
+import { memoizePerStep } from "../../../member/stepCoordination";
+import { memberNamesOf } from "../../../planning/spec";
+import { checkServerView, noProgressSeconds, createProgressMeter, type ServerViews } from "../cluster/polling";
+import { runWriteCommands, queryServer, type RedisContext, type ServerView } from "../cluster/client";
+import { vendorOf } from "../settings/configuration";
+import { createSyncCheck } from "./replication";
+import { waitForEarlierMove } from "../slots/move";
+import { findSelfNode } from "../cluster/nodes";
+import {
+  refuseIfStoppingWithReplica,
+  refuseIfPrimaryIsUnresponsive,
+  refuseIfOwnsSlotsOrKeys,
+  refuseIfPrimary,
+  type StopContext,
+} from "../actions/stopChecks";
+import { takeSnapshot, saveToDisk, waitUntilPersisted, createPersistenceCheck } from "../persistence/saving";
+import { shardOf } from "../status";
+
+/** The maximum number of `CLUSTER FAILOVER` attempts. */
+const maxFailoverAttempts = 5;
+
+/**
+ * The reason why a member stops.
+ *
+ * - `restart`: it comes back shortly, possibly on another host.
+ * - `hold`: the whole cluster stops until a run starts it again.
+ * - `leave`: it is removed permanently.
+ * - `copy`: it comes back empty and receives a full sync.
+ */
+type StopReason = "restart" | "hold" | "leave" | "copy";
+
+/** The preconditions for stopping a member. Every stop reason defines all of them. */
+interface StopConditions {
+  /** Runs once for all members that stop in parallel, before any of them is changed. */
+  together: (stop: StopContext) => Promise<void>;
+  /** Waits until the data that the member holds in memory are on disk, on this member or on others. */
+  save: (stop: StopContext) => Promise<void>;
+  /** Refuses if clients still depend on this member. Returns the views that it queried, if any. */
+  refuseIfNeeded: (stop: StopContext) => Promise<ServerViews>;
+  /** The behaviour of a server that cannot save its data at shutdown. */
+  unsaved: "keep running" | "stop anyway";
+}
+
+const noop = async (): Promise<void> => undefined;
+const noViews = async (): Promise<ServerViews> => new Map();
+
+const conditions: Record<StopReason, StopConditions> = {
+  restart: { together: noop, save: waitForShardToSave, refuseIfNeeded: refuseIfPrimary, unsaved: "keep running" },
+  // Clients need no member of a cluster that is stopping. The group check ensures that replicas stop before their
+  // primary.
+  hold: {
+    together: refuseIfStoppingWithReplica,
+    save: waitForShardToSave,
+    refuseIfNeeded: noViews,
+    unsaved: "keep running",
+  },
+  // The member's slots have moved to other shards, so the members that stay have its data. Other leaving members own no
+  // slots either. A move started by an earlier run could still send it keys, so that move must end first.
+  leave: {
+    together: ({ cluster }) => waitForEarlierMove(cluster),
+    save: ({ cluster, guest }) => saveToDisk(cluster, memberNamesOf(cluster.spec), guest),
+    refuseIfNeeded: refuseIfOwnsSlotsOrKeys,
+    unsaved: "stop anyway",
+  },
+  // Another member has taken over its slots. Its own data are moved aside on its volume.
+  copy: { together: noop, save: noop, refuseIfNeeded: noViews, unsaved: "stop anyway" },
+};
+
+/**
+ * Stops a member's server, provided that no acknowledged write can be lost. Steps must not stop a server in any other
+ * way.
+ *
+ * After a crash a server has only the data on its disk. Newer writes on its replicas survive only if one of them takes
+ * over. The function therefore proceeds in this order:
+ *
+ * 1. Checks that the stop interrupts no operation, and that no replica stops in parallel with its primary.
+ * 2. Waits until the member's data are on disk, either its own or those of all members that serve the data from now on.
+ * 3. Checks that clients do not depend on the member. It must not be the primary while a shard peer could be, and a
+ *    leaving member must own no slots and have no keys that the others lack.
+ * 4. Checks that the member's primary responds. Otherwise the primary may have crashed, and the member must take over.
+ *    If the member itself does not respond, the other members are asked for its primary.
+ * 5. Calls `mark`, which keeps the member from starting by itself. This must come after check 4, because a replica that
+ *    is refused there must still restart after a crash.
+ * 6. Makes the server save its data and exit. A server that cannot save keeps running, unless others have its data.
+ *
+ * Items 1 to 3 depend on the reason for the stop: see `conditions`. `prepare` is called between 1 and 2.
+ */
+export async function stopSafely(
+  stop: StopContext,
+  reason: StopReason,
+  { prepare = noop, mark = noop }: { prepare?: () => Promise<void>; mark?: () => Promise<void> } = {},
+): Promise<ServerViews> {
+  const { together, save, refuseIfNeeded, unsaved } = conditions[reason];
+  await memoizePerStep(stop.step, "check stop preconditions", () => together(stop));
+  await prepare();
+  await save(stop);
+  const views = await refuseIfNeeded(stop);
+  await refuseIfPrimaryIsUnresponsive(stop);
+  await mark();
+  await shutDown(stop, unsaved);
+  return views;
+}
+
+/**
+ * Waits until every member of the stopping member's shard has its data on disk. The member itself must, because a
+ * server refuses to exit during the first AOF rewrite after a full sync, and systemd eventually kills it. Its peers
+ * must, because one of them serves alone in the meantime and could crash. With `snapshots` there is no wait, because
+ * the server writes a snapshot as it stops.
+ */
+async function waitForShardToSave({ cluster, guest }: StopContext): Promise<void> {
+  if (cluster.spec.options.persistence === "snapshots") return;
+  const members = allMemberNames(cluster).filter((name) => shardOf(name) === shardOf(guest.name));
+  await waitUntilPersisted(cluster, members, guest);
+}
+
+/**
+ * Saves a server's data and stops it. Uses SHUTDOWN, because a server that cannot save then reports the error and keeps
+ * running; stopped by systemd alone, it would report nothing and be killed. With `snapshots` the command includes SAVE,
+ * because a server without a `save` setting writes no snapshot by default.
+ */
+async function shutDown({ cluster, guest }: StopContext, unsaved: StopConditions["unsaved"]): Promise<void> {
+  const { authority, spec } = cluster;
+  const { server } = vendorOf(spec.options);
+  const modifiers = [spec.options.persistence === "snapshots" ? "SAVE" : "", unsaved === "stop anyway" ? "FORCE" : ""];
+  if ((await queryServer(guest, authority)).said)
+    await runWriteCommands(guest, authority, [["SHUTDOWN", ...modifiers.filter(Boolean)]]).catch((error) => {
+      const output = error instanceof CommandFailed ? error.stderr : "";
+      // A server does not respond during a long save. It confirms the shutdown by closing the connection.
+      if (output.includes("timed out")) return waitUntilSaved(cluster, guest, server);
+      if (!output.includes("ended the connection")) throw error;
+    });
+  await guest.run(sh`systemctl stop ${server}`);
+}
+
+/** Waits until a server that received SHUTDOWN has saved its data and exited. If it responds again, the save failed. */
+const waitUntilSaved = ({ authority }: RedisContext, guest: Guest, server: string): Promise<void> =>
+  eventually(
+    `${guest.name} to save its data`,
+    { seconds: noProgressSeconds, log: guest.log, progress: () => measureVolumeIo(guest) },
+    async () => {
+      if ((await guest.probe(sh`systemctl is-active ${server} || true`)).trim() !== "active") return true;
+      const { said: view, why } = await queryServer(guest, authority);
+      if (view)
+        throw new Error(
+          `cannot stop ${guest.name}, because it failed to save its data. Check \`sudo journalctl -u ${server}\` on that member. If its disk is full, raise \`volume.size\`. Then run \`pulumi up\` again`,
+        );
+      return why;
+    },
+  );
+
+/**
+ * Promotes a replica once that is safe. Steps must not promote a replica in any other way.
+ *
+ * The replica must be connected, or the failover would pause the primary's writes for nothing. Its data must be on
+ * disk, because a primary that crashes serves only those. The disk is checked again after the failover, because the
+ * replica may have done another full sync in between. `prepare` is called once the replica is ready.
+ */
+export async function failOverSafely(cluster: RedisContext, guest: Guest, prepare: () => Promise<void>): Promise<void> {
+  await waitUntilPromotable(cluster, guest);
+  await prepare();
+  await failOver(cluster, guest);
+  if (cluster.spec.options.persistence !== "snapshots") await waitUntilPersisted(cluster, [guest.name], guest);
+}
+
+/** Waits until a replica is ready for promotion, whichever node its primary is. */
+async function waitUntilPromotable(cluster: RedisContext, guest: Guest): Promise<void> {
+  const checkSync = createSyncCheck(cluster, guest.name);
+  const waitForSync = (descriptionSuffix: string, checkDisk: (view: ServerView) => true | Promise<true | string>) =>
+    eventually(
+      `${guest.name} to sync with its primary${descriptionSuffix}`,
+      { seconds: noProgressSeconds, steady: 2, log: guest.log, progress: createProgressMeter(cluster, guest.name) },
+      () =>
+        checkServerView(cluster, guest, async (view) => {
+          const isPrimary = findSelfNode(view.nodes).of === undefined;
+          const link = isPrimary || (await checkSync(view));
+          return link === true ? checkDisk(view) : link;
+        }),
+    );
+  if (cluster.spec.options.persistence === "snapshots") {
+    // Sync first. After a crash, a snapshot taken before the sync finished would be the only data left.
+    await waitForSync("", () => true);
+    await takeSnapshot(cluster, guest);
+  }
+  await waitForSync(" and save the data to disk", createPersistenceCheck(cluster, guest.name));
+}
+
+/**
+ * Sends `CLUSTER FAILOVER` until the replica is the primary. Redis abandons an attempt after 5 s, so the command is
+ * retried.
+ */
+async function failOver(cluster: RedisContext, guest: Guest): Promise<void> {
+  for (let attempt = 1; !(await isPrimary(cluster, guest)); attempt++) {
+    if (attempt > maxFailoverAttempts)
+      throw new Error(
+        `cannot promote ${guest.name}: ${maxFailoverAttempts} failover attempts timed out. Check \`sudo journalctl -u ${vendorOf(cluster.spec.options).server}\` on that member`,
+      );
+    await runWriteCommands(guest, cluster.authority, [["CLUSTER", "FAILOVER"]]);
+    await eventually(`${guest.name} to become the primary`, { seconds: 10, every: 100 }, async () =>
+      (await isPrimary(cluster, guest)) ? true : "it is still a replica",
+    ).catch((error) => {
+      if (!(error instanceof TimedOut)) throw error;
+    });
+  }
+}
+
+async function isPrimary({ authority }: RedisContext, guest: Guest): Promise<boolean> {
+  const { said: view } = await queryServer(guest, authority);
+  if (!view) return false;
+  const { of, slots } = findSelfNode(view.nodes);
+  return of === undefined && slots !== "";
+}

@@ -1,0 +1,31 @@
+import type { Guest } from "../../../guest/guest";
+import type { Authority } from "../../../document/inputs";
+import { runReadCommands, isErrorReply } from "../cluster/client";
+import type { Node } from "../cluster/nodes";
+import { complementSlots, parseSlots } from "./slots";
+
+/**
+ * A Lua script that returns the slots in which the server has keys. Its arguments are the first and last slot of each
+ * range.
+ */
+const slotsWithKeysScript = `local held = {}
+for at = 1, #ARGV, 2 do
+  for slot = tonumber(ARGV[at]), tonumber(ARGV[at + 1]) do
+    if redis.call('CLUSTER', 'COUNTKEYSINSLOT', slot) > 0 then held[#held + 1] = slot end
+  end
+end
+return held`;
+
+/**
+ * Returns the slots in which a primary has keys although another node owns them. An interrupted move left these keys,
+ * and clients cannot find them. If both shards have failed over since, no member reports the slot as migrating any
+ * more.
+ */
+export async function findStraySlots(guest: Guest, authority: Authority, { of, slots }: Node): Promise<number[]> {
+  if (of !== undefined) return [];
+  const [reply] = await runReadCommands(guest, authority, [
+    ["EVAL", slotsWithKeysScript, 0, ...complementSlots(parseSlots(slots)).flat()],
+  ]);
+  if (isErrorReply(reply)) throw new Error(`cannot list the slots in which ${guest.name} has keys: ${reply.error}`);
+  return reply as number[];
+}

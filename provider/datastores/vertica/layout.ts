@@ -1,0 +1,37 @@
+import { mountPoint } from "../../guest/volume";
+import type { RunContext } from "../../member/runContext";
+import type { Member } from "../../planning/spec";
+import type { Options } from "./options";
+
+export type VerticaContext = RunContext<Options>;
+
+/** The name of the cluster's only database. */
+export const databaseName = "db";
+/** The database superuser, which is also an operating system account on each member. */
+export const adminUser = "dbadmin";
+export const systemdUnit = "verticad.service";
+export const clientPort = 5433;
+
+/** The directory on the volume that holds all of a node's files. Vertica creates `databasePath` inside it. */
+export const dataDirectoryName = "vertica";
+export const dataPath = `${mountPoint}/${dataDirectoryName}`;
+export const databasePath = `${dataPath}/${databaseName}`;
+
+export const configDirectory = "/etc/datastores/vertica";
+/** The file with the options that take effect only after a restart. */
+export const optionsFile = `${configDirectory}/options`;
+/** The copy of `optionsFile` that is made each time the node starts. */
+export const runningOptionsFile = "/run/datastores/vertica-options";
+export const renderOptionsFile = ({ restartTrigger = "" }: Options): string => `${JSON.stringify(restartTrigger)}\n`;
+/** A shell command that copies `optionsFile` to `runningOptionsFile`, unless the node is already running. */
+export const recordRunningOptionsScript = `pgrep -x vertica >/dev/null || install -D ${optionsFile} ${runningOptionsFile}`;
+/** The file that records the release for which Vertica's installer last set up the host. */
+export const enrolledReleaseFile = `${configDirectory}/enrolled`;
+export const debFile = "/var/cache/datastores/vertica.deb";
+
+/** Returns the desired members, followed by the leaving members. */
+export const allMembers = ({ spec, leaving }: VerticaContext): Member[] => [...spec.members, ...leaving];
+
+/** Returns the name of the member with this address, or the address itself if no member has it. */
+export const memberNameByAddress = (cluster: VerticaContext, address: string): string =>
+  allMembers(cluster).find((member) => member.address === address)?.name ?? address;

@@ -1,0 +1,55 @@
+import { hasUnknown, isUnknown } from "./unknowns";
+import { volumeOf } from "./volumes";
+
+/**
+ * A member's requested and actual zone and volume type. A value is absent if the cloud may choose it, or does not
+ * report it.
+ */
+export interface ObservedPlacement {
+  asked: Partial<Record<"zone" | "volumeType", string>>;
+  has: Partial<Record<"zone" | "volumeType", string>>;
+}
+
+const labels = { zone: "zone", volumeType: "volume type" } as const;
+
+/**
+ * Returns a description of the required move for each member that has the wrong zone or volume type. A move recreates
+ * the member's server and volume. Members that are still being created are skipped, because their placement is unknown.
+ */
+export function describePendingMoves(placements: Record<string, ObservedPlacement>): Record<string, string> {
+  const differences = Object.entries(placements).map(([name, member]) => [name, differencesOf(member).join(", ")]);
+  return Object.fromEntries(differences.filter(([, description]) => description !== "")) as Record<string, string>;
+}
+
+function differencesOf({ asked, has }: ObservedPlacement): string[] {
+  // An administrator may also request a specific host, as `zone:host`.
+  const desired = { ...asked, zone: asked.zone?.split(":")[0] };
+  const isKnown = (value: string | undefined) => value !== undefined && value !== "" && !isUnknown(value);
+  return (["zone", "volumeType"] as const)
+    .filter((key) => isKnown(desired[key]) && isKnown(has[key]) && desired[key] !== has[key])
+    .map((key) => `${labels[key]} ${has[key]} to ${desired[key]}`);
+}
+
+/** Returns the names of the placement arguments that changed. */
+export function changedPlacementArguments(
+  previous: Record<string, unknown>,
+  desired: Record<string, unknown>,
+  staying: string[],
+): string[] {
+  if (isUnknown(desired) || isUnknown(desired.memberOverrides)) return [];
+  const zoneOf = ({ memberOverrides }: Record<string, unknown>, name: string) =>
+    (memberOverrides as Record<string, { zone?: unknown }> | undefined)?.[name]?.zone;
+  const differs = (one: unknown, other: unknown) => !isUnknown(other) && JSON.stringify(one) !== JSON.stringify(other);
+  const movedMembers = staying.filter((name) => differs(zoneOf(previous, name), zoneOf(desired, name)));
+  const hasNewVolumeType = staying.some((name) => differs(volumeOf(previous, name).type, volumeOf(desired, name).type));
+  return [
+    differs(previous.availabilityZones, desired.availabilityZones) && "availabilityZones",
+    differs(previous.volumeType, desired.volumeType)
+      ? "volume.type"
+      : hasNewVolumeType && !hasUnknown(desired) && "volumes",
+    ...movedMembers.map((name) => `memberOverrides.${name}.zone`),
+  ].filter((argument) => argument !== false);
+}
+
+/** The instructions for moving members. Only one moves per run, because all the others must be running meanwhile. */
+export const moveOneAtATimeAdvice = "add one member to `replace` per `pulumi up`";

@@ -1,0 +1,35 @@
+import type { NodeSSH } from "node-ssh";
+
+/** The first recorded reason why each connection ended. */
+const endReasons = new WeakMap<NodeSSH, "dropped" | "closed">();
+
+function recordEndReason(ssh: NodeSSH, endReason: "dropped" | "closed"): void {
+  if (!endReasons.has(ssh)) endReasons.set(ssh, endReason);
+}
+
+/**
+ * Records when an established connection drops. Without an `error` listener, a connection that breaks while idle would
+ * crash the process, and with it the runs of all other clusters.
+ */
+export function watchForDrop(ssh: NodeSSH): void {
+  const onDrop = () => recordEndReason(ssh, "dropped");
+  ssh.connection?.on("error", onDrop).on("end", onDrop).on("close", onDrop);
+}
+
+/** Checks whether the network or the remote host has ended a connection. */
+export const hasDropped = (ssh: NodeSSH): boolean => endReasons.get(ssh) === "dropped";
+
+/** Closes a connection that is no longer needed. */
+export function closeConnection(ssh: NodeSSH): void {
+  recordEndReason(ssh, "closed");
+  ssh.dispose();
+}
+
+/**
+ * Destroys a connection on which a command hangs. This does not count as a drop, because the command would hang on a
+ * new connection too.
+ */
+export function destroyHungConnection(ssh: NodeSSH): void {
+  recordEndReason(ssh, "closed");
+  ssh.connection?.destroy();
+}

@@ -1,0 +1,42 @@
+import type { Guest } from "../guest/guest";
+import { sh } from "../guest/shell";
+import { writeMarker, mountPoint } from "../guest/volume";
+import type { Member } from "../planning/spec";
+import type { RunContext } from "./runContext";
+
+/**
+ * Returns the bytes used by a directory (`held`), excluding the named subdirectories, and the bytes free on the data
+ * volume.
+ */
+export async function measureDiskUsage(
+  guest: Guest,
+  folder: string,
+  excluded: string[] = [],
+): Promise<{ held: number; free: number }> {
+  const duArguments = ["-sb", ...excluded.map((name) => `--exclude=${name}`), folder];
+  const output = await guest.probe(
+    sh`df --block-size=1 --output=avail ${mountPoint} | tail -n 1; du ${duArguments} 2>/dev/null | cut -f 1 || true`,
+  );
+  const [free = 0, held = 0] = output.trim().split(/\s+/).map(Number);
+  return { held, free };
+}
+
+/**
+ * Moves aside the data directory of a member that left the cluster, and deletes the related `stateFiles`, so that it
+ * can join as a new member. The volume is marked as `left` first, because missing data would otherwise be treated as
+ * data loss.
+ */
+export async function moveOldDataAside(
+  cluster: RunContext,
+  member: Member,
+  folder: string,
+  stateFiles: string[] = [],
+): Promise<void> {
+  const { owner } = cluster.spec;
+  const guest = await cluster.guest(member.name);
+  await writeMarker(guest, owner, member, { hasHadData: true, left: true });
+  const destination = `${folder}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
+  await guest.run(sh`[ ! -e ${folder} ] || mv -T ${folder} ${destination}
+rm -f ${stateFiles}; sync -f ${mountPoint}`);
+  await writeMarker(guest, owner, member, { hasHadData: false, left: false });
+}

@@ -1,0 +1,55 @@
+import type { ClusterDocument } from "../document/changes";
+import { interruptedRuns, possibleMembers, withArguments, type RunArguments } from "../document/journal";
+import { storedStatusesOf } from "../member/model";
+import { namesWhere } from "../member/status";
+import { membersWithNewServer, planFromState, type PreviewPlan, type StoredCluster } from "./storedPlan";
+
+/** Predicts the steps of a run without connecting to any member. */
+export function previewPlan(olds: StoredCluster, news: ClusterDocument): PreviewPlan {
+  const runs = interruptedRuns(olds, news);
+  if (runs.length > 0) return estimateAfterInterruption(runs, olds, news);
+  const stored = planFromState(olds, news);
+  return (stored.refused && planAssumingRecovery(olds, news)) ?? stored;
+}
+
+/**
+ * Plans as if the members that were unresponsive at the last observation had recovered. The run observes them, and
+ * refuses if they are still unresponsive. Returns undefined if there are no such members, or if Pulumi would delete a
+ * server before that observation.
+ */
+function planAssumingRecovery(olds: StoredCluster, news: ClusterDocument): PreviewPlan | undefined {
+  const statuses = Object.entries(storedStatusesOf(olds));
+  const silent = namesWhere(statuses, ({ is }) => is === "silent");
+  if (silent.length === 0 || replacesServer(olds, news)) return undefined;
+  // A starting member counts as healthy if another member is up. A member without a status counts as healthy too.
+  const isAnyUp = statuses.some(([, { is }]) => is === "up");
+  const assumed = statuses.flatMap(([name, status]) => {
+    if (!silent.includes(name)) return [[name, status]];
+    return isAnyUp ? [[name, { ...status, is: "starting" }]] : [];
+  });
+  const plan = planFromState({ ...olds, seen: Object.fromEntries(assumed) as StoredCluster["seen"] }, news);
+  const warning = `warning: ${silent.join(", ")} did not respond when last observed; the run checks again and is refused if there is still no response`;
+  return plan.refused ? plan : { ...plan, lines: [warning, ...plan.lines] };
+}
+
+/** Returns whether `replace` makes Pulumi delete a server before the cluster is updated. */
+const replacesServer = ({ known }: StoredCluster, news: ClusterDocument): boolean =>
+  membersWithNewServer(known, news).some((name) => news.replace?.includes(name));
+
+/**
+ * Estimates the plan after an interrupted run. The members are somewhere between the stored state and that run's goal,
+ * so this plans from both. The preview shows the steps from that goal, or the original plan if the goal is unchanged.
+ *
+ * A refusal based on either guess may be wrong, so it is left to the run, which observes the members. The exception is
+ * `replace`, because Pulumi deletes that server before the run begins.
+ */
+function estimateAfterInterruption(runs: RunArguments[], olds: StoredCluster, news: ClusterDocument): PreviewPlan {
+  const fromState = planFromState(olds, news);
+  if (fromState.refused && replacesServer(olds, news)) return fromState;
+  const goal = withArguments(olds, runs.at(-1)!);
+  const known = possibleMembers(goal.members, runs, news.members);
+  const fromGoal = planFromState({ ...goal, known, seen: {}, unreached: [], flavors: {}, images: {} }, news);
+  const shown = [fromGoal, fromState].find(({ lines, refused }) => !refused && lines.length > 0);
+  const warnings = fromState.refused ? [`warning: the run may be ${fromState.refused.message}`] : [];
+  return { steps: [...fromState.steps, ...fromGoal.steps], lines: [...warnings, ...(shown?.lines ?? [])] };
+}

@@ -1,0 +1,105 @@
+import { Refused, errorMessage } from "../errors";
+import type { GuestConnections } from "../guest/guests";
+import { authorizeKey, revokeKeys } from "../guest/keys";
+import type { HeldLeases } from "../guest/lease";
+import { toPublicKey } from "../guest/ssh";
+import type { Inputs } from "../document/inputs";
+import { describeAdmitStep, describeDismissStep, isSameKey } from "../security/sshKeys";
+import type { ServerUpdater } from "../cloud/serverUpdater";
+import type { Member } from "../planning/spec";
+
+/** The dependencies of a key rotation: the SSH connections, the lease, and the members' servers in the cloud. */
+interface RotationDependencies {
+  guests: GuestConnections;
+  held: HeldLeases;
+  machines: ServerUpdater;
+}
+
+/**
+ * Rotates the members' SSH key in two steps that surround the rest of a run. The first step authorizes and tests the
+ * new key on every reachable member, and gives it to Nova for future servers. The last step removes the previous keys,
+ * once the new key works on all members. Both steps are safe to repeat after an interruption.
+ */
+export class SshKeyRotation {
+  constructor(
+    private readonly cluster: Pick<Inputs, "access" | "owner">,
+    private readonly former: string[],
+    private readonly tools: RotationDependencies,
+  ) {}
+
+  /** Authorizes the new key on these members, and switches their connections to it. It runs before all other steps. */
+  async authorizeNewKey(members: Member[]): Promise<void> {
+    const { present: currentKey, former } = await this.publicKeys();
+    if (former.length === 0) return;
+    const { bastion } = this.cluster.access;
+    if (bastion && (await this.tools.guests.bastionUsedPreviousKey()))
+      throw new Refused(
+        "cannot rotate the SSH key until the bastion accepts the new key",
+        `the bastion ${bastion.host} accepts only the previous key for ${bastion.user}`,
+        "authorize the public key of access.privateKey on the bastion, then run `pulumi up` again",
+      );
+    await this.runStep(1, describeAdmitStep(namesOf(members)), async () => {
+      await forEachInParallel(members, (member) => this.authorizeAndTest(member, currentKey));
+      await this.tools.machines.updateKeyPairs();
+    });
+  }
+
+  /**
+   * Removes the previous keys from these members, after all other steps. It first tests the new key again, because a
+   * server that was created or rebuilt during the run may have received a previous key.
+   */
+  async revokePreviousKeys(members: Member[]): Promise<void> {
+    const { present: currentKey, former } = await this.publicKeys();
+    if (former.length === 0) return;
+    await this.runStep(2, describeDismissStep(namesOf(members)), async () => {
+      await forEachInParallel(members, (member) => this.authorizeAndTest(member, currentKey));
+      await forEachInParallel(members, async ({ name }) =>
+        revokeKeys(await this.tools.guests.reach(name), this.cluster.access.user, former, currentKey),
+      );
+    });
+  }
+
+  /** Authorizes the new key on a member and logs in with it. Throws if that fails, so that the previous key is kept. */
+  private async authorizeAndTest({ name }: Member, currentKey: string): Promise<void> {
+    const guest = await this.tools.guests.reach(name);
+    await authorizeKey(guest, this.cluster.access.user, currentKey);
+    await this.tools.held
+      .switchConnection(guest, () => this.tools.guests.reconnectWithCurrentKey(name))
+      .catch((error) => {
+        throw new Error(
+          `cannot log in to ${name} with the new SSH key, so the previous key is kept: ${errorMessage(error)}`,
+          {
+            cause: error,
+          },
+        );
+      });
+  }
+
+  /** Returns the new and the previous public keys. A previous key that is the new key in another format is left out. */
+  private async publicKeys(): Promise<{ present: string; former: string[] }> {
+    if (this.former.length === 0) return { present: "", former: [] };
+    const [currentKey = "", ...former] = await Promise.all(
+      [this.cluster.access.privateKey, ...this.former].map(toPublicKey),
+    );
+    return { present: currentKey, former: former.filter((key) => !isSameKey(key, currentKey)) };
+  }
+
+  private async runStep(number: number, line: string, action: () => Promise<void>): Promise<void> {
+    const log = (text: string) => console.log(`[${this.cluster.owner.cluster}] access step ${number}/2 ${text}`);
+    const startedAt = Date.now();
+    log(line);
+    await action();
+    log(`${line}: done in ${((Date.now() - startedAt) / 1000).toFixed(1)} s`);
+  }
+}
+
+/**
+ * Acts on members in parallel. It throws only after all have finished, so that none is still busy during a reconnect.
+ */
+async function forEachInParallel(members: Member[], action: (member: Member) => Promise<void>): Promise<void> {
+  const results = await Promise.allSettled(members.map(action));
+  const failed = results.find((result) => result.status === "rejected");
+  if (failed) throw failed.reason;
+}
+
+const namesOf = (members: Member[]): string[] => members.map(({ name }) => name);

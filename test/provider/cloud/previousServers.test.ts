@@ -1,0 +1,66 @@
+import { doesNotReject, rejects } from "node:assert/strict";
+import type { Cloud } from "../../../provider/cloud/nova";
+import { refuseIfPreviousServersExist } from "../../../provider/cloud/previousServers";
+import { CloudFailed } from "../../../provider/cloud/openstack";
+
+const member = (name: string, made: string) => ({
+  name,
+  address: `address-${name}-${made}`,
+  server: `server-${name}-${made}`,
+  volume: `volume-${name}-${made}`,
+});
+const [known, members] = ["before", "now"].map((made) =>
+  ["orders-1", "orders-2", "orders-3"].map((name) => member(name, made)),
+) as [ReturnType<typeof member>[], ReturnType<typeof member>[]];
+/** A cloud that has these servers. */
+const nova =
+  (...there: string[]) =>
+  () =>
+    Promise.resolve({
+      server: (id: string) =>
+        there.includes(id)
+          ? Promise.resolve({ status: "ACTIVE" })
+          : Promise.reject(new CloudFailed("GET compute", 404, "not found")),
+    } as unknown as Cloud);
+
+describe("a cluster all of whose servers and volumes are new", () => {
+  it("is refused while one of the former servers is there", () =>
+    rejects(
+      refuseIfPreviousServersExist({ members, known }, nova("server-orders-2-before")),
+      /the server of orders-2, server-orders-2-before, is there, and ACTIVE.*name the resource as it was/,
+    ));
+
+  it("is refused where nobody tells whether they are", async () => {
+    await rejects(
+      refuseIfPreviousServersExist({ members, known }, () => Promise.resolve(undefined)),
+      /Nova cannot be asked for the server of orders-1.*OS_CLOUD/,
+    );
+    const broken = { server: () => Promise.reject(new Error("a gateway timed out")) } as unknown as Cloud;
+    await rejects(
+      refuseIfPreviousServersExist({ members, known }, () => Promise.resolve(broken)),
+      /Nova says: a gateway timed out/,
+    );
+  });
+
+  it("is begun once they are gone", () => doesNotReject(refuseIfPreviousServersExist({ members, known }, nova())));
+  it("is refused where members had no volume and have none: that makes nobody the same", () => {
+    const without = (some: typeof known) => some.map((each) => ({ ...each, volume: "" }));
+    return rejects(
+      refuseIfPreviousServersExist(
+        { members: without(members), known: without(known) },
+        nova("server-orders-2-before"),
+      ),
+      /the server of orders-2/,
+    );
+  });
+  it("is begun where there never was one", () => doesNotReject(refuseIfPreviousServersExist({ members }, nova())));
+
+  for (const kept of ["server", "volume", "address"] as const)
+    it(`is the same cluster where one has its former ${kept}`, () =>
+      doesNotReject(
+        refuseIfPreviousServersExist(
+          { members: [{ ...members[0]!, [kept]: known[0]![kept] }, ...members.slice(1)], known },
+          nova(known[0]!.server),
+        ),
+      ));
+});

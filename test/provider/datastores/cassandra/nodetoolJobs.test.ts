@@ -1,0 +1,55 @@
+import { deepEqual, match, rejects, throws } from "node:assert/strict";
+import { cqlshCredentials } from "../../../../provider/datastores/cassandra/cql";
+import { leave } from "../../../../provider/datastores/cassandra/leave";
+import { runNodetoolJob } from "../../../../provider/datastores/cassandra/nodetoolJobs";
+
+const ring = ["1", "2"]
+  .map((n) => `UN  192.0.2.${n}  1 KiB  16  50%  00000000-0000-0000-0000-00000000000${n}  az${n}`)
+  .join("\n");
+
+describe("a member of Cassandra", () => {
+  it("is not taken out without its rows where another does not say whether it holds any", async () => {
+    const done: string[] = [];
+    let asked = 0;
+    const guest = (name: string) => ({
+      name,
+      log: () => undefined,
+      // The other one answers at first, and then no more.
+      probe: async (command: string) =>
+        !command.includes("nodetool status") || (name === "db-1" && asked++ > 0) ? "" : ring,
+      run: async (command: string) => void done.push(command),
+      write: async (path: string) => void done.push(path),
+    });
+    const members = [1, 2].map((n) => ({ name: `db-${n}`, address: `192.0.2.${n}`, server: "", volume: "" }));
+    const cluster = {
+      spec: { members: members.slice(0, 1) },
+      leaving: members.slice(1),
+      guest: async (n: string) => guest(n),
+    };
+    await rejects(leave(cluster as never, members[1]!, { do: "leave", on: ["db-2"] }), /db-1 did not say whether db-2/);
+    deepEqual(done, []);
+  });
+
+  it("does its own job after one that an earlier run left, and waits for it also before it has begun", async () => {
+    const states = ["active", "inactive", "run", "inactive\nJob=7", "activating", "inactive", "inactive"];
+    const guest = {
+      name: "db-1",
+      log: () => undefined,
+      probe: async () => `ActiveState=${states.shift()}`,
+      run: async (command: string) => {
+        deepEqual(states.shift(), "run");
+        match(command, /systemd-run .* nodetool repair --full/);
+      },
+    };
+    await runNodetoolJob(guest as never, "compare its rows", ["repair", "--full"]);
+    deepEqual(states, []);
+  }).timeout(20_000);
+
+  it("is given no password that cqlsh would read otherwise, and shows none", () => {
+    for (const password of ["secret\n---\nDROP", " secret", "secret "])
+      throws(
+        () => cqlshCredentials({ name: "admin", password }),
+        ({ message }: Error) => message.startsWith("`password` must be one line") && !message.includes("secret"),
+      );
+  });
+});

@@ -1,0 +1,80 @@
+import { deepEqual, equal, match, ok } from "node:assert/strict";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { copyInitialData } from "../../../../provider/datastores/galera/join/initialCopy";
+import type { Guest } from "../../../../provider/guest/guest";
+import { loopback, type Loopback } from "./loopback";
+
+describe("the data of a real Galera member", function () {
+  this.timeout(120_000);
+  let members: Loopback;
+  const said: string[] = [];
+  const guest = (name: string): Guest => ({ ...members.guest(name), log: (line) => void said.push(line) });
+  const hasData = (name: string) => existsSync(join(members.folder(name), "data/ibdata1"));
+  const copied = async () => {
+    await copyInitialData(guest("db-1"), guest("db-2"));
+    return hasData("db-2");
+  };
+
+  before(async function () {
+    if (process.getuid?.() !== 0) this.skip();
+    members = await loopback(["db-1", "db-2", "db-3"]);
+    await members.start("db-1");
+    await members.sql("db-1", "CREATE DATABASE shop; CREATE TABLE shop.orders (id INT PRIMARY KEY)");
+    await members.sql("db-1", "CREATE USER clerk IDENTIFIED BY 'x'; INSERT INTO shop.orders VALUES (1)");
+  });
+  after(() => members?.end());
+
+  it("are not copied of a cluster that was verified: they may be large by now, and clients write", async () => {
+    const marker = join(members.folder("db-1"), ".datastore.json");
+    writeFileSync(marker, '{ "hasHadData": true }');
+    equal(await copied(), false);
+    writeFileSync(marker, '{ "hasHadData": false }');
+  });
+
+  it("take nobody's place", async () => {
+    const own = join(members.folder("db-2"), "data/own");
+    writeFileSync(own, "");
+    equal(await copied(), false);
+    ok(existsSync(own));
+    await members.guest("db-2").run(`rm ${own}`);
+  });
+
+  it("are left to MariaDB where they cannot be copied", async () => {
+    const tool = join(members.folder("db-2"), "bin/mbstream");
+    writeFileSync(tool, "#!/bin/sh\necho no room >&2; exit 1\n", { mode: 0o755 });
+    equal(await copied(), false);
+    match(said.join(), /^the data of db-1 could not be copied, so MariaDB transfers them itself: .*no room/);
+    await members.guest("db-2").run(`rm ${tool}`);
+  });
+
+  it("come to a member that has none, which joins with no more than what was written since", async () => {
+    ok(await copied(), said.join("\n"));
+    match(await guest("db-2").probe("cat /var/lib/datastore/mysql/*_upgrade_info"), /^\d+\.\d+\.\d+-MariaDB/);
+    await members.sql("db-1", "INSERT INTO shop.orders VALUES (2)");
+    await members.start("db-2");
+    deepEqual((await members.sql("db-2", "SELECT id FROM shop.orders")).trim().split("\n"), ["1", "2"]);
+    equal((await members.sql("db-2", "SELECT COUNT(*) FROM mysql.user WHERE user = 'clerk'")).trim(), "1");
+    match(members.log("db-2"), /Receiving IST: /);
+    ok(!members.log("db-2").includes("Proceeding with SST"));
+  });
+
+  it("are whole on the next member, though a client writes all the time", async () => {
+    await members.sql("db-1", "CREATE TABLE shop.lines (id INT PRIMARY KEY AUTO_INCREMENT, text VARCHAR(500))");
+    let isWriting = true;
+    let written = 0;
+    const write = async () => {
+      for (; isWriting; written += 40)
+        await members.sql("db-1", "INSERT INTO shop.lines (text) VALUES (REPEAT('x', 400));".repeat(40));
+    };
+    const writers = [write(), write(), write()];
+    await copyInitialData(guest("db-1"), guest("db-3"));
+    ok(hasData("db-3"), said.join("\n"));
+    await members.start("db-3");
+    isWriting = false;
+    await Promise.all(writers);
+    ok(written > 0 && !members.log("db-3").includes("Proceeding with SST"));
+    const count = "SET SESSION wsrep_sync_wait = 1; SELECT COUNT(*) FROM shop.lines";
+    equal(Number(await members.sql("db-3", count)), written);
+  });
+});

@@ -1,0 +1,43 @@
+import { deepEqual, ok, rejects } from "node:assert/strict";
+import { parseShardingState } from "../../../../provider/datastores/mongodb/catalog";
+import {
+  runReadCommands,
+  providerUserLogin,
+  acceptsLogin,
+  runCommand,
+} from "../../../../provider/datastores/mongodb/mongosh";
+
+function guestThatPrints(text: string) {
+  const commands: string[] = [];
+  const answer = async (command: string) => (commands.push(command), text);
+  return { guest: { name: "db-1-1", probe: answer, run: answer } as never, commands };
+}
+
+describe("mongodb: the shell", () => {
+  it("answers each command with why it could not log in", async () => {
+    const errmsg = "MongoNetworkError: connect ECONNREFUSED 127.0.0.1:27018";
+    const failed = { ok: 0, errmsg };
+    deepEqual(await runReadCommands(guestThatPrints(JSON.stringify([failed])).guest, { ping: 1 }, { hello: 1 }), [
+      failed,
+      failed,
+    ]);
+  });
+
+  it("takes no write for done that most members lack, and shows its password nowhere", async () => {
+    const { guest, commands } = guestThatPrints('[{"ok":1,"writeConcernError":{"errmsg":"timed out"}}]\n');
+    await rejects(
+      runCommand(guest, { createUser: "admin", pwd: "a-secret" }),
+      ({ message }: Error) => message.includes("createUser with: timed out") && !message.includes("a-secret"),
+    );
+    ok(!commands.join().includes("a-secret"));
+  });
+
+  it("takes no silence for a wrong password, or for a cluster without shards", async () => {
+    await rejects(acceptsLogin(guestThatPrints("").guest, providerUserLogin), /no answer within/);
+    const silent = { ok: 0, errmsg: "not now" };
+    await rejects(
+      async () => parseShardingState([silent, silent, silent]),
+      /does not say which shards there are: not now/,
+    );
+  });
+});

@@ -1,0 +1,89 @@
+import { deepEqual, equal, match } from "node:assert/strict";
+import { withPendingChange } from "../../../../provider/datastores/redis/change";
+import {
+  clientUserLine,
+  isAcceptedClientLineHash,
+  sha256,
+} from "../../../../provider/datastores/redis/settings/configuration";
+import { options as schema, type Options } from "../../../../provider/datastores/redis/options";
+import type { Status } from "../../../../provider/datastores/redis/status";
+import { validationFailuresOf } from "../../../../provider/document/inputs";
+
+type Commands = Options["clientCommands"];
+const optionsWith = (clientCommands: Commands): Options => ({
+  vendor: "redis",
+  persistence: "every-second",
+  configuration: {},
+  clientCommands,
+});
+
+/** What clients could do of clusters that the first version made. */
+const first =
+  `user default reset on #${sha256("not-a-secret")} ~* &* +@all -@dangerous -@admin +info +cluster|info +cluster|keyslot +cluster|myid +cluster|nodes +cluster|shards ` +
+  "+cluster|slots +cluster|countkeysinslot +cluster|getkeysinslot\n";
+
+describe("what clients of a Redis cluster may do", () => {
+  it("stays as it was on a cluster that an earlier version made, until somebody asks for something", () => {
+    equal(isAcceptedClientLineHash(sha256(first), ["not-a-secret"]), true);
+    equal(isAcceptedClientLineHash(sha256(first), ["another-secret"]), false);
+    for (const asked of [{}, { allow: ["flushdb"] }] as Commands[]) {
+      equal(isAcceptedClientLineHash(sha256(first), ["not-a-secret"], optionsWith(asked)), false);
+      equal(
+        isAcceptedClientLineHash(
+          sha256(clientUserLine(["not-a-secret"], optionsWith(asked))),
+          ["not-a-secret"],
+          optionsWith(asked),
+        ),
+        true,
+      );
+    }
+  });
+
+  it("changes as the preview says, beside passwords, and nothing restarts", () => {
+    const status = {
+      is: "up",
+      installed: true,
+      configured: true,
+      secured: true,
+      current: true,
+      version: "7.0",
+    } as unknown as Status;
+    const change = (was: Commands, wanted: Commands, passwords?: string) =>
+      withPendingChange(status, {
+        members: false,
+        options: { was: optionsWith(was), wanted: optionsWith(wanted) },
+        passwords,
+      });
+    deepEqual(change(undefined, { allow: ["flushdb"], refuse: ["KEYS"] }), {
+      ...status,
+      secured: false,
+      passwords: "commands of clients: +flushdb -keys",
+    });
+    deepEqual(change({ refuse: ["keys"] }, undefined, "new password"), {
+      ...status,
+      secured: false,
+      passwords: "new password, commands of clients: the usual ones",
+    });
+    deepEqual(change({ refuse: ["keys"] }, { refuse: ["keys"] }), status);
+  });
+
+  it("is refused where it would harm the cluster, or is no command", () => {
+    const wrong = (clientCommands: unknown) =>
+      validationFailuresOf(schema, { vendor: "redis", clientCommands })
+        .map(({ property, reason }) => `${property} ${reason}`)
+        .join("\n");
+    for (const harmful of ["config|get", "config", "cluster|reset", "shutdown", "@all", "debug"])
+      match(
+        wrong({ allow: [harmful] }),
+        /^clientCommands\.allow\.0 must be one of flushdb, flushall, restore: clients have every other command already, or it would reshape/,
+      );
+    match(wrong({ refuse: ["@all"] }), /^clientCommands\.refuse\.0 would leave clients nothing to do/);
+    match(wrong({ refuse: ["keys +@all"] }), /^clientCommands\.refuse\.0 is no command: give one such as keys/);
+    match(
+      wrong({ allow: ["flushdb"], refuse: ["FlushDB"] }),
+      /^clientCommands\.refuse names flushdb, which `allow` names too/,
+    );
+    match(wrong(["+keys"]), /^clientCommands must be an object with `allow` and `refuse`/);
+    equal(wrong({ allow: ["restore"], refuse: ["script|flush", "@scripting"] }), "");
+  });
+});

@@ -1,0 +1,122 @@
+import { deepEqual, equal } from "node:assert/strict";
+import { join } from "node:path";
+import { datastoreByName } from "../../../provider/datastores";
+import { isMisspellingOf, readKnownSettings } from "../../../provider/member/knownSettings";
+
+const doubts = (datastore: string, settings: string[], wanted: object = {}) =>
+  datastoreByName(datastore).options.unknownSettings!(settings, {
+    vendor: datastore === "galera" ? "mariadb" : "redis",
+    ...wanted,
+  });
+const refused = (datastore: string, settings: string[], wanted?: object) =>
+  doubts(datastore, settings, wanted)
+    .filter((each) => each.isMisspelt)
+    .map(({ setting }) => setting);
+const ifImageHasIt =
+  "that this package knows: if neither a later release nor a plugin in the image has it, `pulumi up` will refuse it";
+
+describe("the names of settings", function () {
+  this.timeout(60_000);
+
+  for (const datastore of ["galera", "redis"])
+    it(`of ${datastore}: none is another one with typing errors, so a new one will hardly be`, () => {
+      const names = [
+        ...new Set(Object.values(readKnownSettings(join(__dirname, "../../../provider/datastores", datastore))).flat()),
+      ];
+      const spelt = (name: string) => name.replaceAll(/[-_]/g, "");
+      const pairs = names.flatMap((name, index) =>
+        names
+          .slice(index + 1)
+          .filter(
+            (other) => spelt(name) !== spelt(other) && (isMisspellingOf(name, other) || isMisspellingOf(other, name)),
+          )
+          .map((other) => [name, other]),
+      );
+      deepEqual(pairs, []);
+    });
+
+  it("are refused with a letter missing, too many or another, with two in each other's place, and with other dashes", () => {
+    const wrong = {
+      max_conections: "max_connections",
+      maxx_connectons: "max_connections",
+      innodb_bufer_pool_seze: "innodb_buffer_pool_size",
+      solw_query_log: "slow_query_log",
+      maxconnections: "max_connections",
+      server_audit_loging: "server_audit_logging",
+    };
+    for (const [setting, meant] of Object.entries(wrong))
+      deepEqual(doubts("galera", [setting], { version: "10.11" }), [
+        {
+          setting,
+          isMisspelt: true,
+          why: `is no setting of MariaDB: did you mean ${meant}? Write that, or leave it out`,
+        },
+      ]);
+    deepEqual(doubts("redis", ["maxmemory_policy"]), [
+      {
+        setting: "maxmemory_policy",
+        isMisspelt: true,
+        why: "is no setting of Redis or Valkey: did you mean maxmemory-policy? Write that, or leave it out",
+      },
+    ]);
+    deepEqual(refused("redis", ["maxclient", "max-clients", "Time-Out", "tiemout"]), [
+      "maxclient",
+      "max-clients",
+      "Time-Out",
+      "tiemout",
+    ]);
+  });
+
+  it("are in no doubt in any spelling that the server takes", () => {
+    deepEqual(
+      doubts("galera", [
+        "MAX-Connections",
+        "max_connection",
+        "skip_slow_query_log",
+        "skip-name-resolve",
+        "disable_log_bin",
+        "enable_performance_schema",
+        "maximum_max_connections",
+        "autoset_open_files_limit",
+        "loose_no_such_option",
+        "loose-rocksdb_block_cache_size",
+        "wsrep_provider_options",
+        "plugin_load_add",
+        "server_audit_logging",
+        "innodb_buffer_pool_instances",
+        "innodb_file_format",
+      ]),
+      [],
+    );
+    deepEqual(
+      doubts("redis", [
+        "MaxClients",
+        "slave-priority",
+        "replica-priority",
+        "hash-max-ziplist-entries",
+        "list-max-ziplist-entries",
+        "server_cpulist",
+      ]),
+      [],
+    );
+  });
+
+  it("that no server knows are only warned of, for a plugin or a later release may have them", () => {
+    deepEqual(doubts("galera", ["rocksdb_block_cache_size"], { version: "11.8" }), [
+      { setting: "rocksdb_block_cache_size", isMisspelt: false, why: `is no setting of MariaDB 11.8 ${ifImageHasIt}` },
+    ]);
+    deepEqual(doubts("redis", ["search-timeout"]), [
+      { setting: "search-timeout", isMisspelt: false, why: `is no setting of Redis or Valkey ${ifImageHasIt}` },
+    ]);
+  });
+
+  it("that only other versions know are warned of where the version is known", () => {
+    const setting = "max_tmp_total_space_usage";
+    deepEqual(doubts("galera", [setting], { version: "10.11" }), [
+      { setting, isMisspelt: false, why: `is a setting of MariaDB 11.8, and none of MariaDB 10.11 ${ifImageHasIt}` },
+    ]);
+    for (const version of ["11.4", "11.8", undefined]) deepEqual(doubts("galera", [setting], { version }), [], version);
+    equal(doubts("redis", ["import-mode"], { version: "8.0" }).length, 1);
+    equal(doubts("redis", ["import-mode"], { vendor: "valkey", version: "8.1" }).length, 0);
+  });
+});

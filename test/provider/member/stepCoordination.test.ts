@@ -1,0 +1,53 @@
+import { deepEqual, equal, rejects } from "node:assert/strict";
+import { runOneAtATime, memoizePerStep } from "../../../provider/member/stepCoordination";
+
+const step = () => ({ do: "restart", on: ["a", "b", "c"] });
+
+describe("what members of a step share", () => {
+  it("is asked once for all of them, each question by itself, and of another step anew", async () => {
+    let asked = 0;
+    const ask = () => Promise.resolve(++asked);
+    const [one, another] = [step(), step()];
+    const questions = [
+      [one, "who"],
+      [one, "who"],
+      [one, "how"],
+      [another, "who"],
+    ] as const;
+    deepEqual(await Promise.all(questions.map(([of, question]) => memoizePerStep(of, question, ask))), [1, 1, 2, 3]);
+  });
+
+  it("is a turn: one after another", async () => {
+    const [told, one]: [string[], ReturnType<typeof step>] = [[], step()];
+    await Promise.all(
+      one.on.map((name) =>
+        runOneAtATime(one, name, async () => {
+          told.push(`${name} begins`);
+          await new Promise((resolve) => setTimeout(resolve, 5));
+          told.push(`${name} ends`);
+        }),
+      ),
+    );
+    deepEqual(
+      told,
+      one.on.flatMap((name) => [`${name} begins`, `${name} ends`]),
+    );
+  });
+
+  it("is a failure: nobody's turn comes after it, and each says so", async () => {
+    const one = step();
+    let begun = 0;
+    const turns = one.on.map((name) =>
+      runOneAtATime(one, name, () => {
+        begun++;
+        return Promise.reject(new Error("it does not start"));
+      }),
+    );
+    await Promise.all([
+      rejects(turns[0]!, /it does not start/),
+      rejects(turns[1]!, /^Error: b waits in vain/),
+      rejects(turns[2]!, /^Error: c waits in vain/),
+    ]);
+    equal(begun, 1);
+  });
+});
