@@ -1,6 +1,5 @@
 import { TimedOut } from "../../errors";
 import { eventually, Interrupted } from "../../eventually";
-import type { Guest } from "../../guest/guest";
 import { parseMajorVersion, missingPackages } from "../../guest/packages";
 import { parseKeyValues, sh } from "../../guest/shell";
 import { measureVolumeIo } from "../../guest/traffic";
@@ -37,7 +36,7 @@ import { isLockoutError } from "./accounts/logins";
 import { changedSettings, settingsNeedingRestart } from "./settings/settings";
 import { isKnownUuid, hasRecoverablePosition, type DataDirectoryState, type Prepared, type Status } from "./status";
 import { queryWsrepStatus, isReceivingStateTransfer, databaseUnitState, type WsrepStatus } from "./sql";
-import { vendorOf } from "./vendors/vendor";
+import { guestOf, type GaleraGuest } from "./guest";
 
 /** Seconds that members get to re-form the primary component by themselves, for example after a power loss. */
 export const quorumRecoverySeconds = 60;
@@ -46,12 +45,12 @@ const positionTimeoutSeconds = 900;
 
 /** Observes a member's packages, volume, data and database server, without changing them. */
 export async function observe(cluster: GaleraContext, member: Member): Promise<Status> {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   const server = await (cluster.passive ? observeServer(guest) : waitForSettledServer(guest));
   const isServerDown = isUnitDown(server.state);
   const volume = await observeMemberVolume(guest, cluster, member, {
     below: inspectDataScript,
-    ...(!isServerDown && { server: `${vendorOf(guest).title} is ${server.state}` }),
+    ...(!isServerDown && { server: `${guest.vendor.title} is ${server.state}` }),
   });
   if ("is" in volume) return volume;
   const { running, wanted, upgraded, ...installed } = await observeSoftware(guest, cluster, member);
@@ -63,12 +62,12 @@ export async function observe(cluster: GaleraContext, member: Member): Promise<S
     return { is: "down", data: await withRecoveredPosition(guest, data, prepared, cluster.passive), ...prepared };
   }
   const options = { running: running ?? wanted, wanted, upgraded };
-  if (!server.view) return unresponsiveStatus(vendorOf(guest).title, server, prepared, options);
+  if (!server.view) return unresponsiveStatus(guest.vendor.title, server, prepared, options);
   const { secured, accounts, keptOut } = await observeAccounts(guest, cluster.passwords);
   if (keptOut !== undefined)
     return {
       is: "silent",
-      why: `${vendorOf(guest).title} lets root log in on its socket, and gives it no privileges: ${keptOut}`,
+      why: `${guest.vendor.title} lets root log in on its socket, and gives it no privileges: ${keptOut}`,
       lockedOut: true,
       ...prepared,
     };
@@ -85,8 +84,8 @@ export async function observe(cluster: GaleraContext, member: Member): Promise<S
 }
 
 /** Returns the major version of a member's system tables, or undefined if the server upgrades them by itself. */
-const systemTablesVersion = ({ tables = "" }: DataDirectoryFacts, guest: Guest): string | undefined =>
-  vendorOf(guest).upgradesItself ? undefined : parseMajorVersion(tables);
+const systemTablesVersion = ({ tables = "" }: DataDirectoryFacts, guest: GaleraGuest): string | undefined =>
+  guest.vendor.upgradesItself ? undefined : parseMajorVersion(tables);
 
 /** Converts a server's wsrep status variables into the fields of a member status. */
 const clusterFieldsOf = (view: WsrepStatus): { primary: boolean; state: string; size: number; uuid: string } => ({
@@ -126,7 +125,7 @@ function unresponsiveStatus(
  * runtime (`configured` is false).
  */
 async function checkPendingChanges(
-  guest: Guest,
+  guest: GaleraGuest,
   { running, wanted, upgraded }: SoftwareState,
   { configured }: Prepared,
 ): Promise<{ current: boolean; configured: boolean }> {
@@ -143,7 +142,7 @@ interface ServerState {
 }
 
 /** Returns the server's unit state and wsrep status, without waiting. */
-async function observeServer(guest: Guest): Promise<ServerState> {
+async function observeServer(guest: GaleraGuest): Promise<ServerState> {
   const state = await databaseUnitState(guest);
   return { state, ...(isUnitDown(state) ? { why: "" } : await queryWsrepStatus(guest)) };
 }
@@ -152,10 +151,10 @@ async function observeServer(guest: Guest): Promise<ServerState> {
  * Returns the server's state once it has settled. A server that is starting, unresponsive or outside the primary
  * component gets time to find the other members. After that time, returns the last observed state.
  */
-async function waitForSettledServer(guest: Guest): Promise<ServerState> {
+async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
   let lastObserved: ServerState = { state: "", why: "" };
   await eventually(
-    `${vendorOf(guest).title} to join the cluster or stop`,
+    `${guest.vendor.title} to join the cluster or stop`,
     { seconds: quorumRecoverySeconds, log: guest.log },
     async () => {
       lastObserved = await observeServer(guest);
@@ -176,7 +175,7 @@ async function waitForSettledServer(guest: Guest): Promise<ServerState> {
  * valid until the next start of the server, which deletes it. A passive observation only reads an existing result.
  */
 async function withRecoveredPosition(
-  guest: Guest,
+  guest: GaleraGuest,
   data: DataDirectoryState,
   { installed, mounted }: Prepared,
   passive = false,
@@ -193,7 +192,7 @@ async function withRecoveredPosition(
 const recoveredPositionPattern = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)/;
 
 /** Reads the state UUID and sequence number that the database recovered. Returns undefined if there are none. */
-async function readRecoveredPosition(guest: Guest): Promise<{ uuid: string; seqno: number } | undefined> {
+async function readRecoveredPosition(guest: GaleraGuest): Promise<{ uuid: string; seqno: number } | undefined> {
   const output = await guest.probe(sh`cat ${recoveredPositionFile} 2>/dev/null || true`);
   const [, uuid = "", seqno] = recoveredPositionPattern.exec(output) ?? [];
   return isKnownUuid(uuid) ? { uuid, seqno: Number(seqno) } : undefined;
@@ -203,10 +202,10 @@ async function readRecoveredPosition(guest: Guest): Promise<{ uuid: string; seqn
  * Makes the database write the position of its data to the position file, and waits until it has finished. The file
  * stays empty if the database cannot open the data.
  */
-export async function recoverPosition(guest: Guest): Promise<void> {
-  await guest.probe(recoverPositionScript(vendorOf(guest)));
+export async function recoverPosition(guest: GaleraGuest): Promise<void> {
+  await guest.probe(recoverPositionScript(guest.vendor));
   await eventually(
-    `${vendorOf(guest).title} to recover its position`,
+    `${guest.vendor.title} to recover its position`,
     { seconds: positionTimeoutSeconds, log: guest.log, progress: () => measureVolumeIo(guest) },
     async () =>
       ["active", "activating"].includes(
@@ -222,12 +221,12 @@ export async function recoverPosition(guest: Guest): Promise<void> {
  * the image, a wrong version and certificates from a different CA, so that the plan can fix each of them.
  */
 async function observeSoftware(
-  guest: Guest,
+  guest: GaleraGuest,
   cluster: GaleraContext,
   member: Member,
 ): Promise<Omit<Prepared, "mounted" | "hasHadData" | "left"> & Omit<SoftwareState, "running"> & { running?: string }> {
   const { spec, authority } = cluster;
-  const vendor = vendorOf(guest);
+  const vendor = guest.vendor;
   const missing = await missingPackages(guest, vendor.packages);
   const output = await guest.probe(
     [

@@ -1,9 +1,8 @@
-import type { Guest } from "../../guest/guest";
 import { parseKeyValues, sh } from "../../guest/shell";
 import { readUnitState } from "../../guest/unit";
 import { dataPath } from "./settings/configuration";
 import type { RunContext } from "../../member/runContext";
-import { vendorOf } from "./vendors/vendor";
+import type { GaleraGuest } from "./guest";
 
 /** A member's view of the cluster: its `wsrep_*` status variables, without the prefix. */
 export interface WsrepStatus {
@@ -24,8 +23,8 @@ export interface WsrepStatus {
 }
 
 /** Returns the command line of the SQL client for root. It uses UTF-8, so names work in any locale of the guest. */
-export function rootClientCommand(guest: Guest): string {
-  const { client, sessionStart } = vendorOf(guest);
+export function rootClientCommand(guest: GaleraGuest): string {
+  const { client, sessionStart } = guest.vendor;
   return sh`${client} --batch --skip-column-names --default-character-set=utf8mb4 --init-command=${sessionStart}`;
 }
 
@@ -33,31 +32,31 @@ export function rootClientCommand(guest: Guest): string {
 export const quoteSqlString = (text: string): string => `'${text.replaceAll("\\", "\\\\").replaceAll("'", "''")}'`;
 
 /** Runs statements as root through the local socket, where no password is needed. */
-export const execute = (guest: Guest, statements: string): Promise<string> =>
+export const execute = (guest: GaleraGuest, statements: string): Promise<string> =>
   guest.run(`${rootClientCommand(guest)} --connect-timeout=5`, statements);
 
 /** Runs a statement from the CLI as root, and returns the result formatted as a table. */
 export const runCliStatement = async (
   _: RunContext<unknown>,
-  guest: Guest,
+  guest: GaleraGuest,
   statementWords: string[],
 ): Promise<string> =>
-  (await guest.run(`${vendorOf(guest).client} --table --connect-timeout=5`, statementWords.join(" "))).trimEnd();
+  (await guest.run(`${guest.vendor.client} --table --connect-timeout=5`, statementWords.join(" "))).trimEnd();
 
 /**
  * Returns the command that loads an SQL dump from standard input. It allows the largest packets that a server can
  * accept, and stops at the first statement that fails.
  */
-export const loadDumpCommand = async (_: RunContext<unknown>, guest: Guest) => ({
-  command: `${vendorOf(guest).client} --max-allowed-packet=1G --connect-timeout=5`,
+export const loadDumpCommand = async (_: RunContext<unknown>, guest: GaleraGuest) => ({
+  command: `${guest.vendor.client} --max-allowed-packet=1G --connect-timeout=5`,
 });
 
 /** Runs read-only statements as root, and returns the rows with tab-separated columns. */
-export const query = (guest: Guest, statements: string): Promise<string> =>
+export const query = (guest: GaleraGuest, statements: string): Promise<string> =>
   guest.probe(`${rootClientCommand(guest)} --connect-timeout=5`, statements);
 
 /** Returns a member's wsrep status, or the reason why its server did not report it. */
-export async function queryWsrepStatus(guest: Guest): Promise<{ view?: WsrepStatus; why: string }> {
+export async function queryWsrepStatus(guest: GaleraGuest): Promise<{ view?: WsrepStatus; why: string }> {
   const rows = await guest.probe(
     `${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'" 2>&1 || true`,
   );
@@ -73,26 +72,26 @@ export function parseWsrepStatus<View extends WsrepStatus>(rows: string): { view
 }
 
 /** Returns a member's wsrep status, or undefined if its server does not respond. */
-export const wsrepStatusOf = async (guest: Guest): Promise<WsrepStatus | undefined> =>
+export const wsrepStatusOf = async (guest: GaleraGuest): Promise<WsrepStatus | undefined> =>
   (await queryWsrepStatus(guest)).view;
 
 /**
  * Returns the systemd state of the database's unit. The state is `activating` throughout a state transfer, and also
  * while a start job is queued.
  */
-export const databaseUnitState = (guest: Guest): Promise<string> => readUnitState(guest, vendorOf(guest).unit);
+export const databaseUnitState = (guest: GaleraGuest): Promise<string> => readUnitState(guest, guest.vendor.unit);
 
 /** Checks whether the database's unit has become active since its latest start began. */
-export async function hasDatabaseStarted(guest: Guest): Promise<boolean> {
+export async function hasDatabaseStarted(guest: GaleraGuest): Promise<boolean> {
   const { ActiveEnterTimestampMonotonic: activeSince = 0, InactiveExitTimestampMonotonic: startBeganAt = 0 } =
     parseKeyValues(
       await guest.probe(
-        `systemctl show -p ActiveEnterTimestampMonotonic -p InactiveExitTimestampMonotonic ${vendorOf(guest).unit}`,
+        `systemctl show -p ActiveEnterTimestampMonotonic -p InactiveExitTimestampMonotonic ${guest.vendor.unit}`,
       ),
     );
   return Number(activeSince) > Number(startBeganAt);
 }
 
 /** Checks whether a member is receiving a state transfer. If so, it has found the cluster, but may need hours. */
-export const isReceivingStateTransfer = async (guest: Guest): Promise<boolean> =>
+export const isReceivingStateTransfer = async (guest: GaleraGuest): Promise<boolean> =>
   (await guest.probe(`[ ! -e ${dataPath}/sst_in_progress ] || echo yes`)) !== "";

@@ -1,7 +1,6 @@
-import type { Guest } from "../../../guest/guest";
 import { nativePasswordHash, type Passwords } from "./logins";
 import { rootClientCommand } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /**
  * Returns the statements that create the accounts managed by this package. The administrator is for clients, and
@@ -25,8 +24,8 @@ export function managedAccountStatements(passwords: Passwords): string[] {
 }
 
 /** Returns the statements that restore passwordless login for root@localhost through the Unix socket. */
-export const localRootStatements = (guest: Guest): string[] =>
-  vendorOf(guest).name === "percona"
+export const localRootStatements = (guest: GaleraGuest): string[] =>
+  guest.vendor.name === "percona"
     ? [
         "CREATE USER IF NOT EXISTS root@localhost IDENTIFIED WITH auth_socket",
         "ALTER USER root@localhost IDENTIFIED WITH auth_socket ACCOUNT UNLOCK",
@@ -47,7 +46,7 @@ export const grantProxyToRoot = "GRANT PROXY ON ''@'%' TO root@localhost WITH GR
  * Returns a shell command that runs the SQL statements on its standard input. Error messages are truncated, because the
  * client quotes the failed statement, which may contain a password hash.
  */
-export const runStatementsScript = (guest: Guest): string =>
+export const runStatementsScript = (guest: GaleraGuest): string =>
   `answer=$(${rootClientCommand(guest)} --connect-timeout=5 2>&1) || { sed -n "s/ near '.*//; /^ERROR/p" <<<"$answer" >&2; exit 1; }; printf %s "$answer"`;
 
 const formatStatements = (statements: string[]): string => statements.map((statement) => `  ${statement};\n`).join("");
@@ -59,7 +58,7 @@ const formatStatements = (statements: string[]): string => statements.map((state
  * that receives the statements checks this, so the check is turned off there while they run.
  */
 export async function runAccountStatements(
-  guest: Guest,
+  guest: GaleraGuest,
   statements: string[],
   optional: string[] = [],
 ): Promise<string[]> {

@@ -1,12 +1,11 @@
 import { createHash } from "node:crypto";
 import { isDeepStrictEqual } from "node:util";
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { escapeMariadbValue } from "../../../member/template";
 import type { RunContext } from "../../../member/runContext";
 import { certificateDirectory, sha256 } from "../settings/configuration";
 import { rootClientCommand } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 export type Passwords = RunContext<unknown>["passwords"];
 
@@ -54,15 +53,15 @@ SELECT 'accounts', who FROM (${allAccountsQuery}) AS everybody`;
 
 const statements = sh`-e ${accountQueries}`;
 const observeAccountsScript = (
-  guest: Guest,
+  guest: GaleraGuest,
 ): string => `${rootClientCommand(guest)} --connect-timeout=5 --raw ${statements} 2>&1 </dev/null || true
 echo ---
-${vendorOf(guest).client} --defaults-file=/dev/stdin ${vendorOf(guest).verify} --batch --skip-column-names -e 'SELECT 1' 2>/dev/null || true
+${guest.vendor.client} --defaults-file=/dev/stdin ${guest.vendor.verify} --batch --skip-column-names -e 'SELECT 1' 2>/dev/null || true
 echo ---
 cat ${ignoredAccountsFile} 2>/dev/null || true`;
 
 /** Observes the accounts of a running member, and tests whether the administrator can log in. */
-export async function observeMariadbAccounts(guest: Guest, passwords: Passwords): Promise<AccountStatus> {
+export async function observeMariadbAccounts(guest: GaleraGuest, passwords: Passwords): Promise<AccountStatus> {
   const output = await guest.probe(observeAccountsScript(guest), administratorClientOptions(guest, passwords[0]));
   const [rows = "", loggedIn = "", ignored = ""] = output.split(/^---\n/m);
   const valuesOf = (key: string) =>
@@ -84,7 +83,7 @@ export async function observeMariadbAccounts(guest: Guest, passwords: Passwords)
 }
 
 /** Returns an options file with which a local client logs in as the administrator, the way a remote client does. */
-export const administratorClientOptions = (guest: Guest, password: string): string =>
+export const administratorClientOptions = (guest: GaleraGuest, password: string): string =>
   [
     "[client]",
     "user=root",
@@ -92,7 +91,7 @@ export const administratorClientOptions = (guest: Guest, password: string): stri
     "host=127.0.0.1",
     `ssl-ca=${certificateDirectory}/ca.pem`,
     "connect-timeout=5",
-    `init-command=${escapeMariadbValue(vendorOf(guest).sessionStart)}`,
+    `init-command=${escapeMariadbValue(guest.vendor.sessionStart)}`,
     "",
   ].join("\n");
 
@@ -137,8 +136,8 @@ export const isLockoutError = (errorText: string): boolean =>
  * Checks whether root@localhost is locked out, by reading the table of accounts. Reading the cluster status would prove
  * nothing, because every account may read it.
  */
-export async function isRootLockedOut(guest: Guest): Promise<boolean> {
-  const statements = `SET SESSION wsrep_dirty_reads = ON; SELECT User FROM ${vendorOf(guest).users} LIMIT 0`;
+export async function isRootLockedOut(guest: GaleraGuest): Promise<boolean> {
+  const statements = `SET SESSION wsrep_dirty_reads = ON; SELECT User FROM ${guest.vendor.users} LIMIT 0`;
   return isLockoutError(
     await guest.probe(`${rootClientCommand(guest)} --connect-timeout=2 -e "${statements}" 2>&1 || true`),
   );
@@ -148,7 +147,7 @@ export async function isRootLockedOut(guest: Guest): Promise<boolean> {
  * Returns the names of the accounts on a member. With `waitForReplication`, it first waits until the member has applied
  * all earlier writes, which can take long if the member lags.
  */
-export async function listAccounts(guest: Guest, waitForReplication = false): Promise<string[]> {
+export async function listAccounts(guest: GaleraGuest, waitForReplication = false): Promise<string[]> {
   const wait = waitForReplication ? "SET SESSION wsrep_sync_wait = 1; " : "";
   const output = await guest.probe(
     `${rootClientCommand(guest)} --connect-timeout=5 --raw`,

@@ -1,12 +1,12 @@
 import { TimedOut } from "../../../errors";
 import { eventually } from "../../../eventually";
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { runAccountStatements, managedAccountStatements, localRootStatements } from "./grants";
 import { listAccounts, ignoredAccountsFile, isRootLockedOut, type Passwords } from "./logins";
 import { rootResetFiles } from "./rootAccess";
 import { replicateMissingAccounts } from "./replicate";
 import { queryWsrepStatus } from "../sql";
+import type { GaleraGuest } from "../guest";
 
 /**
  * Accounts from old installations that prevent the administrator from logging in locally, because MariaDB picks the
@@ -22,7 +22,7 @@ const replicationSeconds = 60;
  * access on locked members. A member that still rejects root has dropped out of the cluster and needs a restart.
  * Finally, copies the accounts that exist on only some members, as after a restored dump, to all members.
  */
-export async function secureAccounts(guest: Guest, others: Guest[], passwords: Passwords): Promise<void> {
+export async function secureAccounts(guest: GaleraGuest, others: GaleraGuest[], passwords: Passwords): Promise<void> {
   const locked = await filterGuests(others, isRootLockedOut);
   const accessible = [guest, ...others.filter((other) => !locked.includes(other))];
   const accounts = (await Promise.all(accessible.map((each) => listAccounts(each)))).flat();
@@ -39,13 +39,16 @@ export async function secureAccounts(guest: Guest, others: Guest[], passwords: P
 }
 
 /** Returns the guests that pass an asynchronous check. The checks run in parallel. */
-async function filterGuests(guests: Guest[], check: (guest: Guest) => Promise<boolean>): Promise<Guest[]> {
+async function filterGuests(
+  guests: GaleraGuest[],
+  check: (guest: GaleraGuest) => Promise<boolean>,
+): Promise<GaleraGuest[]> {
   const results = await Promise.all(guests.map(check));
   return guests.filter((_, index) => results[index]);
 }
 
 /** Waits until a member has applied the statements that restore root's access. Logs and returns false on timeout. */
-async function waitForRootAccess(guest: Guest): Promise<boolean> {
+async function waitForRootAccess(guest: GaleraGuest): Promise<boolean> {
   try {
     await eventually(
       `${guest.name} to accept logins from root`,

@@ -1,8 +1,8 @@
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { localRootStatements, runStatementsScript } from "./grants";
 import { administratorClientOptions, type AccountStatus, type Passwords } from "./logins";
 import { rootClientCommand, quoteSqlString } from "../sql";
+import type { GaleraGuest } from "../guest";
 
 const administrator = "root@'%'";
 
@@ -16,7 +16,7 @@ const administratorQuery = `SELECT plugin = 'caching_sha2_password' AND ssl_type
 const queryArguments = sh`-e ${administratorQuery}`;
 
 /** Observes the administrator account of a running member, and tests a login with each password. */
-export async function observePerconaAccounts(guest: Guest, passwords: Passwords): Promise<AccountStatus> {
+export async function observePerconaAccounts(guest: GaleraGuest, passwords: Passwords): Promise<AccountStatus> {
   const row = await guest.probe(`${rootClientCommand(guest)} --connect-timeout=5 ${queryArguments} 2>&1 || true`);
   const [isConfigured, hasSecondPassword] = row.trim().split("\t");
   const desired = passwords.slice(0, 2);
@@ -26,7 +26,7 @@ export async function observePerconaAccounts(guest: Guest, passwords: Passwords)
   };
 }
 
-const acceptsPassword = async (guest: Guest, password: string): Promise<boolean> =>
+const acceptsPassword = async (guest: GaleraGuest, password: string): Promise<boolean> =>
   (await guest.probe(
     "mysql --defaults-file=/dev/stdin --ssl-mode=VERIFY_CA --batch --skip-column-names -e 'SELECT 1' 2>/dev/null || true",
     administratorClientOptions(guest, password),
@@ -37,7 +37,7 @@ const acceptsPassword = async (guest: Guest, password: string): Promise<boolean>
  * passwords: a new one becomes the primary, and the previous primary stays valid as the secondary. So no desired
  * password stops working during the change.
  */
-export async function secureAccounts(guest: Guest, [current, previous]: Passwords): Promise<void> {
+export async function secureAccounts(guest: GaleraGuest, [current, previous]: Passwords): Promise<void> {
   const setPasswordStatement = (password: string) =>
     `ALTER USER ${administrator} IDENTIFIED BY ${quoteSqlString(password)} RETAIN CURRENT PASSWORD`;
   const statements = [

@@ -1,14 +1,14 @@
-import type { Guest } from "../../../guest/guest";
 import { runAccountStatements } from "./grants";
 import { listAccounts, ignoredAccountsFile } from "./logins";
 import { rootClientCommand, quoteSqlString } from "../sql";
+import type { GaleraGuest } from "../guest";
 
 /**
  * Copies the accounts that exist on only some members to all members. Galera replicates account statements but not the
  * account tables, so each account is recreated with statements on a member that has it. Accounts that cannot be
  * recreated are logged and not retried.
  */
-export async function replicateMissingAccounts(guests: Guest[]): Promise<void> {
+export async function replicateMissingAccounts(guests: GaleraGuest[]): Promise<void> {
   const lists = await Promise.all(guests.map((guest) => listAccounts(guest)));
   const partialAccounts = missingFromSome(lists);
   if (partialAccounts.length === 0) return;
@@ -25,7 +25,7 @@ export async function replicateMissingAccounts(guests: Guest[]): Promise<void> {
 }
 
 /** Copies accounts from one member to all others. Skips accounts that have been dropped in the meantime. */
-async function replicateAccountsFrom(guest: Guest, partialAccounts: string[]): Promise<void> {
+async function replicateAccountsFrom(guest: GaleraGuest, partialAccounts: string[]): Promise<void> {
   const existing = partialAccounts.length === 0 ? [] : await listAccounts(guest, true);
   const accounts = partialAccounts.filter((account) => existing.includes(account));
   if (accounts.length === 0) return;
@@ -58,7 +58,7 @@ function parseAccount(line: string): Account[] {
 }
 
 /** Returns the statements that recreate accounts and their privileges, as the server prints them. */
-async function dumpAccounts(guest: Guest, lines: string[]): Promise<string[]> {
+async function dumpAccounts(guest: GaleraGuest, lines: string[]): Promise<string[]> {
   const accounts = lines.flatMap(parseAccount);
   const users = accounts.filter(({ isUser }) => isUser);
   const roles = accounts.filter(({ isUser }) => !isUser);

@@ -1,5 +1,4 @@
 import { eventually } from "../../../eventually";
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { certificateDirectory } from "../settings/configuration";
 import { throwIfStartFailed, startTimeoutSeconds, diskActivityWaitOptions } from "../actions/gates";
@@ -7,18 +6,18 @@ import { grantProxyToRoot, localRootStatements } from "./grants";
 import { administratorClientOptions, isRootLockedOut, isLockoutError, type Passwords } from "./logins";
 import { queryWsrepStatus, databaseUnitState } from "../sql";
 import { normalStartScript } from "../actions/start";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /**
  * Checks whether root@localhost can log in. Returns false if the server is stopped. If root is locked out, first tries
  * to restore its access on all members through the administrator account, which may still work.
  */
-export async function tryRestoreRootLogin(guest: Guest, passwords: Passwords): Promise<boolean> {
+export async function tryRestoreRootLogin(guest: GaleraGuest, passwords: Passwords): Promise<boolean> {
   if (await isStopped(guest)) return false;
   if (!(await isRootLockedOut(guest))) return true;
   for (const password of passwords)
     await guest.run(
-      sh`${vendorOf(guest).client} --defaults-file=/dev/stdin ${vendorOf(guest).verify} --batch -e ${localRootStatements(guest).join("; ")} 2>/dev/null || true`,
+      sh`${guest.vendor.client} --defaults-file=/dev/stdin ${guest.vendor.verify} --batch -e ${localRootStatements(guest).join("; ")} 2>/dev/null || true`,
       administratorClientOptions(guest, password),
     );
   return !(await isRootLockedOut(guest));
@@ -27,10 +26,10 @@ export async function tryRestoreRootLogin(guest: Guest, passwords: Passwords): P
 /** The SQL file that the server runs at startup, before it joins the cluster. */
 const initFile = `${certificateDirectory}/accounts.sql`;
 /** Returns the path of the options file that sets `init_file` to that SQL file. */
-const initOptionsFile = (guest: Guest): string => vendorOf(guest).optionsFile.replace(".cnf", "-accounts.cnf");
+const initOptionsFile = (guest: GaleraGuest): string => guest.vendor.optionsFile.replace(".cnf", "-accounts.cnf");
 
 /** Returns the paths of the files that restore root's access at startup. */
-export const rootResetFiles = (guest: Guest): string[] => [initOptionsFile(guest), initFile];
+export const rootResetFiles = (guest: GaleraGuest): string[] => [initOptionsFile(guest), initFile];
 
 /**
  * Restores root's access by restarting the server with `init_file`. This is MariaDB's documented way to reset a lost
@@ -40,7 +39,7 @@ export const rootResetFiles = (guest: Guest): string[] => [initOptionsFile(guest
  * An interrupted run leaves the files behind. They change nothing at later starts, and the next account change removes
  * them.
  */
-export async function restartWithRootReset(guest: Guest, restart: () => Promise<void>): Promise<void> {
+export async function restartWithRootReset(guest: GaleraGuest, restart: () => Promise<void>): Promise<void> {
   await guest.write(initFile, `${[...localRootStatements(guest), grantProxyToRoot].join(";\n")};\n`);
   await guest.write(initOptionsFile(guest), `[mysqld]\ninit_file = ${initFile}\n`);
   await ((await isStopped(guest)) ? startStoppedServer(guest) : restart());
@@ -48,14 +47,14 @@ export async function restartWithRootReset(guest: Guest, restart: () => Promise<
 }
 
 /** Checks whether the server is stopped: nothing listens on its socket, and its unit is not active. */
-const isStopped = async (guest: Guest): Promise<boolean> =>
+const isStopped = async (guest: GaleraGuest): Promise<boolean> =>
   /ERROR 2002/.test((await queryWsrepStatus(guest)).why) && (await databaseUnitState(guest)) !== "active";
 
 /** Starts a stopped server, and waits until it has joined the cluster or rejects root's login. */
-async function startStoppedServer(guest: Guest): Promise<void> {
+async function startStoppedServer(guest: GaleraGuest): Promise<void> {
   await guest.run(normalStartScript(guest));
   const waitOptions = { ...diskActivityWaitOptions(guest), seconds: startTimeoutSeconds };
-  await eventually(`${vendorOf(guest).title} on ${guest.name} to find the cluster`, waitOptions, async () => {
+  await eventually(`${guest.vendor.title} on ${guest.name} to find the cluster`, waitOptions, async () => {
     await throwIfStartFailed(guest);
     const { view, why } = await queryWsrepStatus(guest);
     if (view?.cluster_status === "Primary" || isLockoutError(why)) return true;

@@ -1,17 +1,16 @@
-import type { Guest } from "../../../guest/guest";
 import * as mariadb from "./mariadb";
 import * as percona from "./percona";
 import { observeMariadbAccounts, type AccountStatus, type Passwords } from "./logins";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /** Observes the accounts of a running member, and tests whether the administrator can log in. */
-export const observeAccounts = (guest: Guest, passwords: Passwords): Promise<AccountStatus> =>
-  vendorOf(guest).name === "percona"
+export const observeAccounts = (guest: GaleraGuest, passwords: Passwords): Promise<AccountStatus> =>
+  guest.vendor.name === "percona"
     ? percona.observePerconaAccounts(guest, passwords)
     : observeMariadbAccounts(guest, passwords);
 
 /** Creates or repairs the managed accounts on one member, which replicates them to the `others` in its cluster. */
-export const secureAccounts = (guest: Guest, others: Guest[], passwords: Passwords): Promise<void> =>
-  vendorOf(guest).name === "percona"
+export const secureAccounts = (guest: GaleraGuest, others: GaleraGuest[], passwords: Passwords): Promise<void> =>
+  guest.vendor.name === "percona"
     ? percona.secureAccounts(guest, passwords)
     : mariadb.secureAccounts(guest, others, passwords);

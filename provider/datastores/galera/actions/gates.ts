@@ -1,5 +1,4 @@
 import { eventually, type WaitOptions, type Progress } from "../../../eventually";
-import type { Guest } from "../../../guest/guest";
 import { parseKeyValues } from "../../../guest/shell";
 import { measureVolumeIo } from "../../../guest/traffic";
 import { mountPoint, readVolumeUsage } from "../../../guest/volume";
@@ -10,7 +9,7 @@ import type { Options } from "../options";
 import { isServingState } from "../status";
 import { queryWsrepStatus, isReceivingStateTransfer, databaseUnitState, wsrepStatusOf, type WsrepStatus } from "../sql";
 import { describeDonorErrors } from "../join/transfer";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, type GaleraGuest } from "../guest";
 
 export type GaleraContext = RunContext<Options>;
 
@@ -30,7 +29,7 @@ export const abortStartTimeoutSeconds = 30;
 const responseTimeoutSeconds = 60;
 
 /** Returns wait options that extend the deadline for as long as there is activity on the member's volume. */
-export const diskActivityWaitOptions = (guest: Guest): WaitOptions => ({
+export const diskActivityWaitOptions = (guest: GaleraGuest): WaitOptions => ({
   seconds: stallTimeoutSeconds,
   log: guest.log,
   progress: () => trafficUntilServing(guest),
@@ -40,7 +39,7 @@ export const diskActivityWaitOptions = (guest: Guest): WaitOptions => ({
  * Returns the traffic on a member's volume as progress, until the member serves clients. After that, the traffic comes
  * from clients and never ends, so it does not count.
  */
-const trafficUntilServing = async (guest: Guest): Promise<Progress> => {
+const trafficUntilServing = async (guest: GaleraGuest): Promise<Progress> => {
   const view = await wsrepStatusOf(guest);
   return isServingState(view?.cluster_status === "Primary", view?.local_state_comment) ? {} : measureVolumeIo(guest);
 };
@@ -48,7 +47,7 @@ const trafficUntilServing = async (guest: Guest): Promise<Progress> => {
 /** Returns those of the given members that are serving in the cluster. Unreachable members are left out. */
 export async function findServingMembers(cluster: GaleraContext, memberNames: string[]): Promise<string[]> {
   const views = await Promise.all(
-    memberNames.map(async (name) => cluster.guest(name).then(wsrepStatusOf, () => undefined)),
+    memberNames.map(async (name) => guestOf(cluster, name).then(wsrepStatusOf, () => undefined)),
   );
   return memberNames.filter((_, index) =>
     isServingState(views[index]?.cluster_status === "Primary", views[index]?.local_state_comment),
@@ -73,7 +72,7 @@ interface SyncWaitOptions {
 export async function waitUntilSynced(
   cluster: GaleraContext,
   on: string[],
-  starting: Guest,
+  starting: GaleraGuest,
   { seconds = stallTimeoutSeconds, exactly = false, started = true }: SyncWaitOptions = {},
 ): Promise<void> {
   const maxSize = exactly ? on.length : allMemberNames(cluster).length;
@@ -88,7 +87,9 @@ export async function waitUntilSynced(
   };
   const check = async (): Promise<true | string> => {
     if (started) await throwIfStartFailed(starting, () => readDonorErrors(cluster, donors, startedAt));
-    views = await Promise.all(on.map(async (name) => [name, await wsrepStatusOf(await cluster.guest(name))] as const));
+    views = await Promise.all(
+      on.map(async (name) => [name, await wsrepStatusOf(await guestOf(cluster, name))] as const),
+    );
     if (started) await throwIfUnresponsive(views);
     const disagreement = describeDisagreement(views, maxSize);
     if (disagreement === undefined) return true;
@@ -102,7 +103,7 @@ export async function waitUntilSynced(
  * Waits until the cluster consists of exactly these members, none of which is being started. Progress is logged through
  * `logGuest`.
  */
-export const waitForExactMembers = (cluster: GaleraContext, members: string[], logGuest: Guest): Promise<void> =>
+export const waitForExactMembers = (cluster: GaleraContext, members: string[], logGuest: GaleraGuest): Promise<void> =>
   waitUntilSynced(cluster, members, logGuest, { seconds: startTimeoutSeconds, exactly: true, started: false });
 
 type MemberView = readonly [name: string, view: WsrepStatus | undefined];
@@ -111,7 +112,7 @@ type MemberView = readonly [name: string, view: WsrepStatus | undefined];
  * Returns a check to call on every poll of a wait. The check throws once the server has been active for too long
  * without responding to root.
  */
-function createResponseCheck(starting: Guest): (views: MemberView[]) => Promise<void> {
+function createResponseCheck(starting: GaleraGuest): (views: MemberView[]) => Promise<void> {
   let silentSince: number | undefined;
   return async (views) => {
     const isSilent =
@@ -119,7 +120,7 @@ function createResponseCheck(starting: Guest): (views: MemberView[]) => Promise<
     silentSince = isSilent ? (silentSince ?? Date.now()) : undefined;
     if (silentSince === undefined || Date.now() - silentSince <= responseTimeoutSeconds * 1000) return;
     throw new Error(
-      `${vendorOf(starting).title} on ${starting.name} has started but does not respond to root: ${(await queryWsrepStatus(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
+      `${starting.vendor.title} on ${starting.name} has started but does not respond to root: ${(await queryWsrepStatus(starting)).why}. If a setting is the cause, revert it in \`configuration\`, then run \`pulumi refresh\` and \`pulumi up\``,
     );
   };
 }
@@ -147,7 +148,7 @@ const describeView = (view: WsrepStatus | undefined): string =>
 /** Returns the writes that are blocking members. A failed query, as when the write has just ended, is ignored. */
 async function findBusyWrites(cluster: GaleraContext, views: MemberView[]): Promise<[string, SlowWrite][]> {
   const writes = await Promise.all(
-    views.map(async ([name, view]) => view && findSlowWrite(await cluster.guest(name)).catch(() => undefined)),
+    views.map(async ([name, view]) => view && findSlowWrite(await guestOf(cluster, name)).catch(() => undefined)),
   );
   return views.flatMap(([name], index): [string, SlowWrite][] => (writes[index] ? [[name, writes[index]]] : []));
 }
@@ -174,18 +175,18 @@ async function readDonorErrors(cluster: GaleraContext, names: string[], since: n
   const minutes = Math.ceil((Date.now() - since) / 60_000) + 1;
   return (
     await Promise.all(
-      names.map(async (name) => describeDonorErrors(await cluster.guest(name), minutes).catch(() => "")),
+      names.map(async (name) => describeDonorErrors(await guestOf(cluster, name), minutes).catch(() => "")),
     )
   ).join("");
 }
 
 /** Throws if the server has failed to start. `donorErrors` returns the donors' errors to add to the message. */
 export async function throwIfStartFailed(
-  guest: Guest,
+  guest: GaleraGuest,
   donorErrors: () => Promise<string> = async () => "",
 ): Promise<void> {
   const { ActiveState, Result, Job, NRestarts } = parseKeyValues(
-    await guest.probe(`systemctl show -p ActiveState -p Result -p Job -p NRestarts ${vendorOf(guest).unit}`),
+    await guest.probe(`systemctl show -p ActiveState -p Result -p Job -p NRestarts ${guest.vendor.unit}`),
   );
   const wasSkipped = ActiveState === "inactive" && Result === "exec-condition" && !Job;
   const isInRestartLoop =
@@ -194,23 +195,23 @@ export async function throwIfStartFailed(
   // The root cause is logged first. Lines written before the server opens its log have no timestamp. The error about
   // the plugin table is left out, because every server that has not received its data yet logs it.
   const log = await guest.probe(
-    `journalctl -q -o cat -n 60 -u ${vendorOf(guest).unit} | grep -E 'ERROR|not started|Failed|^([^ ]*/)?(mariadbd|mysqld): ' | grep -v 'mysql.plugin table' | tail -n 10 || true`,
+    `journalctl -q -o cat -n 60 -u ${guest.vendor.unit} | grep -E 'ERROR|not started|Failed|^([^ ]*/)?(mariadbd|mysqld): ' | grep -v 'mysql.plugin table' | tail -n 10 || true`,
   );
   const cause = log.trim() === "" ? `result ${Result}` : log.trim().split("\n").join(" | ");
   const details = `${await donorErrors()}${await fullVolumeAdvice(guest)}`;
   throw new Error(
-    `${vendorOf(guest).title} failed to start on ${guest.name}: ${cause}${details === "" ? corruptionAdvice(guest, cause) : details}`,
+    `${guest.vendor.title} failed to start on ${guest.name}: ${cause}${details === "" ? corruptionAdvice(guest, cause) : details}`,
   );
 }
 
 /** Returns advice if InnoDB cannot open its data. Only the operator can determine whether the data is corrupt. */
-const corruptionAdvice = ({ name }: Guest, cause: string): string =>
+const corruptionAdvice = ({ name }: GaleraGuest, cause: string): string =>
   cause.includes("Plugin 'InnoDB' registration as a STORAGE ENGINE failed")
     ? `. Way forward: if a setting is the cause, revert it in \`configuration\`. If the data is corrupt and other members have a copy, delete the server and the volume of ${name}, then run \`pulumi refresh\` and \`pulumi up\``
     : "";
 
 /** Returns advice if the member's volume is full. The server's own errors rarely name that as the cause. */
-async function fullVolumeAdvice(guest: Guest): Promise<string> {
+async function fullVolumeAdvice(guest: GaleraGuest): Promise<string> {
   const { used = 0, size = Infinity } = (await readVolumeUsage(guest).catch(() => undefined)) ?? {};
   const toMib = (bytes: number) => Math.floor(bytes / 2 ** 20);
   return used / size < 0.99
@@ -222,7 +223,7 @@ async function fullVolumeAdvice(guest: Guest): Promise<string> {
  * Waits until the data that a member received is flushed to disk. This ends the unit's start, possibly long after the
  * member became Synced. Clients are writing by then, so only a new minimum of unflushed data counts as progress.
  */
-export async function waitUntilFlushed(guest: Guest): Promise<void> {
+export async function waitUntilFlushed(guest: GaleraGuest): Promise<void> {
   let initialMib: number | undefined;
   const progress = async (): Promise<Progress> => {
     const remainingMib = await unflushedMib(guest);
@@ -237,7 +238,7 @@ export async function waitUntilFlushed(guest: Guest): Promise<void> {
 }
 
 /** Returns the MiB that a guest has not yet flushed to disk, rounded up to a multiple of 64 to hide noise. */
-async function unflushedMib(guest: Guest): Promise<number> {
+async function unflushedMib(guest: GaleraGuest): Promise<number> {
   const { Dirty = "0", Writeback = "0" } = parseKeyValues(
     await guest.probe("grep -E '^(Dirty|Writeback):' /proc/meminfo | sed 's/: */=/; s/ kB$//'"),
   );

@@ -1,7 +1,5 @@
-import type { Guest } from "../../../guest/guest";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { writeMarker } from "../../../guest/volume";
-import { otherGuests } from "../../../member/runContext";
 import { mountDataVolume } from "../../../member/prepare";
 import { memberNamesOf } from "../../../planning/spec";
 import { secureAccounts } from "../accounts/secure";
@@ -20,18 +18,18 @@ import { queryWsrepStatus } from "../sql";
 import { bootstrap, recover } from "./start";
 import { stop } from "./stop";
 import { repairAndSyncSystemTables, upgradeSystemTables } from "../upgrade/tables";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, otherGuestsOf, type GaleraGuest } from "../guest";
 
 /** Creates the managed accounts on one member, which replicates them to the others. Clients can then log in. */
 const secure: ActionHandler = async (cluster, { name }) => {
-  const guest = await cluster.guest(name);
+  const guest = await guestOf(cluster, name);
   await secureAccounts(guest, await otherServingGuests(cluster, name), cluster.passwords);
   await guest.run(sh`rm -f ${dataPath}/${unsecuredMarkerFile}; sync -f ${dataPath}`);
 };
 
 /** Returns the other members that are in the primary component, or that may be but reject root's login. */
-async function otherServingGuests(cluster: GaleraContext, name: string): Promise<Guest[]> {
-  const guests = await Promise.all(otherGuests(cluster, name));
+async function otherServingGuests(cluster: GaleraContext, name: string): Promise<GaleraGuest[]> {
+  const guests = await otherGuestsOf(cluster, name);
   const statuses = await Promise.all(guests.map(queryWsrepStatus));
   return guests.filter((_, index) => {
     const { view, why } = statuses[index]!;
@@ -41,23 +39,23 @@ async function otherServingGuests(cluster: GaleraContext, name: string): Promise
 
 /** Moves aside a member's data that the cluster no longer uses. */
 const clean: ActionHandler = async (cluster, member, step) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   await moveDataAside(guest, cluster, member, step?.argument === "given-up" ? step.argument : "left");
 };
 
 /** Upgrades the system tables of a running member. */
-const upgrade: ActionHandler = async (cluster, { name }) => upgradeSystemTables(await cluster.guest(name));
+const upgrade: ActionHandler = async (cluster, { name }) => upgradeSystemTables(await guestOf(cluster, name));
 
 /**
  * Waits until all members agree on the cluster, then marks the member as verified. From then on, it refuses to start
  * from an emptied volume, and the members restart the cluster by themselves after a full outage.
  */
 const verify: ActionHandler = async (cluster, member) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   await waitUntilSynced(cluster, memberNamesOf(cluster.spec), guest, { seconds: startTimeoutSeconds, exactly: true });
   // An interrupted join leaves its temporary server options behind. A leave that was interrupted and then reverted
   // leaves the unit disabled at boot.
-  await guest.run(`systemctl unset-environment MYSQLD_OPTS; ${enableUnitScript(vendorOf(guest).unit)}`);
+  await guest.run(`systemctl unset-environment MYSQLD_OPTS; ${enableUnitScript(guest.vendor.unit)}`);
   await waitUntilFlushed(guest);
   await repairAndSyncSystemTables(guest);
   await writeMarker(guest, cluster.spec.owner, member, { hasHadData: true, left: false });

@@ -4,6 +4,7 @@ import { memberNamesOf } from "../../../planning/spec";
 import { waitForExactMembers, findServingMembers, type GaleraContext } from "./gates";
 import { installUnitGuards, type ActionHandler } from "./prepare";
 import { stop } from "./stop";
+import { guestOf } from "../guest";
 
 /**
  * Stops a member and keeps it stopped until the cluster is started again. Before the stop, waits until every member
@@ -12,7 +13,7 @@ import { stop } from "./stop";
  * marked.
  */
 export const hold: ActionHandler = async (cluster, member) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   const serving = await findServingMembers(cluster, allMemberNames(cluster));
   const isMemberServing = serving.includes(member.name);
   if (isMemberServing) await waitForExactMembers(cluster, await membersNotYetHeld(cluster, serving), guest);
@@ -26,7 +27,7 @@ export const hold: ActionHandler = async (cluster, member) => {
 /** Returns the desired members that should still be in the cluster: all except those that are held and stopped. */
 async function membersNotYetHeld(cluster: GaleraContext, serving: string[]): Promise<string[]> {
   const held = await Promise.all(
-    memberNamesOf(cluster.spec).map(async (name) => isMarkedStopped(await cluster.guest(name))),
+    memberNamesOf(cluster.spec).map(async (name) => isMarkedStopped(await guestOf(cluster, name))),
   );
   return memberNamesOf(cluster.spec).filter((name, index) => !held[index] || serving.includes(name));
 }

@@ -4,7 +4,7 @@ import { memberNamesOf } from "../../../planning/spec";
 import { waitForExactMembers, findServingMembers } from "./gates";
 import type { ActionHandler } from "./prepare";
 import { stop } from "./stop";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf } from "../guest";
 
 /**
  * Removes a member from the cluster. The member shuts down gracefully, so the others reduce the cluster size and keep
@@ -14,7 +14,7 @@ import { vendorOf } from "../vendors/vendor";
  * the only copy of the newest rows. A member that is already down is only prevented from starting.
  */
 export const leave: ActionHandler = async (cluster, member) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   const desired = memberNamesOf(cluster.spec);
   const serving = await findServingMembers(cluster, allMemberNames(cluster));
   const staying = allMemberNames(cluster).filter(
@@ -25,7 +25,7 @@ export const leave: ActionHandler = async (cluster, member) => {
   // members are serving, such a member is stopped without waiting.
   if (isMemberServing || !desired.every((name) => serving.includes(name)))
     await waitForExactMembers(cluster, isMemberServing ? [...staying, member.name] : staying, guest);
-  await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);
+  await guest.run(`systemctl disable --quiet ${guest.vendor.unit}`);
   await stop(cluster, member);
   await waitForExactMembers(cluster, staying, guest);
   const [{ disk, hasHadData }] = await observeDataVolume(guest, cluster.spec.owner, member, ":");

@@ -11,7 +11,6 @@ import {
 import type { Authority } from "../../../document/inputs";
 import { eventually } from "../../../eventually";
 import { installStartGuard } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import {
   findInstalledMajorVersion,
   printCandidateVersionScript,
@@ -66,7 +65,8 @@ import { ensureSettingPrerequisites } from "./settingPrerequisites";
 import { outdatedTablesGuard } from "../upgrade/tables";
 import { maxOpenFiles } from "../join/transfer";
 import { systemdUnitAdditions } from "../vendors/perconaUnit";
-import { vendorOf, vendors } from "../vendors/vendor";
+import { vendors } from "../vendors/vendor";
+import { guestOf, type GaleraGuest } from "../guest";
 
 /** A function that performs a step on one member. */
 export type ActionHandler = (cluster: GaleraContext, member: Member, step?: Step<Action>) => Promise<void>;
@@ -80,11 +80,11 @@ export type ActionHandler = (cluster: GaleraContext, member: Member, step?: Step
  * server, so the step then waits until the cluster is Synced again.
  */
 export const install: ActionHandler = async (cluster, member) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   await refuseOtherVendor(guest);
   const servingBefore =
     (await databaseUnitState(guest)) === "active" ? await findServingMembers(cluster, allMemberNames(cluster)) : [];
-  const vendor = vendorOf(guest);
+  const vendor = guest.vendor;
   const serverPackages = serverPackagesOf(guest);
   await guest.run(sh`systemctl mask --quiet ${vendor.masked}`);
   await excludeFromUnattendedUpgrades(guest, serverPackages.families);
@@ -104,8 +104,8 @@ export const install: ActionHandler = async (cluster, member) => {
  * Refuses a member that was configured for a different vendor, because apt would remove its server. The preview checks
  * this too, but after a failed run the state does not record which vendor was installed.
  */
-async function refuseOtherVendor(guest: Guest): Promise<void> {
-  const otherVendor = Object.values(vendors).find(({ name }) => name !== vendorOf(guest).name)!;
+async function refuseOtherVendor(guest: GaleraGuest): Promise<void> {
+  const otherVendor = Object.values(vendors).find(({ name }) => name !== guest.vendor.name)!;
   if (!(await readFileOrEmpty(guest, otherVendor.optionsFile)).includes("[mysqld]")) return;
   throw new Refused(
     "cannot change the `vendor` of an existing cluster",
@@ -116,8 +116,8 @@ async function refuseOtherVendor(guest: Guest): Promise<void> {
 
 /** Adds the vendor's apt repository, unless the user or the image already provides a package source. */
 async function addVendorRepository(cluster: GaleraContext, member: Member): Promise<void> {
-  const guest = await cluster.guest(member.name);
-  const { repository, server } = vendorOf(guest);
+  const guest = await guestOf(cluster, member.name);
+  const { repository, server } = guest.vendor;
   if (
     !repository ||
     cluster.spec.options.packages ||
@@ -131,8 +131,8 @@ async function addVendorRepository(cluster: GaleraContext, member: Member): Prom
 /**
  * Installs the guards that prevent unsafe starts of the database's unit. The scripts that they call are written first.
  */
-export async function installUnitGuards(guest: Guest): Promise<void> {
-  const vendor = vendorOf(guest);
+export async function installUnitGuards(guest: GaleraGuest): Promise<void> {
+  const vendor = guest.vendor;
   const { before, after, programs } = systemdUnitAdditions(vendor);
   await guest.run(sh`mkdir -p ${posix.dirname(outdatedTablesGuard.path)}`);
   for (const { path, text } of [outdatedTablesGuard, evictionStopHook(guest), ...programs])
@@ -166,10 +166,10 @@ export async function applyConfiguration(
   step?: Step<Action>,
 ): Promise<boolean> {
   const { spec } = cluster;
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   await eventually("the server to finish starting", diskActivityWaitOptions(guest), async () =>
     (await databaseUnitState(guest)) === "activating" && !(await wsrepStatusOf(guest))
-      ? `${vendorOf(guest).title} is starting`
+      ? `${guest.vendor.title} is starting`
       : true,
   );
   await guest.run(sh`mkdir -p ${certificateDirectory} /etc/cloud/cloud.cfg.d /run/datastores`);
@@ -186,7 +186,7 @@ export async function applyConfiguration(
   );
   await guest.write("/etc/cloud/cloud.cfg.d/99-datastore.cfg", "manage_etc_hosts: false\n");
   await guest.write("/etc/hosts", renderHostsFile(spec));
-  const { optionsFile } = vendorOf(guest);
+  const { optionsFile } = guest.vendor;
   const before = await readFileOrEmpty(guest, optionsFile);
   const options = renderOptionsFile(spec, member, trust.authority, before);
   await ensureSettingPrerequisites(guest, before, options, before === "" ? await readPeerOptions(cluster, member) : "");
@@ -213,7 +213,7 @@ interface ConfigurationChange {
  * the server is down or unresponsive. For an unresponsive server, records the options that it is running with.
  */
 async function applyToRunningServer(
-  guest: Guest,
+  guest: GaleraGuest,
   member: Member,
   { before, options, authority, anew }: ConfigurationChange,
 ): Promise<boolean> {
@@ -223,7 +223,7 @@ async function applyToRunningServer(
     if (!isUnitDown(state)) await writeOptions(guest, runningOptionsFile, running);
     return false;
   }
-  await execute(guest, vendorOf(guest).name === "percona" ? reloadCertificatesInPercona : reloadCertificatesInMariadb);
+  await execute(guest, guest.vendor.name === "percona" ? reloadCertificatesInPercona : reloadCertificatesInMariadb);
   await applyRuntimeSettings(guest, running, options);
   const endpoints = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
   if (anew || !before.includes(sha256(trustBundleOf(authority))))
@@ -236,7 +236,7 @@ async function applyToRunningServer(
  * separate step.
  */
 async function recordDroppedAuthorities(
-  guest: Guest,
+  guest: GaleraGuest,
   { authority, spec: { authorities: desiredAuthorities = defaultAuthorities } }: GaleraContext,
 ): Promise<void> {
   const present = splitCertificates(await readCaBundle(guest, { folder: certificateDirectory }));
@@ -258,26 +258,26 @@ async function readPeerOptions(cluster: GaleraContext, { name }: Member): Promis
     allMemberNames(cluster).filter((each) => each !== name),
   );
   if (peer === undefined) return "";
-  const guest = await cluster.guest(peer);
-  return readFileOrEmpty(guest, vendorOf(guest).optionsFile);
+  const guest = await guestOf(cluster, peer);
+  return readFileOrEmpty(guest, guest.vendor.optionsFile);
 }
 
-const readFileOrEmpty = (guest: Guest, file: string): Promise<string> =>
+const readFileOrEmpty = (guest: GaleraGuest, file: string): Promise<string> =>
   guest.probe(sh`cat ${file} 2>/dev/null || true`);
-const writeOptions = (guest: Guest, file: string, text: string): Promise<boolean> =>
+const writeOptions = (guest: GaleraGuest, file: string, text: string): Promise<boolean> =>
   guest.write(file, text, { mode: "640", owner: "root:mysql" });
 
 /**
  * Applies the settings that a running server can change at runtime. The resulting options are recorded first, because a
  * setting may block all further connections. The record then shows which setting has to be reverted.
  */
-async function applyRuntimeSettings(guest: Guest, running: string, options: string): Promise<void> {
+async function applyRuntimeSettings(guest: GaleraGuest, running: string, options: string): Promise<void> {
   const restartOnlySettings = await settingsNeedingRestart(guest, changedSettings(running, options));
   await writeOptions(guest, runningOptionsFile, optionsAfterLiveChanges(running, options, restartOnlySettings));
   await applyDynamicSettings(guest, running, options).catch((error) => {
     if (restartOnlySettings.length === 0)
       throw new Error(
-        `cannot apply a setting while ${vendorOf(guest).title} is running on ${guest.name}: ${errorMessage(error)}. Fix the setting in \`configuration\`. Or also change \`restartTrigger\`, to apply it with a restart`,
+        `cannot apply a setting while ${guest.vendor.title} is running on ${guest.name}: ${errorMessage(error)}. Fix the setting in \`configuration\`. Or also change \`restartTrigger\`, to apply it with a restart`,
       );
     guest.log(`${errorMessage(error)}. The setting takes effect after the restart`);
   });
@@ -290,19 +290,19 @@ async function applyRuntimeSettings(guest: Guest, running: string, options: stri
  */
 async function versionLacksOption(
   cluster: GaleraContext,
-  guest: Guest,
+  guest: GaleraGuest,
   peer: string,
   options: string,
 ): Promise<boolean> {
   const versions = await Promise.all(
-    [guest, await cluster.guest(peer)].map((each) =>
-      findInstalledMajorVersion([Promise.resolve(each)], vendorOf(each).server),
+    [guest, await guestOf(cluster, peer)].map((each) =>
+      findInstalledMajorVersion([Promise.resolve(each)], each.vendor.server),
     ),
   );
   if (versions[0] === versions[1]) return false;
   const rejection = await validateOptionsOnServer(
     guest,
-    await withInstalledPlugins(await cluster.guest(peer), options),
+    await withInstalledPlugins(await guestOf(cluster, peer), options),
   );
   return rejection !== undefined && /unknown (variable|option)/.test(rejection);
 }
@@ -314,7 +314,7 @@ async function versionLacksOption(
  */
 export async function throwIfOptionsAreInvalid(
   cluster: GaleraContext,
-  guest: Guest,
+  guest: GaleraGuest,
   before: string,
   options: string,
 ): Promise<void> {

@@ -1,6 +1,5 @@
 import { TimedOut } from "../../../errors";
 import { recordDataVersionScript } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { appliedSettingsWithoutRestart } from "../../../guest/unresponsive";
 import { allMemberNames } from "../../../member/runContext";
 import { runOneAtATime, memoizePerStep } from "../../../member/stepCoordination";
@@ -30,7 +29,7 @@ import { databaseUnitState, wsrepStatusOf } from "../sql";
 import { normalStartScript, startSingleMemberCluster } from "./start";
 import { stop } from "./stop";
 import { recordTableVersionScript } from "../upgrade/tables";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, type GaleraGuest } from "../guest";
 
 /**
  * Restarts a member. If root is locked out, first tries to restore its access through another account, which needs no
@@ -38,7 +37,7 @@ import { vendorOf } from "../vendors/vendor";
  */
 export const restart: ActionHandler = async (cluster, member, step) => {
   if (step?.argument !== "locked") return stopAndStart(cluster, member, step);
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   if (!(await tryRestoreRootLogin(guest, cluster.passwords)))
     await restartWithRootReset(guest, () => stopAndStart(cluster, member, step));
 };
@@ -55,7 +54,7 @@ export const resize: ActionHandler = async (cluster, member, step) =>
  * the rest stay down.
  */
 const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restart", on: [member.name] }) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   if (step.argument === "silent" && (await needsNoRestart(cluster, member))) return;
   const isSilent = step.argument === "silent" || (await isUnresponsive(guest));
   const present = isSilent
@@ -86,7 +85,7 @@ async function rejoinCluster(
   else await runOneAtATime(step, member.name, () => join(cluster, member));
   // In a batch, the last member to rejoin has already waited for all the others.
   if (step.on.length > 1) return;
-  await waitUntilSynced(cluster, isSilent ? [...present, member.name] : present, await cluster.guest(member.name), {
+  await waitUntilSynced(cluster, isSilent ? [...present, member.name] : present, await guestOf(cluster, member.name), {
     seconds: startTimeoutSeconds,
     exactly: !isSilent,
   });
@@ -98,21 +97,21 @@ async function rejoinCluster(
  * apply the settings, it is restarted even if it responds again a moment later.
  */
 async function needsNoRestart(cluster: GaleraContext, member: Member): Promise<boolean> {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   if ((await wsrepStatusOf(guest)) && (await appliedSettingsWithoutRestart(guest, applyConfiguration(cluster, member))))
     return true;
   return (await databaseUnitState(guest)) !== "active";
 }
 
 /** Checks whether a server is running but does not respond to root. */
-const isUnresponsive = async (guest: Guest): Promise<boolean> =>
+const isUnresponsive = async (guest: GaleraGuest): Promise<boolean> =>
   (await databaseUnitState(guest)) === "active" && !(await wsrepStatusOf(guest));
 
 /**
  * Waits until all members are in the cluster, and returns those that were serving before the wait. Progress is logged
  * through `logGuest`.
  */
-async function waitForAllMembers(cluster: GaleraContext, logGuest: Guest): Promise<string[]> {
+async function waitForAllMembers(cluster: GaleraContext, logGuest: GaleraGuest): Promise<string[]> {
   const present = await findServingMembers(cluster, allMemberNames(cluster));
   await waitForExactMembers(cluster, [...new Set([...present, ...memberNamesOf(cluster.spec)])], logGuest);
   return present;
@@ -122,7 +121,7 @@ async function waitForAllMembers(cluster: GaleraContext, logGuest: Guest): Promi
  * Waits until the serving members form one cluster, and returns them. This is enough to restart an unresponsive member:
  * its old options may be the cause, and the restart leaves the other members no worse off.
  */
-async function waitForServingMembers(cluster: GaleraContext, logGuest: Guest): Promise<string[]> {
+async function waitForServingMembers(cluster: GaleraContext, logGuest: GaleraGuest): Promise<string[]> {
   const present = await findServingMembers(cluster, allMemberNames(cluster));
   if (present.length > 0)
     await waitUntilSynced(cluster, present, logGuest, { seconds: startTimeoutSeconds, started: false });
@@ -134,8 +133,8 @@ async function waitForServingMembers(cluster: GaleraContext, logGuest: Guest): P
  * database: a single member has to bootstrap the cluster instead.
  */
 async function resizeStoppedServer(cluster: GaleraContext, member: Member): Promise<void> {
-  const guest = await cluster.guest(member.name);
-  await guest.run(`systemctl disable --quiet ${vendorOf(guest).unit}`);
+  const guest = await guestOf(cluster, member.name);
+  await guest.run(`systemctl disable --quiet ${guest.vendor.unit}`);
   await cluster.resize!(member);
 }
 
@@ -145,7 +144,7 @@ async function resizeStoppedServer(cluster: GaleraContext, member: Member): Prom
  */
 async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member): Promise<void> {
   // A resize reboots the server, so the earlier connection to the guest is no longer valid.
-  const guest = await cluster.guest(name);
+  const guest = await guestOf(cluster, name);
   await guest.run(normalStartScript(guest));
   try {
     await waitUntilSynced(cluster, [name], guest, { seconds: quorumRecoverySeconds });
@@ -159,7 +158,7 @@ async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member
  * volume the version that last opened the data and the version of the system tables.
  */
 export const rebuild: ActionHandler = async (cluster, member, step = { do: "rebuild", on: [member.name] }) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   const isMajorUpgrade = await needsMajorUpgrade(cluster, member);
   if (step.argument !== "idle") {
     await memoizePerStep(step, "serving members", () => waitForAllMembers(cluster, guest));
@@ -179,9 +178,7 @@ export const rebuild: ActionHandler = async (cluster, member, step = { do: "rebu
   }
   if (isMajorUpgrade)
     await guest.run(
-      vendorOf(guest).upgradesItself
-        ? recordDataVersionScript
-        : `${recordDataVersionScript}\n${recordTableVersionScript}`,
+      guest.vendor.upgradesItself ? recordDataVersionScript : `${recordDataVersionScript}\n${recordTableVersionScript}`,
     );
   await cluster.rebuild!(member);
 };

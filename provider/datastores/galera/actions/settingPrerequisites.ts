@@ -1,5 +1,4 @@
 import { posix } from "node:path";
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { isUnitDown } from "../../../guest/unit";
 import { mountPoint } from "../../../guest/volume";
@@ -7,7 +6,7 @@ import { dataPath } from "../settings/configuration";
 import { checkImmutableOptions } from "../settings/initialization";
 import { changedSettings, parseSettings, settingValueIn } from "../settings/settings";
 import { rootClientCommand, query, databaseUnitState } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /** Settings whose value is a file path, or a prefix for file paths. */
 const fileSettings = new Set(
@@ -54,7 +53,7 @@ function pathsInOptions(options: string): { setting: string; file: string; folde
  * Creates the folders that the settings refer to. MariaDB does not create them: it silently disables the log, or fails
  * to start. Returns a description of the problem for each setting whose folder MariaDB cannot write to.
  */
-async function createFolders(guest: Guest, options: string): Promise<Map<string, string>> {
+async function createFolders(guest: GaleraGuest, options: string): Promise<Map<string, string>> {
   const problems = new Map<string, string>();
   for (const { setting, file, folder } of pathsInOptions(options)) {
     const isManaged = isBelow(managedLocations, folder) && !isBelow([dataPath], `${folder}/`);
@@ -76,7 +75,7 @@ fi`);
  * has its own time zone tables, which are loaded from the system's files if the server is running. A stopped member
  * whose tables lack the zone would not start again, unless it has no data and will receive it from a donor.
  */
-async function ensureTimeZone(guest: Guest, zone: string, willReceiveData: boolean): Promise<string | undefined> {
+async function ensureTimeZone(guest: GaleraGuest, zone: string, willReceiveData: boolean): Promise<string | undefined> {
   const file = posix.join(zoneinfoFolder, zone);
   const hasFile = (await guest.probe(sh`[ -e ${file} ] || echo missing`)) === "";
   const missingFileProblem = hasFile
@@ -104,8 +103,8 @@ async function ensureTimeZone(guest: Guest, zone: string, willReceiveData: boole
  * Returns instructions for loading the time zones manually on Percona, or undefined on MariaDB. Percona replicates its
  * time zone tables, so members that loaded them in parallel would conflict.
  */
-const manualTimeZoneInstructions = (guest: Guest): string | undefined =>
-  vendorOf(guest).name === "percona"
+const manualTimeZoneInstructions = (guest: GaleraGuest): string | undefined =>
+  guest.vendor.name === "percona"
     ? `${guest.name} does not know this time zone. Start the cluster without this setting, then run \`mysql_tzinfo_to_sql ${zoneinfoFolder} | sudo mysql mysql\` on one member`
     : undefined;
 
@@ -113,9 +112,9 @@ const manualTimeZoneInstructions = (guest: Guest): string | undefined =>
  * Searches a stopped member's data for a time zone. Returns `known` if it is there, `none` if the member has no data,
  * and otherwise an empty string.
  */
-async function findTimeZoneInData(guest: Guest, zone: string): Promise<string> {
-  const table = `${dataPath}/${vendorOf(guest).zones.file}`;
-  const row = vendorOf(guest).zones.row(zone);
+async function findTimeZoneInData(guest: GaleraGuest, zone: string): Promise<string> {
+  const table = `${dataPath}/${guest.vendor.zones.file}`;
+  const row = guest.vendor.zones.row(zone);
   const output = await guest.probe(
     sh`if [ ! -e ${table} ]; then echo none; elif LC_ALL=C grep -qaiP ${row} ${table}; then echo known; fi`,
   );
@@ -126,14 +125,14 @@ async function findTimeZoneInData(guest: Guest, zone: string): Promise<string> {
  * Checks whether a server knows a time zone. Returns true if the server does not respond, because it gets the setting
  * at its next start at the latest.
  */
-const knowsTimeZone = (guest: Guest, zone: string): Promise<boolean> =>
+const knowsTimeZone = (guest: GaleraGuest, zone: string): Promise<boolean> =>
   query(guest, `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${zone.replace(/['\\]/g, "")}') IS NOT NULL`).then(
     (output) => output.trim() !== "0",
     () => true,
   );
 
 /** Throws if the member has data and an option changes that takes effect only when data is initialized. */
-async function refuseImmutableChange(guest: Guest, before: string, options: string): Promise<void> {
+async function refuseImmutableChange(guest: GaleraGuest, before: string, options: string): Promise<void> {
   const change = checkImmutableOptions(
     (name) => settingValueIn(before, name),
     (name) => settingValueIn(options, name),
@@ -150,7 +149,7 @@ async function refuseImmutableChange(guest: Guest, before: string, options: stri
  * disk (`before` is empty) if the serving members already use that setting. `peerOptions` is their option file.
  */
 export async function ensureSettingPrerequisites(
-  guest: Guest,
+  guest: GaleraGuest,
   before: string,
   options: string,
   peerOptions = "",

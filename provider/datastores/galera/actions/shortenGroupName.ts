@@ -1,4 +1,5 @@
 import type { GaleraContext } from "./gates";
+import { guestOf } from "../guest";
 import { galeraGroupName } from "../settings/groupName";
 import { execute, query } from "../sql";
 
@@ -7,11 +8,11 @@ import { execute, query } from "../sql";
  * state UUID are kept, but client connections are closed. One statement sets both the name and the address, so that a
  * dropped connection cannot leave only one of them changed.
  */
-export async function shortenGroupName({ guest: connectTo, spec }: GaleraContext, running: string[]): Promise<void> {
-  const { cluster } = spec.owner;
+export async function shortenGroupName(context: GaleraContext, running: string[]): Promise<void> {
+  const { cluster } = context.spec.owner;
   const [onlyMember, ...others] = running;
   if (galeraGroupName(cluster) === cluster || onlyMember === undefined || others.length > 0) return;
-  const guest = await connectTo(onlyMember);
+  const guest = await guestOf(context, onlyMember);
   const group = (await query(guest, "SELECT @@GLOBAL.wsrep_cluster_name")).trim();
   if (group !== cluster) return;
   guest.log(

@@ -1,6 +1,5 @@
 import { Refused } from "../../../errors";
 import { allowStartScript, syncTransferScriptPath } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
 import { observeDataVolume, writeMarker, clearStoppedMark } from "../../../guest/volume";
@@ -19,7 +18,7 @@ import type { ActionHandler } from "./prepare";
 import { bootstrapUnit, closePromiseScript, takeOverRecovery } from "../recovery/promise";
 import { databaseUnitState } from "../sql";
 import { upgradeTables } from "../upgrade/tables";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, type GaleraGuest } from "../guest";
 
 const newDataPath = `${dataPath}.new`;
 
@@ -27,7 +26,7 @@ const newDataPath = `${dataPath}.new`;
  * Returns a script that initializes a new cluster's data directory under a temporary name and then renames it, so that
  * the directory is either complete or absent.
  */
-const initializeDataScript = (guest: Guest): string =>
+const initializeDataScript = (guest: GaleraGuest): string =>
   [
     sh`
 if [ ! -e ${dataPath} ]; then
@@ -68,13 +67,13 @@ export const clearBootstrapFlagsScript =
  * connection. The bootstrap flag is never persisted, so a later boot cannot bootstrap again.
  */
 const bootstrapScript = (
-  guest: Guest,
-): string => sh`systemctl reset-failed ${vendorOf(guest).unit} ${bootstrapUnit} 2>/dev/null || true
+  guest: GaleraGuest,
+): string => sh`systemctl reset-failed ${guest.vendor.unit} ${bootstrapUnit} 2>/dev/null || true
 timeout ${startTimeoutSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
 
 /** Returns a script that starts a member as at boot. The member joins an existing cluster and never bootstraps one. */
-export function normalStartScript(guest: Guest): string {
-  const { unit } = vendorOf(guest);
+export function normalStartScript(guest: GaleraGuest): string {
+  const { unit } = guest.vendor;
   return `${allowStartScript}\n${closePromiseScript}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
 }
 
@@ -97,10 +96,10 @@ export const startSingleMemberCluster = (cluster: GaleraContext, member: Member)
 async function startCluster(
   cluster: GaleraContext,
   member: Member,
-  prepareDataScript: (guest: Guest) => string,
+  prepareDataScript: (guest: GaleraGuest) => string,
   abandonedJson?: string,
 ): Promise<void> {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   await refuseIfAnyMemberIsUp(cluster);
   await upgradeTables(guest);
   await takeOverRecovery(cluster);
@@ -114,7 +113,7 @@ async function startCluster(
     restoreStateUuidScript,
     `rm -f ${dataPath}/${evictedMarkerFile}`,
     markSafeToBootstrapScript,
-    enableUnitScript(vendorOf(guest).unit),
+    enableUnitScript(guest.vendor.unit),
     bootstrapScript(guest),
   ];
   await guest.run(commands.join("\n"));
@@ -124,12 +123,12 @@ async function startCluster(
 /** Refuses to bootstrap while any member is up, because writes accepted by a second cluster would be lost. */
 async function refuseIfAnyMemberIsUp(cluster: GaleraContext): Promise<void> {
   for (const name of allMemberNames(cluster)) {
-    const guest = await cluster.guest(name);
+    const guest = await guestOf(cluster, name);
     const state = await databaseUnitState(guest);
     if (!isUnitConfirmedStopped(state))
       throw new Refused(
         "cannot bootstrap a cluster while a member is up",
-        `${vendorOf(guest).title} on ${name} is ${state}`,
+        `${guest.vendor.title} on ${name} is ${state}`,
         "run `pulumi up` again to plan from the current state",
       );
   }
@@ -144,11 +143,11 @@ async function recordForcedRecovery(cluster: GaleraContext, member: Member, aban
   const { spec, leaving } = cluster;
   const chosenOver: Record<string, string> = JSON.parse(abandonedJson);
   for (const other of [...spec.members, ...leaving].filter(({ name }) => name in chosenOver)) {
-    const guest = await cluster.guest(other.name);
+    const guest = await guestOf(cluster, other.name);
     const [{ disk, mounted, hasHadData }] = await observeDataVolume(guest, spec.owner, other, ":");
     if (disk === "ours" && mounted) await writeMarker(guest, spec.owner, other, { hasHadData, left: true });
   }
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   const [{ hasHadData }] = await observeDataVolume(guest, spec.owner, member, ":");
   await writeMarker(guest, spec.owner, member, { hasHadData, left: false, chosenOver });
 }

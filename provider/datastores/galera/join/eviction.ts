@@ -1,7 +1,6 @@
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { dataPath, evictedMarkerFile } from "../settings/configuration";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 const markerFile = `${dataPath}/${evictedMarkerFile}`;
 const scriptPath = "/usr/local/lib/datastores/note-exclusion";
@@ -15,10 +14,10 @@ export const printIfEvictedScript = sh`[ ! -e ${markerFile} ] || echo differs`;
  * Returns the script that records an eviction. The member's unit runs it before stopping the server, because only a
  * running server reports that it was evicted. The script has a timeout, because a hung server never responds.
  */
-export const evictionStopHook = (guest: Guest): { path: string; text: string } => ({
+export const evictionStopHook = (guest: GaleraGuest): { path: string; text: string } => ({
   path: scriptPath,
   text: `#!/bin/sh
-timeout 10 ${vendorOf(guest).client} --connect-timeout=2 --batch --execute="SHOW GLOBAL STATUS LIKE 'wsrep_local_state_comment'" | grep -q Inconsistent || exit 0
+timeout 10 ${guest.vendor.client} --connect-timeout=2 --batch --execute="SHOW GLOBAL STATUS LIKE 'wsrep_local_state_comment'" | grep -q Inconsistent || exit 0
 ${recordEvictionScript}
 `,
 });

@@ -1,13 +1,11 @@
 import { CommandFailed, errorMessage, Refused } from "../../../errors";
-import type { Guest } from "../../../guest/guest";
 import { parseMajorVersion, readInstalledVersion } from "../../../guest/packages";
 import { isOlderVersion, recreateMemberAdvice } from "../../../planning/versions";
 import type { Member } from "../../../planning/spec";
-import { otherGuests } from "../../../member/runContext";
 import type { GaleraContext } from "../actions/gates";
 import { isKnownUuid, type Status } from "../status";
 import { execute, query, wsrepStatusOf, type WsrepStatus } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, otherGuestsOf, type GaleraGuest } from "../guest";
 
 /**
  * The expected downtime, in seconds, of a member whose server is rebuilt: the time to rebuild it and install packages.
@@ -20,7 +18,7 @@ const rebuildSeconds = 900;
 const [firstVersionThatCopiesTables, copyBytesPerSecond] = ["11.5", 10 * 2 ** 20];
 
 /** Returns the size in bytes of a member's write-set cache (Galera parameters: gcache.size). */
-async function cacheSizeBytes(guest: Guest): Promise<number> {
+async function cacheSizeBytes(guest: GaleraGuest): Promise<number> {
   const options = await query(guest, "SHOW GLOBAL VARIABLES LIKE 'wsrep_provider_options'");
   const [, size = "0", unit = ""] = /gcache\.size = (\d+)([KMGT]?)/.exec(options) ?? [];
   return Number(size) * 1024 ** ["", ..."KMGT"].indexOf(unit);
@@ -53,7 +51,7 @@ interface CacheCapacity {
 
 /** Measures how many missed writes the other members can cache for a member. Returns undefined if none responds. */
 async function measureCacheCapacity(cluster: GaleraContext, name: string): Promise<CacheCapacity | undefined> {
-  const guests = await Promise.all(otherGuests(cluster, name));
+  const guests = await otherGuestsOf(cluster, name);
   const startTime = Date.now();
   const views = await Promise.all(guests.map(wsrepStatusOf));
   const responding = guests.filter((_, index) => views[index] !== undefined);
@@ -78,7 +76,7 @@ const totalWriteBytes = (view: WsrepStatus | undefined): number =>
  * state transfer. A failed measurement is logged and does not fail the step.
  */
 export async function logWriteCacheCapacity(cluster: GaleraContext, { name }: Member): Promise<void> {
-  const { log } = await cluster.guest(name);
+  const { log } = await guestOf(cluster, name);
   try {
     const capacity = await measureCacheCapacity(cluster, name);
     if (capacity) log(describeCapacity(capacity));
@@ -94,18 +92,18 @@ function describeCapacity({ writes, seconds }: CacheCapacity): string {
   return `the other members cache the last ${writes} writes${duration}. Within that limit, this member needs no full state transfer`;
 }
 
-const installedMajorVersion = async (guest: Guest): Promise<string | undefined> =>
-  parseMajorVersion(await readInstalledVersion(guest, vendorOf(guest).server));
+const installedMajorVersion = async (guest: GaleraGuest): Promise<string | undefined> =>
+  parseMajorVersion(await readInstalledVersion(guest, guest.vendor.server));
 
 /** Checks whether a member has a major version installed that differs from the desired one. */
-export async function needsMajorUpgrade({ guest: connect, spec }: GaleraContext, { name }: Member): Promise<boolean> {
-  const { version } = spec.options;
-  const installed = version === undefined ? undefined : await installedMajorVersion(await connect(name));
+export async function needsMajorUpgrade(cluster: GaleraContext, { name }: Member): Promise<boolean> {
+  const { version } = cluster.spec.options;
+  const installed = version === undefined ? undefined : await installedMajorVersion(await guestOf(cluster, name));
   return installed !== undefined && installed !== version;
 }
 
 /** Estimates the seconds that a member needs to copy its system-versioned tables during a major upgrade. */
-async function estimateTableCopySeconds(guest: Guest, to: string): Promise<number> {
+async function estimateTableCopySeconds(guest: GaleraGuest, to: string): Promise<number> {
   const from = await installedMajorVersion(guest);
   if (
     from === undefined ||
@@ -126,7 +124,7 @@ async function estimateTableCopySeconds(guest: Guest, to: string): Promise<numbe
  * miss. It would then need a full state transfer from another major version, which the vendor does not support.
  */
 export async function refuseIfWriteCacheTooSmall(cluster: GaleraContext, { name }: Member): Promise<void> {
-  const copySeconds = await estimateTableCopySeconds(await cluster.guest(name), cluster.spec.options.version!);
+  const copySeconds = await estimateTableCopySeconds(await guestOf(cluster, name), cluster.spec.options.version!);
   const downtimeSeconds = rebuildSeconds + copySeconds;
   const capacity = await measureCacheCapacity(cluster, name);
   if (!capacity || capacity.seconds >= downtimeSeconds) return;
@@ -148,7 +146,7 @@ export async function refuseIfWriteCacheTooSmall(cluster: GaleraContext, { name 
 
 /** Returns the oldest position from which these members can still serve an incremental transfer. */
 const fetchOldestUsablePosition = async (cluster: GaleraContext, members: string[]): Promise<number> =>
-  oldestUsablePosition(await Promise.all(members.map(async (name) => wsrepStatusOf(await cluster.guest(name)))));
+  oldestUsablePosition(await Promise.all(members.map(async (name) => wsrepStatusOf(await guestOf(cluster, name)))));
 
 /** Checks whether a stopped member can catch up incrementally from caches that start at the given position. */
 const canCatchUpIncrementally = (status: Status, from: number): boolean =>
@@ -169,8 +167,10 @@ export async function findEligibleDonors(
   status: Status,
   running: string[],
 ): Promise<string[]> {
-  const joinerVersion = await installedMajorVersion(await cluster.guest(name));
-  const versions = await Promise.all(running.map(async (other) => installedMajorVersion(await cluster.guest(other))));
+  const joinerVersion = await installedMajorVersion(await guestOf(cluster, name));
+  const versions = await Promise.all(
+    running.map(async (other) => installedMajorVersion(await guestOf(cluster, other))),
+  );
   const sameVersion = running.filter((_, index) => versions[index] === joinerVersion);
   if (
     sameVersion.length === running.length ||
@@ -196,7 +196,9 @@ export async function refuseIfMissedWritesNotCached(
   status: Status,
   running: string[],
 ): Promise<void> {
-  const versions = await Promise.all(running.map(async (other) => installedMajorVersion(await cluster.guest(other))));
+  const versions = await Promise.all(
+    running.map(async (other) => installedMajorVersion(await guestOf(cluster, other))),
+  );
   if (
     running.length === 0 ||
     versions.some((version) => version === cluster.spec.options.version) ||

@@ -1,9 +1,8 @@
 import { CommandFailed, errorMessage } from "../../../errors";
 import { syncTransferScriptPath } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { hasHadDataCondition } from "../../../guest/volume";
 import { dataPath as data } from "../settings/configuration";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /** The largest data size, in MiB, that can be copied quickly between members over the provider's SSH connections. */
 const maxCopyMiB = 128;
@@ -48,8 +47,8 @@ ${syncTransferScriptPath}`;
  * The server's built-in state transfer does the same, but first waits ten seconds, which is most of the time that an
  * empty member takes to join. If the copy fails, the built-in transfer is the fallback.
  */
-export async function copyInitialData(from: Guest, to: Guest): Promise<void> {
-  if (vendorOf(to).upgradesItself) return;
+export async function copyInitialData(from: GaleraGuest, to: GaleraGuest): Promise<void> {
+  if (to.vendor.upgradesItself) return;
   if ((await to.probe(printIfEmptyScript)).trim() !== "yes") return;
   try {
     const backup = await from.run(backupScript);

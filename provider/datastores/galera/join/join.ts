@@ -1,6 +1,5 @@
 import { Refused } from "../../../errors";
 import { allowStartScript, transferSyncedCondition } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { sh, enableUnitScript } from "../../../guest/shell";
 import { isUnitConfirmedStopped } from "../../../guest/unit";
 import { observeDataVolume, writeMarker, mountPoint } from "../../../guest/volume";
@@ -24,14 +23,14 @@ import { databaseUnitState } from "../sql";
 import { clearBootstrapFlagsScript } from "../actions/start";
 import { repairAndSyncSystemTables, upgradeTables } from "../upgrade/tables";
 import { transferCompleteCondition, raiseOpenFileLimit } from "./transfer";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, type GaleraGuest } from "../guest";
 
 /**
  * Joins a member to the running cluster. It receives only the writes that it missed (IST) if its data allows that, and
  * otherwise a full state transfer (SST) from a donor.
  */
 export const join: ActionHandler = async (cluster, member) => {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   await refuseIfVersionDiffersFromCluster(cluster, member, serverPackagesOf(guest).server);
   const others = await requireRunningPeers(cluster, member);
   await shortenGroupName(cluster, others);
@@ -39,9 +38,10 @@ export const join: ActionHandler = async (cluster, member) => {
   // A member that is already starting has requested its state transfer, so any member may be its donor.
   const eligibleDonors = isDown ? await prepareData(cluster, member, others) : others;
   const mustRestoreMarker = await prepareVolumeForJoin(cluster, member, isDown);
-  await Promise.all(eligibleDonors.map(async (name) => raiseOpenFileLimit(await cluster.guest(name))));
+  await Promise.all(eligibleDonors.map(async (name) => raiseOpenFileLimit(await guestOf(cluster, name))));
   const donors = await chooseDonors(cluster, member, eligibleDonors, others);
-  if (isDown && eligibleDonors[0] !== undefined) await copyInitialData(await cluster.guest(eligibleDonors[0]), guest);
+  if (isDown && eligibleDonors[0] !== undefined)
+    await copyInitialData(await guestOf(cluster, eligibleDonors[0]), guest);
   const addresses = addressesOf(cluster, others);
   await guest.run(startScript(guest, `--wsrep-sst-donor=${donors} --wsrep-cluster-address=gcomm://${addresses}`));
   await waitUntilSynced(cluster, [...others, member.name], guest);
@@ -71,7 +71,7 @@ async function prepareData(cluster: GaleraContext, member: Member, others: strin
   let eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   const hasConsistentData = status.is === "down" && status.data.is === "whole";
   // An upgrade can take long, and the donors' caches may no longer hold the writes that the member missed.
-  if (hasConsistentData && (await upgradeTables(await cluster.guest(member.name))))
+  if (hasConsistentData && (await upgradeTables(await guestOf(cluster, member.name))))
     eligibleDonors = await findEligibleDonors(cluster, member, status, others);
   return eligibleDonors;
 }
@@ -106,7 +106,7 @@ const printIfTransferInterrupted = `${transferCompleteCondition} || echo cut`;
  * Moving data aside also clears `hasHadData`. Returns true if that marker must be set again after the join.
  */
 async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDown: boolean): Promise<boolean> {
-  const guest = await cluster.guest(member.name);
+  const guest = await guestOf(cluster, member.name);
   const [{ hasHadData, left, held }, output] = await observeDataVolume(
     guest,
     cluster.spec.owner,
@@ -138,8 +138,8 @@ const discardIncompleteTransferScript = (unit: string): string =>
  * the flag that a killed bootstrap leaves in /run until the next boot, because it would make this start bootstrap a new
  * cluster.
  */
-function startScript(guest: Guest, options: string): string {
-  const { unit } = vendorOf(guest);
+function startScript(guest: GaleraGuest, options: string): string {
+  const { unit } = guest.vendor;
   const setting = `MYSQLD_OPTS=${options}`;
   return [
     allowStartScript,

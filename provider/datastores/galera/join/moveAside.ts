@@ -1,11 +1,10 @@
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { writeMarker } from "../../../guest/volume";
 import type { Member } from "../../../planning/spec";
 import { dataPath as data, recoveredPositionFile } from "../settings/configuration";
 import type { GaleraContext } from "../actions/gates";
 import { recoverPosition } from "../observe";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /**
  * Returns a timestamped directory name for data that is taken out of use. It stays on the volume and is never deleted.
@@ -25,7 +24,7 @@ const causeDescriptions = {
  * is lost if this is interrupted.
  */
 export async function moveDataAside(
-  guest: Guest,
+  guest: GaleraGuest,
   { spec }: GaleraContext,
   member: Member,
   cause: keyof typeof causeDescriptions,
@@ -41,7 +40,7 @@ export async function moveDataAside(
  * Checks whether a member has data that MariaDB cannot open. Every start first recovers the data's Galera position, so
  * a member with such data fails before it can request a state transfer.
  */
-export async function hasUnreadableData(guest: Guest): Promise<boolean> {
+export async function hasUnreadableData(guest: GaleraGuest): Promise<boolean> {
   if ((await guest.probe(sh`[ ! -e ${data}/ibdata1 ] || echo yes`)) === "") return false;
   await recoverPosition(guest);
   return (await guest.probe(sh`[ -s ${recoveredPositionFile} ] || echo unreadable`)) !== "";
@@ -52,11 +51,15 @@ export async function hasUnreadableData(guest: Guest): Promise<boolean> {
  * because the server refuses to start on an empty volume that has it. The marker is set again once the member has
  * received its data.
  */
-export async function moveUnreadableDataAside(guest: Guest, { spec }: GaleraContext, member: Member): Promise<void> {
+export async function moveUnreadableDataAside(
+  guest: GaleraGuest,
+  { spec }: GaleraContext,
+  member: Member,
+): Promise<void> {
   const directory = asideDirectoryFor("cut");
   await writeMarker(guest, spec.owner, member, { hasHadData: false, left: false });
   await guest.run(sh`mv -T ${data} ${directory}`);
   guest.log(
-    `a power loss interrupted a state transfer to ${member.name}, and ${vendorOf(guest).title} cannot open the incomplete data. It is kept in ${directory}, which you can delete to free space`,
+    `a power loss interrupted a state transfer to ${member.name}, and ${guest.vendor.title} cannot open the incomplete data. It is kept in ${directory}, which you can delete to free space`,
   );
 }

@@ -1,8 +1,7 @@
 import { transferSyncedCondition } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { dataPath as data, stateTransferIndicatorFile } from "../settings/configuration";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /** A shell condition that holds if the last state transfer is completely on disk. `$root` is the volume's root. */
 export const transferCompleteCondition = transferSyncedCondition(`$root/${stateTransferIndicatorFile}`, "$root");
@@ -15,19 +14,19 @@ export const maxOpenFiles = 1_048_576;
  * next start. The backup tool keeps one file open for each table and partition, and units written by earlier releases
  * allow only 32,768.
  */
-export const raiseOpenFileLimit = (guest: Guest): Promise<string> =>
+export const raiseOpenFileLimit = (guest: GaleraGuest): Promise<string> =>
   guest.run(
-    sh`pid=$(systemctl show -P MainPID ${vendorOf(guest).unit}); [ "$pid" = 0 ] || prlimit --pid "$pid" --nofile=${maxOpenFiles}:${maxOpenFiles} 2>/dev/null || true`,
+    sh`pid=$(systemctl show -P MainPID ${guest.vendor.unit}); [ "$pid" = 0 ] || prlimit --pid "$pid" --nofile=${maxOpenFiles}:${maxOpenFiles} 2>/dev/null || true`,
   );
 
 /**
  * Returns the state transfer errors that a donor logged in the last `minutes`, as a suffix for an error message. The
  * joiner's own log says only that the data did not arrive.
  */
-export async function describeDonorErrors(guest: Guest, minutes: number): Promise<string> {
+export async function describeDonorErrors(guest: GaleraGuest, minutes: number): Promise<string> {
   const output =
-    await guest.probe(sh`{ find ${data}/${vendorOf(guest).donorLog} -mmin -${minutes} -exec grep -hE ${"ERROR|FATAL"} {} + 2>/dev/null || true; } | sed -E ${"s/^(\\[[0-9]+\\] )?//; s/^(FATAL ERROR: )?[0-9-]+ +[0-9:]+ +([0-9]+ \\[ERROR\\] )?/\\1/"} | awk ${"!seen[$0]++"} | sed -n 1,3p
-journalctl -q -o cat -u ${vendorOf(guest).unit} --since=-${minutes}min 2>/dev/null | grep -E ${"WSREP_SST: \\[ERROR\\]|\\[ERROR\\].*\\[WSREP-SST\\] [^*]"} | head -n 1 || true`);
+    await guest.probe(sh`{ find ${data}/${guest.vendor.donorLog} -mmin -${minutes} -exec grep -hE ${"ERROR|FATAL"} {} + 2>/dev/null || true; } | sed -E ${"s/^(\\[[0-9]+\\] )?//; s/^(FATAL ERROR: )?[0-9-]+ +[0-9:]+ +([0-9]+ \\[ERROR\\] )?/\\1/"} | awk ${"!seen[$0]++"} | sed -n 1,3p
+journalctl -q -o cat -u ${guest.vendor.unit} --since=-${minutes}min 2>/dev/null | grep -E ${"WSREP_SST: \\[ERROR\\]|\\[ERROR\\].*\\[WSREP-SST\\] [^*]"} | head -n 1 || true`);
   const lines = output.split("\n").filter(Boolean);
   if (lines.length === 0) return "";
   const remedy = output.includes("Too many open files")

@@ -1,7 +1,6 @@
 import { dirname } from "node:path";
 import { errorMessage } from "../../../errors";
 import { leaseFolder } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { renderTemplate, requirePlainWord } from "../../../member/template";
 import type { Member, ClusterSpec } from "../../../planning/spec";
@@ -10,7 +9,7 @@ import { certificateDirectory, sha256 } from "../settings/configuration";
 import { recoveryAgentPort } from "../requirements";
 import { agentSettingsFolder, pauseFile } from "./pause";
 import { closePromiseScript } from "./promise";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 const agentUnit = "datastores-recovery";
 export const agentFolder = "/usr/local/lib/datastores/recovery";
@@ -47,8 +46,8 @@ ExecStartPost=-+${scriptPath} started
 `;
 
 /** The agent's files, in the order in which they are written: a unit comes after the programs that it calls. */
-export function agentFiles(guest: Guest, { name }: Pick<Member, "name">): AgentFile[] {
-  const { unit } = vendorOf(guest);
+export function agentFiles(guest: GaleraGuest, { name }: Pick<Member, "name">): AgentFile[] {
+  const { unit } = guest.vendor;
   const values = {
     port: recoveryAgentPort,
     unit,
@@ -83,7 +82,7 @@ function filesMatchCondition(files: AgentFile[]): string {
   return sh`[ "$(cat ${files.map(({ path }) => path)} 2>/dev/null | sha256sum)" = "${checksum}  -" ]`;
 }
 
-const agentInstalledCondition = (guest: Guest, member: Member): string =>
+const agentInstalledCondition = (guest: GaleraGuest, member: Member): string =>
   `${filesMatchCondition(agentFiles(guest, member))} && systemctl is-enabled --quiet ${agentUnit} && systemctl is-active --quiet ${agentUnit}`;
 
 const membershipMatchesCondition = (spec: ClusterSpec<unknown>, member: Member): string =>
@@ -93,7 +92,7 @@ const membershipMatchesCondition = (spec: ClusterSpec<unknown>, member: Member):
  * Returns a script that prints `recovery=off` unless the agent is up to date, is running, has the desired member list
  * and is not paused.
  */
-export const printRecoveryStatusScript = (guest: Guest, spec: ClusterSpec<unknown>, member: Member): string =>
+export const printRecoveryStatusScript = (guest: GaleraGuest, spec: ClusterSpec<unknown>, member: Member): string =>
   `${agentInstalledCondition(guest, member)} && ${membershipMatchesCondition(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
 
 /**
@@ -101,7 +100,7 @@ export const printRecoveryStatusScript = (guest: Guest, spec: ClusterSpec<unknow
  * members that have joined meanwhile may hold the newest data until they have left.
  */
 export async function disableRecoveryIfMembersChange(
-  guest: Guest,
+  guest: GaleraGuest,
   spec: ClusterSpec<unknown>,
   member: Member,
 ): Promise<void> {
@@ -111,7 +110,7 @@ export async function disableRecoveryIfMembersChange(
 }
 
 /** Switches automatic recovery on, once the cluster has exactly the desired members. The database is not restarted. */
-export async function enableRecovery(guest: Guest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
+export async function enableRecovery(guest: GaleraGuest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
   if ((await guest.probe(printRecoveryStatusScript(guest, spec, member))).trim() !== "recovery=off") return;
   if ((await guest.probe(`${agentInstalledCondition(guest, member)} || echo missing`)) !== "")
     await installAgent(guest, member);
@@ -121,7 +120,7 @@ export async function enableRecovery(guest: Guest, spec: ClusterSpec<unknown>, m
 }
 
 /** Installs the agent. It is stopped first and started last, so a running agent always matches its files. */
-async function installAgent(guest: Guest, member: Member): Promise<void> {
+async function installAgent(guest: GaleraGuest, member: Member): Promise<void> {
   await guest.run(sh`systemctl stop ${agentUnit} 2>/dev/null || true; mkdir -p ${agentFolder}`);
   for (const { path, text, mode } of agentFiles(guest, member)) await guest.write(path, text, { mode });
   try {

@@ -1,5 +1,4 @@
 import { startGuardPath } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { markerFileName, mountPoint } from "../../../guest/volume";
 import { recoveredPositionFile, stateTransferIndicatorFile } from "../settings/configuration";
 import { recoverPositionScript, isReplayingLogCondition, inspectDataScript } from "./data";
@@ -16,7 +15,7 @@ import {
 import { rootClientCommand } from "../sql";
 import { markSafeToBootstrapScript, clearBootstrapFlagsScript, restoreStateUuidScript } from "../actions/start";
 import { outdatedTablesGuard } from "../upgrade/tables";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /** The member list that the last run verified. The file is missing while a membership change is unfinished. */
 export const membershipFile = `${agentSettingsFolder}/members.json`;
@@ -31,8 +30,8 @@ const killAfterSeconds = 2;
  * Returns a script that prints the facts that report.py evaluates. It reads the promise, then the unit's state, then
  * the data. A stopped server with an open promise cannot start, so the data that is read afterwards cannot change.
  */
-function observeScript(guest: Guest): string {
-  const { unit, daemon, optionsFile, upgradesItself } = vendorOf(guest);
+function observeScript(guest: GaleraGuest): string {
+  const { unit, daemon, optionsFile, upgradesItself } = guest.vendor;
   const guards = upgradesItself
     ? startGuardPath
     : `${startGuardPath} && { [ ! -e ${outdatedTablesGuard.path} ] || ${outdatedTablesGuard.path}; }`;
@@ -108,8 +107,8 @@ exit 1`;
  * Returns the script through which the recovery agent observes and controls its member. The database's unit calls it
  * too.
  */
-export function agentScript(guest: Guest): string {
-  const vendor = vendorOf(guest);
+export function agentScript(guest: GaleraGuest): string {
+  const vendor = guest.vendor;
   const commands = {
     look: observeScript(guest),
     stop: stopScript(vendor.unit),

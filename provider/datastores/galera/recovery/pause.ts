@@ -1,6 +1,7 @@
 import { sh } from "../../../guest/shell";
-import type { RunContext } from "../../../member/runContext";
+import type { GaleraContext } from "../actions/gates";
 import type { Member } from "../../../planning/spec";
+import { guestOf } from "../guest";
 
 /** The folder with the recovery agent's settings. It is on the root disk, so it does not need a mounted volume. */
 export const agentSettingsFolder = "/etc/datastores/galera";
@@ -8,7 +9,7 @@ export const agentSettingsFolder = "/etc/datastores/galera";
 export const pauseFile = `${agentSettingsFolder}/paused`;
 
 /** Switches automatic recovery off for the whole cluster, until the `verify` step of a later run removes the marker. */
-export async function pauseRecovery(cluster: Pick<RunContext, "guest">, { name }: Member): Promise<void> {
-  const guest = await cluster.guest(name);
+export async function pauseRecovery(cluster: Pick<GaleraContext, "guest" | "spec">, { name }: Member): Promise<void> {
+  const guest = await guestOf(cluster, name);
   await guest.run(sh`mkdir -p ${agentSettingsFolder}; touch ${pauseFile}; sync -f ${pauseFile}`);
 }

@@ -1,7 +1,9 @@
 import { sh } from "../../../guest/shell";
 import { mountPoint } from "../../../guest/volume";
-import { allMemberNames, type RunContext } from "../../../member/runContext";
+import { allMemberNames } from "../../../member/runContext";
+import type { GaleraContext } from "../actions/gates";
 import { dataPath } from "../settings/configuration";
+import { guestOf } from "../guest";
 
 /**
  * The file with the recovery agent's open promise, as `ROUND CANDIDATE`: its vote for the member that will bootstrap in
@@ -33,7 +35,7 @@ const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapUn
  * agent can no longer bootstrap. A new round needs an action on every member, and an agent revokes a run's expired
  * lease before it acts. So if the agents have continued without the run, the run's own bootstrap is refused.
  */
-export async function takeOverRecovery(cluster: RunContext): Promise<void> {
+export async function takeOverRecovery(cluster: GaleraContext): Promise<void> {
   for (const name of allMemberNames(cluster))
-    await (await cluster.guest(name)).run(`${failIfBootstrappingScript}\n${closePromiseScript}`);
+    await (await guestOf(cluster, name)).run(`${failIfBootstrappingScript}\n${closePromiseScript}`);
 }

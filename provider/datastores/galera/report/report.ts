@@ -1,4 +1,3 @@
-import type { Guest } from "../../../guest/guest";
 import { parseUpstreamVersion, readInstalledVersion } from "../../../guest/packages";
 import { isUnitDown } from "../../../guest/unit";
 import type { Member } from "../../../planning/spec";
@@ -18,7 +17,7 @@ import {
   parseWsrepStatus,
   type WsrepStatus,
 } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, type GaleraGuest } from "../guest";
 
 /** The wsrep status of a server, plus the extra values that the status report needs. */
 interface ServerStatus extends WsrepStatus {
@@ -32,29 +31,27 @@ interface ServerStatus extends WsrepStatus {
   version: string;
 }
 
-const showStatusCommand = (guest: Guest): string =>
+const showStatusCommand = (guest: GaleraGuest): string =>
   `${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
 
 /**
  * Returns a shell script that takes two samples a second apart. Totals since startup say nothing about the present, and
  * a queue that drains within a second is not a problem.
  */
-const sampleTwiceScript = (guest: Guest): string => `${showStatusCommand(guest)} || exit 0
+const sampleTwiceScript = (guest: GaleraGuest): string => `${showStatusCommand(guest)} || exit 0
 sleep 1; echo ---; ${showStatusCommand(guest)} || true`;
 
 /** Returns the command with which an operator can run a statement on the member. */
-const clientCommand = (guest: Guest, statement: string): string => `${vendorOf(guest).client} -e "${statement}"`;
+const clientCommand = (guest: GaleraGuest, statement: string): string => `${guest.vendor.client} -e "${statement}"`;
 const showProcessList = "SHOW FULL PROCESSLIST";
 
 /** The fraction of time paused by flow control from which clients notice delayed writes. */
 const noticeablePauseFraction = 0.1;
 
 /** Returns a member's current status report, based on what the member itself reports. */
-export async function report(
-  { guest: connect, spec, passwords }: RunContext<Options>,
-  { name }: Member,
-): Promise<MemberReport> {
-  const guest = await connect(name);
+export async function report(cluster: RunContext<Options>, { name }: Member): Promise<MemberReport> {
+  const { spec, passwords } = cluster;
+  const guest = await guestOf(cluster, name);
   const state = await databaseUnitState(guest);
   const [before = "", after = ""] = isUnitDown(state)
     ? []
@@ -74,15 +71,15 @@ export async function report(
       ),
       guest,
     );
-  const held = await reportIfHeldStopped(guest, { unit: state, server: vendorOf(guest).title, wanted: spec.state });
+  const held = await reportIfHeldStopped(guest, { unit: state, server: guest.vendor.title, wanted: spec.state });
   return {
     ...(held ?? (await reportUnresponsiveServer(guest, state, why))),
-    version: parseUpstreamVersion(await readInstalledVersion(guest, vendorOf(guest).server)),
+    version: parseUpstreamVersion(await readInstalledVersion(guest, guest.vendor.server)),
   };
 }
 
 /** Adds a slow write to the report. It is appended to any existing problem, because it may be the cause. */
-function withSlowWrite(report: MemberReport, guest: Guest, slowWrite: SlowWrite | undefined): MemberReport {
+function withSlowWrite(report: MemberReport, guest: GaleraGuest, slowWrite: SlowWrite | undefined): MemberReport {
   if (!slowWrite) return report;
   const description = describeSlowWrite(guest.name, slowWrite);
   return {
@@ -96,7 +93,7 @@ function withSlowWrite(report: MemberReport, guest: Guest, slowWrite: SlowWrite 
 /** Adds a problem with the managed accounts to the report, unless the report already has a problem. */
 async function withAccountProblem(
   report: MemberReport,
-  guest: Guest,
+  guest: GaleraGuest,
   passwords: RunContext<unknown>["passwords"],
 ): Promise<MemberReport> {
   if (report.wrong || report.role !== "in cluster" || (await observeAccounts(guest, passwords)).secured) return report;
@@ -104,13 +101,13 @@ async function withAccountProblem(
     ...report,
     wrong: {
       what: `${guest.name} lacks the accounts that the package created, so \`rootPassword\` may not work there. Restoring a dump that includes the system tables replaces these accounts. Run \`pulumi refresh\` and \`pulumi up\` to recreate them`,
-      shownBy: clientCommand(guest, `SELECT User, Host FROM ${vendorOf(guest).users}`),
+      shownBy: clientCommand(guest, `SELECT User, Host FROM ${guest.vendor.users}`),
     },
   };
 }
 
 /** Adds the unreplicated tables, which would be lost with this member, unless the report already has a problem. */
-async function withUnreplicatedTables(report: MemberReport, guest: Guest): Promise<MemberReport> {
+async function withUnreplicatedTables(report: MemberReport, guest: GaleraGuest): Promise<MemberReport> {
   if (report.wrong || report.role !== "in cluster") return report;
   const tables = await findUnreplicatedTables(guest).catch(() => []);
   if (tables.length === 0) return report;
@@ -128,7 +125,7 @@ async function withUnreplicatedTables(report: MemberReport, guest: Guest): Promi
 }
 
 /** Builds the report for a responding server from two samples. */
-function reportFromSamples(guest: Guest, first: ServerStatus, second: ServerStatus): MemberReport {
+function reportFromSamples(guest: GaleraGuest, first: ServerStatus, second: ServerStatus): MemberReport {
   const { role, wrong } = roleFromStatus(guest, second);
   const waiting = Math.min(Number(first.local_recv_queue), Number(second.local_recv_queue));
   const paused = Math.min(
@@ -155,7 +152,11 @@ function reportFromSamples(guest: Guest, first: ServerStatus, second: ServerStat
 }
 
 /** Describes a member that slows down the cluster. `pausedPercent` is the part of the sample in which writes paused. */
-function describeSlowMember(guest: Guest, waiting: number, pausedPercent: string | undefined): MemberReport["wrong"] {
+function describeSlowMember(
+  guest: GaleraGuest,
+  waiting: number,
+  pausedPercent: string | undefined,
+): MemberReport["wrong"] {
   const pause = pausedPercent
     ? `, and flow control paused the cluster's writes for ${pausedPercent} of a one-second sample`
     : "";
@@ -167,7 +168,7 @@ function describeSlowMember(guest: Guest, waiting: number, pausedPercent: string
 
 /** Returns a member's role in the cluster and its problem, if any, from its own wsrep status. */
 function roleFromStatus(
-  guest: Guest,
+  guest: GaleraGuest,
   { cluster_status, cluster_size, ready, local_state_comment: state }: ServerStatus,
 ): Pick<MemberReport, "role" | "wrong"> {
   const { name } = guest;
@@ -192,12 +193,12 @@ function roleFromStatus(
 }
 
 async function reportUnresponsiveServer(
-  guest: Guest,
+  guest: GaleraGuest,
   state: string,
   why: string,
 ): Promise<Omit<MemberReport, "version">> {
   const { name } = guest;
-  const { title } = vendorOf(guest);
+  const { title } = guest.vendor;
   if (isUnitDown(state))
     return { role: "down", state, wrong: { what: `${title} is not running on ${name}: its unit is ${state}` } };
   if (await isReceivingStateTransfer(guest))

@@ -1,5 +1,5 @@
-import type { Guest } from "../../../guest/guest";
 import { query } from "../sql";
+import type { GaleraGuest } from "../guest";
 
 /** A replicated write that a member is still applying, and that blocks all later writes. */
 export interface SlowWrite {
@@ -17,7 +17,7 @@ const slowWriteSeconds = 10;
  * Returns the replicated write that a member has been applying the longest, if it has taken at least `minSeconds`. The
  * usual cause is a table without a primary key, where every changed row needs a full table scan.
  */
-export async function findSlowWrite(guest: Guest, minSeconds = slowWriteSeconds): Promise<SlowWrite | undefined> {
+export async function findSlowWrite(guest: GaleraGuest, minSeconds = slowWriteSeconds): Promise<SlowWrite | undefined> {
   const rows = await query(
     guest,
     `SELECT TIMESTAMPDIFF(SECOND, trx_started, NOW()) AS seconds, trx_rows_modified, REPLACE(LEFT(IFNULL(INFO, ''), 200), '\\n', ' ')

@@ -1,6 +1,5 @@
-import type { Guest } from "../../../guest/guest";
 import { rootClientCommand } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /**
  * The persistent storage engines that Galera does not replicate. `wsrep_mode` can turn on replication for the first
@@ -20,14 +19,14 @@ FROM information_schema.TABLES WHERE ENGINE IN (${engineList}) AND TABLE_SCHEMA 
  * Returns a query that generates one SELECT for each unreplicated table. Each SELECT returns the table's name if it has
  * a row. Reading row counts instead would open every table.
  */
-const candidateTablesQuery = (guest: Guest): string =>
-  vendorOf(guest).name === "percona"
+const candidateTablesQuery = (guest: GaleraGuest): string =>
+  guest.vendor.name === "percona"
     ? `SELECT /*+ MAX_EXECUTION_TIME(5000) */ ${selectGenerator} LIMIT ${maxTables}`
     : `SET STATEMENT max_statement_time = 5 FOR SELECT ${selectGenerator}
 AND NOT FIND_IN_SET(CONCAT('REPLICATE_', ENGINE), @@GLOBAL.wsrep_mode) LIMIT ${maxTables}`;
 
 /** Returns the tables on a member that have rows and are not replicated. */
-export async function findUnreplicatedTables(guest: Guest): Promise<string[]> {
+export async function findUnreplicatedTables(guest: GaleraGuest): Promise<string[]> {
   const queryLines = async (statement: string) =>
     (await guest.probe(`${rootClientCommand(guest)} --connect-timeout=5 --raw`, statement)).split("\n").filter(Boolean);
   const selects = await queryLines(candidateTablesQuery(guest));

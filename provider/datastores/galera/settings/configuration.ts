@@ -1,7 +1,6 @@
 import { dirname } from "node:path";
 import { createHash } from "node:crypto";
 import { trustBundleOf } from "../../../security/bundle";
-import type { Guest } from "../../../guest/guest";
 import { mountPoint } from "../../../guest/volume";
 import type { Authority } from "../../../document/inputs";
 import { escapeMariadbValue, renderTemplate, requirePlainWord } from "../../../member/template";
@@ -11,11 +10,12 @@ import { galeraGroupName, mayKeepLongGroupName } from "./groupName";
 import type { Options } from "../options";
 import { splitProviderOptions } from "./providerOptions";
 import { verbatimOptionLine, settingLine } from "./spelling";
-import { vendorOf, vendors, type Vendor } from "../vendors/vendor";
+import { vendors, type Vendor } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /** Returns the package names and the unit of a guest's database server. */
-export function serverPackagesOf(guest: Guest): ServerPackages {
-  const { server, title, families, unit } = vendorOf(guest);
+export function serverPackagesOf(guest: GaleraGuest): ServerPackages {
+  const { server, title, families, unit } = guest.vendor;
   return { server: { name: server, title }, families, unit: `${unit}.service` };
 }
 

@@ -1,9 +1,8 @@
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { parseByteSize } from "../requirements";
 import type { Options } from "../options";
 import { baseOptionName, unquoted } from "./spelling";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /**
  * The options that are fixed when the data is initialized, with their defaults. With another page size the server
@@ -25,8 +24,8 @@ const immutableOptionPattern = `^--(loose[-_])*(${spellings})=`;
  * server's option files. For MariaDB they also load the time zone tables, without which the server cannot start with a
  * named time zone.
  */
-export const initializeDataScript = (guest: Guest, folder: string): string =>
-  vendorOf(guest).name === "percona" ? initializePerconaScript(folder) : initializeMariadbScript(folder);
+export const initializeDataScript = (guest: GaleraGuest, folder: string): string =>
+  guest.vendor.name === "percona" ? initializePerconaScript(folder) : initializeMariadbScript(folder);
 
 const initializeMariadbScript = (folder: string): string => sh`
 lasting=$(my_print_defaults --mysqld | grep -iE ${immutableOptionPattern} || true)

@@ -1,4 +1,3 @@
-import type { Guest } from "../../../guest/guest";
 import { sh } from "../../../guest/shell";
 import { needsRestart, systemVariableName } from "./dynamic";
 import { isReservedSetting } from "../options";
@@ -12,7 +11,7 @@ import {
 } from "./providerOptions";
 import { normalizeOptionLine, baseOptionName } from "./spelling";
 import { rootClientCommand, query, quoteSqlString } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /**
  * The name of a pseudo-setting that restarts a member when no real setting has changed. It cannot collide with a
@@ -48,25 +47,23 @@ export function changedSettings(previous: string, desired: string): string[] {
 }
 
 /** Returns the given settings that need a restart, according to the built-in lists or to the server itself. */
-export async function settingsNeedingRestart(guest: Guest, settings: string[]): Promise<string[]> {
+export async function settingsNeedingRestart(guest: GaleraGuest, settings: string[]): Promise<string[]> {
   const types = await dynamicSettingTypes(guest, settings);
   return settings.filter((key) => !types.has(key));
 }
 
 /** Returns the types of the given settings that the server can change at runtime. */
-async function dynamicSettingTypes(guest: Guest, settings: string[]): Promise<Map<string, string>> {
-  const live = settings.filter((key) => key !== restartTriggerKey && !needsRestart(key, vendorOf(guest).name));
+async function dynamicSettingTypes(guest: GaleraGuest, settings: string[]): Promise<Map<string, string>> {
+  const live = settings.filter((key) => key !== restartTriggerKey && !needsRestart(key, guest.vendor.name));
   const parts = live.filter(isProviderOption).map((key): [string, string] => [key, providerOptionsSetting]);
   const variables = new Map(live.map((key) => [variableName(key), key]));
   if (variables.size === 0) return new Map();
-  const types = await (vendorOf(guest).name === "percona" ? typesInPercona : typesInMariadb)(guest, [
-    ...variables.keys(),
-  ]);
+  const types = await (guest.vendor.name === "percona" ? typesInPercona : typesInMariadb)(guest, [...variables.keys()]);
   return new Map([...parts, ...types.map(([name, type]): [string, string] => [variables.get(name) ?? name, type])]);
 }
 
 /** Returns the types of the given variables that MariaDB can change at runtime. */
-async function typesInMariadb(guest: Guest, variables: string[]): Promise<[string, string][]> {
+async function typesInMariadb(guest: GaleraGuest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quoteSqlString).join(", ");
   const rows = await query(
     guest,
@@ -78,7 +75,7 @@ async function typesInMariadb(guest: Guest, variables: string[]): Promise<[strin
 /**
  * Returns the types of variables in Percona XtraDB Cluster. It reports no types, so they are inferred from the values.
  */
-async function typesInPercona(guest: Guest, variables: string[]): Promise<[string, string][]> {
+async function typesInPercona(guest: GaleraGuest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quoteSqlString).join(", ");
   const rows = parseRows(await query(guest, `SHOW GLOBAL VARIABLES WHERE Variable_name IN (${listed})`));
   return rows.map(([name, value = ""]) => [name, inferType(name, value)]);
@@ -136,7 +133,7 @@ const maxAttempts = 3;
  * All settings are attempted even if one fails. Then this logs the values that the server adjusted, and throws if it
  * rejected any.
  */
-export async function applyDynamicSettings(guest: Guest, previous: string, desired: string): Promise<void> {
+export async function applyDynamicSettings(guest: GaleraGuest, previous: string, desired: string): Promise<void> {
   const types = await dynamicSettingTypes(guest, [
     ...new Set([...parseSettings(desired).keys(), ...changedSettings(previous, desired)]),
   ]);
@@ -163,7 +160,7 @@ export async function applyDynamicSettings(guest: Guest, previous: string, desir
   }
   for (const { key, value } of pending.filter((setting) => !result.errors.has(setting.key)))
     guest.log(
-      `configuration: ${vendorOf(guest).title} set ${key} to ${result.taken.get(key)} instead of the requested ${value}`,
+      `configuration: ${guest.vendor.title} set ${key} to ${result.taken.get(key)} instead of the requested ${value}`,
     );
   if (result.errors.size > 0) throw new Error([...result.errors.values()].join("; "));
 }
@@ -182,7 +179,7 @@ interface ApplyResult {
 }
 
 /** Applies settings and reads them back over one connection, because a setting may block new connections. */
-async function applySettings(guest: Guest, settings: RequestedSetting[]): Promise<ApplyResult> {
+async function applySettings(guest: GaleraGuest, settings: RequestedSetting[]): Promise<ApplyResult> {
   const variables = settings.filter(({ type }) => type !== providerOptionsSetting);
   const statements = [
     "SET SESSION sql_mode = '';",
@@ -228,7 +225,11 @@ function hasRequestedValue({ type, value }: RequestedSetting, actual: string | u
 }
 
 /** Returns the values that the given settings would have if the server started with these options. */
-async function valuesAtNextStart(guest: Guest, options: string, settings: string[]): Promise<Map<string, string>> {
+async function valuesAtNextStart(
+  guest: GaleraGuest,
+  options: string,
+  settings: string[],
+): Promise<Map<string, string>> {
   const given = parseSettings(options);
   const parts = settings
     .filter(isProviderOption)
@@ -251,7 +252,7 @@ async function valuesAtNextStart(guest: Guest, options: string, settings: string
  * accepts.
  */
 export async function queryStartupValues(
-  guest: Guest,
+  guest: GaleraGuest,
   server: string,
   variables: string[],
   input?: string,
@@ -260,7 +261,7 @@ export async function queryStartupValues(
   const pattern = `^(${names})[[:space:]]`;
   const filterCommand = sh`grep -iE ${pattern}`;
   const table = await guest.probe(
-    `${server} ${vendorOf(guest).listValues} 2>/dev/null | sed -n '/^Variables (--/,$p' | ${filterCommand} || true`,
+    `${server} ${guest.vendor.listValues} 2>/dev/null | sed -n '/^Variables (--/,$p' | ${filterCommand} || true`,
     input,
   );
   return new Map(
@@ -284,7 +285,7 @@ export async function queryStartupValues(
  * Adds the manually installed plugins to the options. A server that is run without its tables would not know these
  * plugins or their settings.
  */
-export async function withInstalledPlugins(guest: Guest, options: string): Promise<string> {
+export async function withInstalledPlugins(guest: GaleraGuest, options: string): Promise<string> {
   const rows = await query(guest, "SELECT DISTINCT dl FROM mysql.plugin").catch(() => "");
   return [
     "[mysqld]",
@@ -302,8 +303,8 @@ export async function withInstalledPlugins(guest: Guest, options: string): Promi
  * The real options file is not changed. If a server is running, a temporary data directory is used, because a second
  * server would report the open tables as corrupt.
  */
-export function serverWithOptionsScript(guest: Guest): string {
-  const { daemon, optionsFile } = vendorOf(guest);
+export function serverWithOptionsScript(guest: GaleraGuest): string {
+  const { daemon, optionsFile } = guest.vendor;
   return `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; cat >"$folder/options"; chown -R mysql "$folder"
 server() {
   if pgrep -x 'mariadbd|mysqld' >/dev/null; then set -- "$@" --datadir="$folder"; fi

@@ -1,17 +1,16 @@
-import type { Guest } from "../../../guest/guest";
 import { serverWithOptionsScript, withInstalledPlugins } from "./settings";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 /**
  * Checks whether the installed server would start with these options. Only the server knows all valid names and values.
  * It also reads the image's own option files, which may load plugins. Returns an error message if the server rejects
  * the options, and logs its warnings about values that it would adjust.
  */
-export async function validateOptionsOnServer(guest: Guest, text: string): Promise<string | undefined> {
+export async function validateOptionsOnServer(guest: GaleraGuest, text: string): Promise<string | undefined> {
   const validate = async (options: string) =>
     parseValidationOutput(
       await guest.probe(
-        `${serverWithOptionsScript(guest)} ${vendorOf(guest).validate} 2>&1 >/dev/null || echo "exit status $?"`,
+        `${serverWithOptionsScript(guest)} ${guest.vendor.validate} 2>&1 >/dev/null || echo "exit status $?"`,
         options,
       ),
     );
@@ -19,9 +18,9 @@ export async function validateOptionsOnServer(guest: Guest, text: string): Promi
   const { errors, warnings } = withoutPlugins.errors.some((line) => line.startsWith("unknown "))
     ? await validate(await withInstalledPlugins(guest, text))
     : withoutPlugins;
-  for (const warning of warnings) guest.log(`configuration: ${vendorOf(guest).title} warns: ${warning}`);
+  for (const warning of warnings) guest.log(`configuration: ${guest.vendor.title} warns: ${warning}`);
   return errors.length > 0
-    ? `${vendorOf(guest).title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Fix it in \`configuration\``
+    ? `${guest.vendor.title} on ${guest.name} would not start with this configuration: ${errors.join("; ")}. Fix it in \`configuration\``
     : undefined;
 }
 

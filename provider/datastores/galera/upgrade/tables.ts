@@ -1,6 +1,5 @@
 import { eventually } from "../../../eventually";
 import { claimDataScriptPath } from "../../../guest/guard";
-import type { Guest } from "../../../guest/guest";
 import { printMajorVersionScript } from "../../../guest/packages";
 import { sh } from "../../../guest/shell";
 import {
@@ -11,7 +10,7 @@ import {
   stateTransferIndicatorFile,
 } from "../settings/configuration";
 import { diskActivityWaitOptions } from "../actions/gates";
-import { vendorOf } from "../vendors/vendor";
+import type { GaleraGuest } from "../guest";
 
 const unit = "datastores-upgrade";
 const socket = "/run/mysqld/tables.sock";
@@ -106,8 +105,8 @@ exit $ended`;
  * then, a system-versioned table from 10.11 appears empty on 11.8, and a replicated write to it gets the member
  * evicted. Returns true if an upgrade was needed.
  */
-export async function upgradeTables(guest: Guest): Promise<boolean> {
-  if (vendorOf(guest).upgradesItself) return false;
+export async function upgradeTables(guest: GaleraGuest): Promise<boolean> {
+  if (guest.vendor.upgradesItself) return false;
   await waitForUpgradeToEnd(guest);
   if (!(await needsTableUpgrade(guest))) return false;
   await runUpgradeScript(
@@ -134,8 +133,8 @@ ${findOutdatedTables()} || exit
  * Ensures that the tables of a running server are upgraded. Debian starts the upgrade in the background at startup, but
  * records it as done even if it failed.
  */
-export async function upgradeSystemTables(guest: Guest): Promise<void> {
-  if (vendorOf(guest).upgradesItself) return;
+export async function upgradeSystemTables(guest: GaleraGuest): Promise<void> {
+  if (guest.vendor.upgradesItself) return;
   await waitForUpgradeToEnd(guest);
   await runUpgradeScript(
     guest,
@@ -148,8 +147,8 @@ export async function upgradeSystemTables(guest: Guest): Promise<void> {
  * Waits for Debian's background upgrade, then repairs the system tables and syncs them to disk. Debian upgrades them
  * after every state transfer, because the transfer does not record their version.
  */
-export async function repairAndSyncSystemTables(guest: Guest): Promise<void> {
-  if (vendorOf(guest).upgradesItself) return;
+export async function repairAndSyncSystemTables(guest: GaleraGuest): Promise<void> {
+  if (guest.vendor.upgradesItself) return;
   await waitForUpgradeToEnd(guest);
   await guest.run(`${repairCrashUnsafeTables()}\nsync -f ${dataPath}`);
 }
@@ -157,7 +156,7 @@ export async function repairAndSyncSystemTables(guest: Guest): Promise<void> {
 /**
  * Runs an upgrade script in a systemd unit, which survives a dropped connection. Throws if the tables stay outdated.
  */
-async function runUpgradeScript(guest: Guest, script: string, wayForward: string): Promise<void> {
+async function runUpgradeScript(guest: GaleraGuest, script: string, wayForward: string): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${unit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${unit} --description="Upgrade of tables" --service-type=oneshot /bin/bash -c ${script}`);
   await waitForUpgradeToEnd(guest);
@@ -169,11 +168,11 @@ systemd-run --quiet --no-block --unit=${unit} --description="Upgrade of tables" 
   throw new Error(`cannot upgrade the tables of ${guest.name}: ${cause}. Way forward: ${wayForward}`);
 }
 
-const needsTableUpgrade = async (guest: Guest): Promise<boolean> =>
+const needsTableUpgrade = async (guest: GaleraGuest): Promise<boolean> =>
   (await guest.probe(`${tablesAreCurrent} || echo due`)) !== "";
 
 /** Waits until no table upgrade is running. A oneshot unit stays `activating` while it runs. */
-const waitForUpgradeToEnd = (guest: Guest): Promise<void> =>
+const waitForUpgradeToEnd = (guest: GaleraGuest): Promise<void> =>
   eventually(`the tables of ${guest.name} to be upgraded`, diskActivityWaitOptions(guest), async () =>
     (await guest.probe(
       sh`case "$(systemctl is-active ${unit} || true)" in active|activating|deactivating) echo yes;; *) ! pgrep -x ${"mariadb-upgrade|mysql_upgrade|debian-start"} >/dev/null || echo yes;; esac`,

@@ -1,4 +1,3 @@
-import type { Guest } from "../../../guest/guest";
 import { printMajorVersionScript } from "../../../guest/packages";
 import { parseKeyValues, sh } from "../../../guest/shell";
 import { isOlderVersion } from "../../../planning/versions";
@@ -7,7 +6,7 @@ import { memberNamesOf, type Member } from "../../../planning/spec";
 import { findServingMembers, type GaleraContext } from "../actions/gates";
 import { noDefaultValueText, queryStartupValues } from "../settings/settings";
 import { execute, quoteSqlString } from "../sql";
-import { vendorOf } from "../vendors/vendor";
+import { guestOf, type GaleraGuest } from "../guest";
 
 /**
  * The setting that is always overridden, so that each character set keeps its old default collation. With the default
@@ -44,7 +43,7 @@ type Settings = Map<string, string>;
 
 /** A member's major version and the state of its version defaults file. */
 interface DefaultsStatus {
-  guest: Guest;
+  guest: GaleraGuest;
   version?: string;
   hasFile: boolean;
   hasOlder: boolean;
@@ -63,11 +62,11 @@ export async function alignVersionDefaults(
   { name }: Member,
   isRunning: boolean,
 ): Promise<void> {
-  const guest = await cluster.guest(name);
-  if (vendorOf(guest).upgradesItself) return;
+  const guest = await guestOf(cluster, name);
+  if (guest.vendor.upgradesItself) return;
   const self = await observeDefaults(guest);
   const peers = await relevantPeers(cluster, name);
-  const observations = peers.map(async (other) => cluster.guest(other).then(observeDefaults, () => undefined));
+  const observations = peers.map(async (other) => guestOf(cluster, other).then(observeDefaults, () => undefined));
   const others = (await Promise.all(observations)).filter((status) => status !== undefined);
   const source = findDefaultsSource(self, others, isRunning);
   if (source !== undefined) {
@@ -105,7 +104,7 @@ function findDefaultsSource(
  * Switches a member to its own version's defaults. The file is marked as pending until the running server has them, so
  * that the next run can finish the switch after an interruption.
  */
-async function useOwnVersionDefaults(guest: Guest, isRunning: boolean): Promise<void> {
+async function useOwnVersionDefaults(guest: GaleraGuest, isRunning: boolean): Promise<void> {
   await writeSettings(guest, new Map(), isRunning);
   if (!isRunning) return;
   await applyStartupValues(guest);
@@ -114,7 +113,7 @@ async function useOwnVersionDefaults(guest: Guest, isRunning: boolean): Promise<
 
 const printIfFileExists = sh`[ ! -e ${versionDefaultsFile} ] || echo alike=yes`;
 
-async function observeDefaults(guest: Guest): Promise<DefaultsStatus> {
+async function observeDefaults(guest: GaleraGuest): Promise<DefaultsStatus> {
   const output = await guest.probe(
     `echo "version=$(${printMajorVersionScript("mariadb-server")} || true)"; ${printIfFileExists}; ! ${olderDefaultsCondition} || echo older=yes`,
   );
@@ -123,7 +122,7 @@ async function observeDefaults(guest: Guest): Promise<DefaultsStatus> {
 }
 
 /** Writes the settings that the member's server knows, always including `character_set_collations` if it is known. */
-async function writeSettings(guest: Guest, settings: Settings, isPending = false): Promise<boolean> {
+async function writeSettings(guest: GaleraGuest, settings: Settings, isPending = false): Promise<boolean> {
   const known = await readStartupValues(guest);
   const lines = [...new Map([[alwaysOverridden, ""], ...settings])]
     .filter(([key]) => known.has(key))
@@ -137,7 +136,7 @@ async function writeSettings(guest: Guest, settings: Settings, isPending = false
  * Returns the values that a member's server would start with, given its options files. The server is run with an empty
  * data directory, because a second server would report the open tables as corrupt.
  */
-async function readStartupValues(guest: Guest): Promise<Settings> {
+async function readStartupValues(guest: GaleraGuest): Promise<Settings> {
   const values = await queryStartupValues(
     guest,
     `folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT; chmod 777 "$folder"
@@ -149,7 +148,7 @@ mariadbd --user=mysql --datadir="$folder"`,
 }
 
 /** Applies the values that the server would have after a restart to the running server. */
-async function applyStartupValues(guest: Guest): Promise<void> {
+async function applyStartupValues(guest: GaleraGuest): Promise<void> {
   const settings = [...(await readStartupValues(guest))];
   await execute(guest, settings.map(([key, value]) => `SET GLOBAL ${key} = ${quoteSqlString(value)};`).join("\n"));
 }

@@ -1,4 +1,3 @@
-import type { Guest } from "../../../guest/guest";
 import type { AptSource } from "../../../guest/aptSources";
 
 /** The names and behavior that differ between the vendors of Galera servers. */
@@ -116,15 +115,3 @@ export const percona: Vendor = {
 };
 
 export const vendors = { mariadb, percona };
-
-/** A guest that is tagged with the vendor of its database server. */
-export interface GuestWithVendor extends Guest {
-  vendor?: Vendor;
-}
-
-/** Returns the vendor of a guest's database server. The default is MariaDB. */
-export const vendorOf = ({ vendor = mariadb }: GuestWithVendor): Vendor => vendor;
-
-/** Returns the guest tagged with a vendor. Its behavior is otherwise unchanged. */
-export const withVendor = (guest: Guest, name: Vendor["name"]): GuestWithVendor =>
-  name === "mariadb" ? guest : Object.assign(Object.create(guest) as Guest, { vendor: vendors[name] });

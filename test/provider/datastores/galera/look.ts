@@ -1,7 +1,8 @@
 import { createHash } from "node:crypto";
 import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
 import { observe } from "../../../../provider/datastores/galera/observe";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { fast } from "../../../support/clock";
 import { cluster, member } from "../../../support/cluster";
 
@@ -93,7 +94,8 @@ export function probe({
     typeof answer === "string" ? answer : answer(seconds());
   const changes: string[] = [];
   const commands: string[] = [];
-  const guest: Guest = {
+  const guest: GaleraGuest = {
+    vendor: mariadb,
     name: "db-2",
     log: () => undefined,
     run: async (command) => {

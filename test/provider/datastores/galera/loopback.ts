@@ -5,7 +5,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import { newAuthority, newLeafCertificate } from "../../../../provider/security/certificates";
 import { CommandFailed } from "../../../../provider/errors";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { mariaDbEnvironment, unpackMariaDb } from "../../../../tools/mariadb";
 import { killMarked, markedAs } from "../../../support/processes";
 
@@ -27,7 +28,7 @@ export interface Loopback {
   /**
    * A guest whose commands run here, and reach its own server. What they write below /etc/mysql lies in its own folder.
    */
-  guest(name: string): Guest;
+  guest(name: string): GaleraGuest;
   /** Starts a member, the first of all with a new cluster, and waits until it is in. */
   start(name: string, options?: string[]): Promise<void>;
   /** Begins to start one, and waits for nothing. */
@@ -209,6 +210,7 @@ esac
     caCertificate: authority.certificate,
     limitFiles: (name, count) => void (count === undefined ? files.delete(name) : files.set(name, count)),
     guest: (name) => ({
+      vendor: mariadb,
       name,
       log: () => undefined,
       probe: (command, stdin) => shell(name, command, stdin),

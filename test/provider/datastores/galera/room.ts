@@ -6,7 +6,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import { mariadb, type Vendor } from "../../../../provider/datastores/galera/vendors/vendor";
 import { CommandFailed } from "../../../../provider/errors";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
 
 /**
@@ -57,7 +57,8 @@ export class Room {
     return stdout;
   }
 
-  readonly guest: Guest = {
+  readonly guest: GaleraGuest = {
+    vendor: mariadb,
     name: "db-1",
     log: (line) => this.said.push(line),
     probe: (command, input) => this.shell(command, input),

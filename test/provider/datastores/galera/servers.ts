@@ -1,5 +1,6 @@
 import { CommandFailed } from "../../../../provider/errors";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { cluster } from "../../../support/cluster";
 
 /** `busy` is how many bytes come in between two looks. */
@@ -72,7 +73,8 @@ export function guests(
     if (views[name] && views[name].primary !== false) for (const view of Object.values(views)) if (view) view.size -= 1;
     views[name] = undefined;
   };
-  const guest = (name: string): Guest => ({
+  const guest = (name: string): GaleraGuest => ({
+    vendor: mariadb,
     name,
     log: (line) => note(`${name} says ${line}`),
     probe: async (command, stdin = "") => {

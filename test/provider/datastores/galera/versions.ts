@@ -7,7 +7,8 @@ import { setTimeout as sleep } from "node:timers/promises";
 import execa from "execa";
 import type { GaleraContext } from "../../../../provider/datastores/galera/actions/gates";
 import { CommandFailed } from "../../../../provider/errors";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
 import { cluster } from "../../../support/cluster";
 
@@ -218,7 +219,8 @@ exec ${programs}/usr/lib64/ld-linux-x86-64.so.2 --library-path "$libraries" ${bi
   }
 
   /** A guest whose commands run here, and reach its own server. */
-  guest = (name: string): Guest => ({
+  guest = (name: string): GaleraGuest => ({
+    vendor: mariadb,
     name,
     log: () => undefined,
     probe: (command, stdin) => this.shell(name, command, stdin),

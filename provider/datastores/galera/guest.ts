@@ -1,0 +1,31 @@
+import type { Guest } from "../../guest/guest";
+import { allMemberNames, type RunContext } from "../../member/runContext";
+import type { Options } from "./options";
+import { vendors, type Vendor } from "./vendors/vendor";
+
+/** A connection to a member, together with the vendor whose commands and paths apply there. */
+export interface GaleraGuest extends Guest {
+  readonly vendor: Vendor;
+}
+
+/** Pairs a connection with a vendor. */
+export const galeraGuest = ({ name, probe, run, write, log }: Guest, vendor: Vendor): GaleraGuest => ({
+  name,
+  probe,
+  run,
+  write,
+  log,
+  vendor,
+});
+
+/** Connects to a member of a Galera cluster. */
+export const guestOf = async (
+  cluster: Pick<RunContext<Options>, "guest" | "spec">,
+  name: string,
+): Promise<GaleraGuest> => galeraGuest(await cluster.guest(name), vendors[cluster.spec.options.vendor]);
+
+/** Connects to all members except the named one, including the leaving ones. */
+export function otherGuestsOf(cluster: RunContext<Options>, name: string): Promise<GaleraGuest[]> {
+  const others = allMemberNames(cluster).filter((other) => other !== name);
+  return Promise.all(others.map((other) => guestOf(cluster, other)));
+}
