@@ -133,7 +133,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
     equal(await sums(), 2);
     const said: string[] = [];
     await secureAccounts({ ...one, log: (line) => said.push(line) }, [two], ["third"]);
-    match(said.at(-1)!, /^accounts that could not be made on all members: 'pay'@'%'\. /);
+    match(said.at(-1)!, /^cannot create these accounts on all members: 'pay'@'%'\. /);
     equal(await sums(), 1);
     equal(
       await members.sql("db-2", "SELECT User FROM mysql.global_priv WHERE User IN ('pay', 'o''brien')"),

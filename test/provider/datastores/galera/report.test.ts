@@ -85,7 +85,7 @@ describe("galera report", () => {
       [
         "in cluster",
         {
-          what: "db-2 is Synced and takes no statements: its wsrep_ready is OFF",
+          what: "db-2 is Synced but rejects queries, because wsrep_ready is OFF",
           shownBy: "mariadb -e \"SHOW GLOBAL STATUS LIKE 'wsrep_%'\"",
         },
       ],
@@ -97,20 +97,20 @@ describe("galera report", () => {
     equal(role, "in cluster");
     match(
       wrong!.what,
-      /^db-2 has not the accounts that the package made.* `pulumi refresh` and `pulumi up` make them anew$/,
+      /^db-2 lacks the accounts that the package created.* `pulumi refresh` and `pulumi up` to recreate them$/,
     );
     const locked = await told({
       views: ["ERROR 1045 (28000): Access denied for user 'root'@'localhost' (using password: NO)\n"],
     });
     equal(locked.role, "locked");
-    match(locked.wrong!.what, /^db-2 runs and does not let in its administrator any more/);
+    match(locked.wrong!.what, /^db-2 is running but rejects the administrator's login/);
   });
 
   it("of one that has rows which no other gets names their tables, and what to do", async () => {
     const { wrong } = await told({ own: ["shop.log (Aria)", "shop.old (MyISAM)"] });
     match(
       wrong!.what,
-      /^db-2 has rows that no other member gets, and that are lost with it: .*not shop\.log \(Aria\), shop\.old \(MyISAM\)\. Copy the rows into InnoDB tables; do not change the engine of these$/,
+      /^db-2 has unreplicated rows that would be lost with this member, in shop\.log \(Aria\), shop\.old \(MyISAM\)\. .*Copy the rows into InnoDB tables\. Do not change the engine of the existing tables$/,
     );
     match(wrong!.shownBy!, /ENGINE IN \('Aria', 'MyISAM'\)"$/);
   });
@@ -118,7 +118,7 @@ describe("galera report", () => {
   it("of one that applies a large write for long names it, without its values", async () => {
     const { wrong } = await told({ busy: "312\t4711\tupdate shop.big set b = 'very secret', a = a + 1\n" });
     deepEqual(wrong, {
-      what: "db-2 has applied `update shop.big` for 312 s, and later writes wait behind it: a large change of a table without a primary key takes long on each member",
+      what: "db-2 has been applying `update shop.big` for 312 s, which blocks later writes. Large changes to a table without a primary key are slow on every member",
       shownBy: 'mariadb -e "SHOW FULL PROCESSLIST"',
     });
   });
@@ -131,7 +131,7 @@ describe("galera report", () => {
     });
     match(
       wrong!.what,
-      /^db-2 runs outside of the cluster and takes no statements: .*; db-2 has applied `update shop\.big` for 312 s/,
+      /^db-2 is running outside the cluster and rejects queries\. .*; db-2 has been applying `update shop\.big` for 312 s/,
     );
   });
 
@@ -147,14 +147,14 @@ describe("galera report", () => {
   ] as const)
     it(`of one that is ${state} says that it has still to catch up`, async () => {
       const { wrong, ...said } = await told({ views: [vitals({ local_state_comment: state })] });
-      deepEqual([said.role, said.state, wrong!.what], [role, state, "db-2 has still to catch up with the cluster"]);
+      deepEqual([said.role, said.state, wrong!.what], [role, state, "db-2 is still catching up with the cluster"]);
     });
 
   it("of one that is kept stopped finds that wrong only where it is to run", async () => {
     const { commands: _, ...stopped } = await told({ unit: "inactive", held: true, wanted: "stopped" });
     deepEqual(stopped, { role: "stopped", state: "held", version: "10.11.19" });
     deepEqual((await told({ unit: "inactive", held: true })).wrong, {
-      what: "MariaDB on db-2 is kept stopped, and is to run",
+      what: "MariaDB on db-2 is held stopped, but should be running",
     });
   });
 
@@ -163,7 +163,7 @@ describe("galera report", () => {
       views: [vitals({ cluster_status: "non-Primary", local_state_comment: "Initialized", cluster_size: 1 })],
     });
     deepEqual([role, state], ["outside", "Initialized, non-Primary"]);
-    match(wrong!.what, /^db-2 runs outside of the cluster and takes no statements: it sees 1 member, itself too/);
+    match(wrong!.what, /^db-2 is running outside the cluster and rejects queries\. It sees 1 member, including itself/);
   });
 
   for (const unit of ["inactive", "failed", "unknown"])
@@ -171,7 +171,7 @@ describe("galera report", () => {
       const { role, state, lag, version, wrong, commands } = await told({ unit });
       deepEqual(
         [role, state, lag, version, wrong!.what],
-        ["down", unit, undefined, "10.11.19", `MariaDB does not run on db-2: its unit is ${unit}`],
+        ["down", unit, undefined, "10.11.19", `MariaDB is not running on db-2: its unit is ${unit}`],
       );
       equal(
         commands.some((command) => command.includes("mariadb --")),
@@ -192,7 +192,7 @@ describe("galera report", () => {
     it(`of one that is ${unit}${transfer ? " in a state transfer" : ""} and does not answer says ${role}`, async () => {
       const { wrong, ...said } = await told({ unit, transfer, views: [refuses] });
       equal(said.role, role);
-      if (role === "silent") match(wrong!.what, /does not answer root on its socket: ERROR 2002/);
+      if (role === "silent") match(wrong!.what, /does not respond to root on its socket: ERROR 2002/);
     });
 
   it("of one that ends between the two looks tells what the first saw", async () =>
@@ -237,7 +237,7 @@ describe("galera report", () => {
       );
       const { wrong } = await lag({}, { ...since, flow_control_sent: 19 });
       deepEqual(wrong, {
-        what: "db-2 applies writes slower than they come: 0 wait, and for 40 % of the second that was looked at the cluster took no other",
+        what: "db-2 cannot apply writes as fast as they arrive: its queue holds 0, and flow control paused the cluster's writes for 40 % of a one-second sample",
         shownBy: 'mariadb -e "SHOW FULL PROCESSLIST"',
       });
     });

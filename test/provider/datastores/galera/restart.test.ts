@@ -126,8 +126,8 @@ describe("a restart of a galera member", () => {
       const step = { do: "restart" as const, on: ["db-2", "db-3"] };
       const ends = await Promise.allSettled(step.on.map((name) => handlers.restart(three, member(name), step)));
       const reasons = ends.map((end) => String((end as PromiseRejectedResult).reason)).sort();
-      match(reasons[0]!, /MariaDB does not start on db-[23]/);
-      match(reasons[1]!, /db-[23] waits in vain for another that was to come back before it/);
+      match(reasons[0]!, /MariaDB failed to start on db-[23]/);
+      match(reasons[1]!, /cannot continue with db-[23], because a member before it failed to come back/);
       equal(ran.filter((line) => line.includes(start)).length, 1);
     }));
 
@@ -141,7 +141,9 @@ describe("a restart of a galera member", () => {
       const { three, ran, at } = guests(views);
       await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
       ok(
-        ran.includes("db-2 says the others keep the last 39 writes: for as long it gets only what it misses"),
+        ran.includes(
+          "db-2 says the other members cache the last 39 writes. Within that limit, this member needs no full state transfer",
+        ),
         ran.join("\n"),
       );
     }));
@@ -155,7 +157,12 @@ describe("a restart of a galera member", () => {
       };
       const { three, ran, at } = guests(views);
       await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
-      ok(ran.includes("db-2 says the others keep no writes: it gets all data anew"), ran.join("\n"));
+      ok(
+        ran.includes(
+          "db-2 says the other members have no cached writes, so this member will need a full state transfer",
+        ),
+        ran.join("\n"),
+      );
     }));
 
   it("says that it does not know what the others keep where one does not tell it, and restarts the member", () =>
@@ -163,7 +170,9 @@ describe("a restart of a galera member", () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, at } = guests(views, { forgetful: ["db-3"] });
       await Promise.all([handlers.restart(three, member("db-2")), comesBack(views, at)]);
-      const said = at("db-2 says whether the others keep the writes that it misses is not known: db-3: `mariadb");
+      const said = at(
+        "db-2 says cannot check whether the other members cache the writes that this member will miss: db-3: `mariadb",
+      );
       ok(said >= 0 && said < at(stop), ran.join("\n"));
     }));
 
@@ -184,7 +193,7 @@ describe("a restart of a galera member", () => {
         const { three, ran } = guests(views);
         await rejects(handlers.restart(three, member("db-2")), {
           name: "TimedOut",
-          message: /waited 3[01]0 s for db-\d, db-\d, db-\d to be one Synced cluster/,
+          message: /waited 3[01]0 s for db-\d, db-\d, db-\d to be Synced in one cluster/,
         });
         deepEqual(
           ran.filter((line) => !line.includes(" says ")),
@@ -201,7 +210,7 @@ describe("a restart of a galera member", () => {
         argument: "silent",
       });
       ok(
-        ran.includes("db-2 says it answers again, and took its settings: it is not restarted") &&
+        ran.includes("db-2 says the server responds again and has applied its settings; skipping the restart") &&
           !ran.some((line) => line.includes("systemctl stop")),
         ran.join("\n"),
       );
@@ -220,7 +229,7 @@ describe("a restart of a galera member", () => {
       Object.assign(views, { "db-1": synced(3), "db-2": synced(3) });
       await restarted;
       const refused = at(
-        "db-2 says it answers now and then, and did not take its settings: ERROR 1040 (HY000): Too many connections",
+        "db-2 says the server responds only intermittently and did not apply its settings: ERROR 1040 (HY000): Too many connections",
       );
       ok(refused >= 0 && refused < at(stop) && at(stop) < at(start), ran.join("\n"));
     }));

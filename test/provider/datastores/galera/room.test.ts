@@ -95,7 +95,7 @@ describe("Galera's settings on a real MariaDB", function () {
   it("that need what is not there are refused by name, before anything is written", async () => {
     await rejects(
       configure({ "log-bin": true }),
-      /configuration\.innodb_page_size counts when data are first made, and these were made with 32768: set it back/,
+      /configuration\.innodb_page_size cannot change, because the data was initialized with the value 32768\. Revert it/,
     );
     await rejects(
       configure({ ...made, slow_query_log_file: "/nowhere/slow.log" }),
@@ -104,7 +104,7 @@ describe("Galera's settings on a real MariaDB", function () {
     await rejects(configure({ ...made, general_log_file: "/root/general.log" }), /configuration\.general_log_file: /);
     await rejects(
       configure({ ...made, default_time_zone: "Europe/Nowhere" }),
-      /configuration\.default_time_zone: db-1 knows no time zone Europe\/Nowhere/,
+      /configuration\.default_time_zone: db-1 cannot load the time zone Europe\/Nowhere, because there is no such file/,
     );
     equal((await has("slow_query_log_file"))[0], "vm-slow.log".replace("vm", (await has("hostname"))[0]!));
   });
@@ -146,7 +146,7 @@ describe("Galera's settings on a real MariaDB", function () {
     deepEqual(await provided({ default_time_zone: "Europe/Berlin" }), { ended: "taken", said: "" });
     match(
       (await provided({ default_time_zone: "Europe/Berl" })).ended,
-      /db-1 is down, and its data do not have the time zone Europe\/Berl yet/,
+      /db-1 is down and its data does not have the time zone Europe\/Berl yet/,
     );
   });
 
@@ -158,7 +158,7 @@ describe("Galera's settings on a real MariaDB", function () {
     });
     match(
       (await provided(slow, {})).ended,
-      /^configuration\.slow_query_log_file: db-1 has no folder \/srv\/logs\. Give another value, or make the folder there/,
+      /^configuration\.slow_query_log_file: db-1 has no folder \/srv\/logs\. Change the value, or create the folder on the member/,
     );
     match(
       (await provided({ tmpdir: "/srv/tmp" }, { tmpdir: "/srv/tmp" })).ended,
@@ -172,7 +172,7 @@ describe("Galera's settings on a real MariaDB", function () {
     await room.stop();
     await rejects(
       configure({ ...made, default_time_zone: "Europe/Berlin" }),
-      /configuration\.default_time_zone: db-1 is down, and its data do not have the time zone Europe\/Berlin yet: bring it in first/,
+      /configuration\.default_time_zone: db-1 is down and its data does not have the time zone Europe\/Berlin yet\. Start the member without this setting first/,
     );
   });
 });

@@ -261,9 +261,11 @@ describe("galera settings", () => {
             { options: {}, types, next: { max_connections: wanted }, taken: { max_connections: taken } },
           );
           await configure();
-          return said.filter((line) => line.includes("took"));
+          return said.filter((line) => line.includes("instead of the requested"));
         };
-        deepEqual(await told("3", "10"), ["configuration: MariaDB took 10 for max_connections where 3 was asked"]);
+        deepEqual(await told("3", "10"), [
+          "configuration: MariaDB set max_connections to 10 instead of the requested 3",
+        ]);
         deepEqual(await told("30", "30"), []);
       }));
 
@@ -296,7 +298,7 @@ describe("galera settings", () => {
         );
         await rejects(
           configure(),
-          /can't be set to the value of 'NONE'\. MariaDB on db-2 does not take this while it runs: mend it in `configuration`, or let it count from the next start: change `restartTrigger` too/,
+          /cannot apply a setting while MariaDB is running on db-2: .*can't be set to the value of 'NONE'\. Fix the setting in `configuration`\. Or also change `restartTrigger`, to apply it with a restart/,
         );
         equal(files.get(optionsFile), textOf({}));
         // What was tried may count all the same: taken back, it is set back.
@@ -310,7 +312,7 @@ describe("galera settings", () => {
           { options: { restartTrigger: "1" }, types, next: { sql_mode: "NONE" }, refuses: "ERROR 1231" },
         );
         await configure();
-        match(said.join("\n"), /ERROR 1231: it counts from the restart on/);
+        match(said.join("\n"), /ERROR 1231\. The setting takes effect after the restart/);
         deepEqual(changedSettings(files.get(runningFile)!, textOf({ restartTrigger: "1" })), ["sql_mode"]);
       }));
 

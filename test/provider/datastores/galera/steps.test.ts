@@ -69,8 +69,8 @@ describe("galera steps", () => {
 
     const refused = (observed: string) => ({
       message:
-        `refused: members run one major version of the database, the one that \`version\` names. Seen: db-1 ${observed} MariaDB 1:10.11.19-0+deb12u1, wanted 11.4. ` +
-        "Way forward: give `image` one whose package sources have that version, or `version` the one that `image` has; before there is a cluster, `version` may be left out.",
+        `refused: must run the same major version of the database on all members, as set by \`version\`. Seen: db-1 ${observed} MariaDB 1:10.11.19-0+deb12u1, but 11.4 is required. ` +
+        "Way forward: set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`.",
     });
     const missing = "mariadb-server\nmariadb-backup\n";
     const journal = "Reading package lists...\nE: Version '1:11.4.*' for 'mariadb-server' was not found\n";
@@ -102,7 +102,7 @@ describe("galera steps", () => {
         {
           message:
             "could not install galera-4, socat: W: Failed to fetch http://deb.debian.org/debian/dists/bookworm/InRelease | E: Unable to locate package galera-4. " +
-            "Way forward: let db-1 reach a package source that has them, as `sudo apt-get update && apt-cache policy galera-4 socat` there shows, then run `pulumi up` again",
+            "Way forward: make sure that db-1 can reach a package source that has them (check there with `sudo apt-get update && apt-cache policy galera-4 socat`), then run `pulumi up` again",
         },
       ));
 
@@ -115,7 +115,7 @@ describe("galera steps", () => {
         {
           message:
             "could not install galera-4: E: You don't have enough free space in /var/cache/apt/archives/.. " +
-            "Way forward: see on db-1 why, with `sudo journalctl -u datastores-install` and `df -h`, and mend it, then run `pulumi up` again",
+            "Way forward: find the cause on db-1 with `sudo journalctl -u datastores-install` and `df -h`, and fix it, then run `pulumi up` again",
         },
       ));
   });
@@ -187,7 +187,7 @@ describe("galera steps", () => {
         const { three, ran } = guests({ "db-1": synced(1, { primary: false }) });
         await rejects(handlers.join(three, member("db-2")), {
           name: "Refused",
-          message: /a member joins a cluster that runs/,
+          message: /cannot join a member while the cluster is not running/,
         });
         deepEqual(ran, []);
       }));
@@ -209,7 +209,7 @@ describe("galera steps", () => {
         const { three, ran } = held(51);
         await rejects(handlers.join(three, member("db-2")), {
           name: "Refused",
-          message: /takes nobody in who holds newer.*the cluster was started without db-2/s,
+          message: /cannot join a member that has newer writes.*the cluster was bootstrapped without db-2/s,
         });
         deepEqual(ran, []);
         const older = held(50);
@@ -232,7 +232,7 @@ describe("galera steps", () => {
           "db-2 runs touch /var/lib/datastore/mysql/differs-from-others; sync -f",
           "systemctl stop --no-block mariadb",
           "mv -T /var/lib/datastore/mysql /var/lib/datastore/mysql.differs-",
-          "db-2 says what db-2 held when the others threw it out",
+          "db-2 says the data that db-2 had when it was evicted as inconsistent",
           "systemctl start --no-block mariadb",
         ].map(at);
         ok(
@@ -262,7 +262,7 @@ describe("galera steps", () => {
           "db-2 tells its position",
           'db-2 marked {"hasHadData":false,"left":false}',
           "db-2 runs mv -T /var/lib/datastore/mysql /var/lib/datastore/mysql.cut-",
-          "db-2 says what a power cut left",
+          "db-2 says a power loss interrupted a state transfer to db-2",
           "db-2 runs mkdir",
         ],
       ],
@@ -370,7 +370,7 @@ describe("galera steps", () => {
         await rejects(handlers.join(three, member("db-2")), {
           name: "TimedOut",
           message:
-            /^waited 5[34]\d\d s for .*; last seen: db-1 .*; db-2 does not answer yet; db-3 has applied `update shop\.big` for 2000 s, .*, 439\d\d\d MiB read and written there, .*and no more for 1800 s$/,
+            /^waited 5[34]\d\d s for .*; last seen: db-1 .*; db-2 is not responding yet; db-3 has been applying `update shop\.big` for 2000 s, .*, 439\d\d\d MiB of disk I\/O, .*with no progress for 1800 s$/,
         });
       })).timeout(60_000);
   });
@@ -383,7 +383,7 @@ describe("galera steps", () => {
       });
       await rejects(
         handlers.join(three, member("db-2")),
-        /MariaDB does not start on db-2: .*\. db-1, which was to give the data, says: InnoDB: Error number 24 means 'Too many open files'\. Way forward: change `restartTrigger`/,
+        /MariaDB failed to start on db-2: .*\. The donor db-1 logged: InnoDB: Error number 24 means 'Too many open files'\. Way forward: change `restartTrigger`/,
       );
       for (const donor of ["db-1", "db-3"])
         ok(
@@ -484,7 +484,7 @@ describe("galera steps", () => {
         };
         await rejects(handlers.recover({ ...three, guest }, member("db-1")), {
           name: "Refused",
-          message: /no cluster is bootstrapped while a member is up.*MariaDB on db-3 is active/,
+          message: /cannot bootstrap a cluster while a member is up.*MariaDB on db-3 is active/,
         });
         equal(exceptPromises(ran).length, 1);
       }));
@@ -572,7 +572,9 @@ describe("galera steps", () => {
           );
           match(
             ran[3]!,
-            new RegExp(`^db-2 says what db-2 held.* is kept in /var/lib/datastore/mysql\\.${kept}-\\d{14}$`),
+            new RegExp(
+              `^db-2 says the data that db-2 had when .* is kept in /var/lib/datastore/mysql\\.${kept}-\\d{14}$`,
+            ),
           );
           match(
             ran[1]!,
@@ -607,14 +609,14 @@ describe("galera steps", () => {
     it("of a server that starts again and again ends at once", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=activating\nResult=exit-code\nNRestarts=2" });
-        await rejects(handlers.verify(three, member("db-1")), /MariaDB does not start on db-1/);
+        await rejects(handlers.verify(three, member("db-1")), /MariaDB failed to start on db-1/);
       }));
 
     it("of a server that gave up ends at once, with what its journal says", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0" });
         await rejects(handlers.verify(three, member("db-1")), {
-          message: "MariaDB does not start on db-1: not started: /var/lib/datastore is not the data volume",
+          message: "MariaDB failed to start on db-1: not started: /var/lib/datastore is not the data volume",
         });
       }));
 
@@ -624,7 +626,7 @@ describe("galera steps", () => {
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0", journal });
         await rejects(
           handlers.verify(three, member("db-1")),
-          /delete the server and the volume of db-1, then `pulumi refresh` and `pulumi up`$/,
+          /delete the server and the volume of db-1, then run `pulumi refresh` and `pulumi up`$/,
         );
       }));
 
@@ -636,8 +638,8 @@ describe("galera steps", () => {
         );
         await rejects(handlers.verify(three, member("db-1")), {
           message:
-            "MariaDB does not start on db-1: not started: /var/lib/datastore is not the data volume. Its volume is full: 1014 of 1014 MiB. " +
-            "Way forward: see with `sudo du -xh --max-depth=2 /var/lib/datastore` what may go, make room, then run `pulumi up` again",
+            "MariaDB failed to start on db-1: not started: /var/lib/datastore is not the data volume. Its volume is full: 1014 of 1014 MiB. " +
+            "Way forward: find large files with `sudo du -xh --max-depth=2 /var/lib/datastore`. Free some space, then run `pulumi up` again",
         });
       }));
   });

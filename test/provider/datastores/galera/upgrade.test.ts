@@ -59,7 +59,7 @@ describe("galera: a rebuild for another major version", () => {
       const { ran, ended } = await rebuilt(keep(50));
       match(
         ended,
-        /^refused: a member gets another major version only while the others keep what it misses meanwhile\. Seen: they keep no writes\. Way forward: run `pulumi up` again once something was written; else set `version` and `image` back/,
+        /^refused: cannot upgrade a member to a new major version unless the others can cache the writes it will miss\. Seen: the other members have no cached writes\. Way forward: write to the database, then run `pulumi up` again\. To cancel the upgrade, revert `version` and `image`/,
       );
       ok(!ran.some((line) => line.includes("systemctl stop") || line.startsWith("Nova")), ran.join("\n"));
     }));
@@ -70,7 +70,7 @@ describe("galera: a rebuild for another major version", () => {
       const { ran, ended } = await rebuilt(busy);
       match(
         ended,
-        /Seen: their caches hold the writes of 0 s at the pace of now, and it may be away for 900 s\..*set `version` and `image` back and `gcacheSize` to \d+M or more, which restarts the members one at a time/,
+        /Seen: their caches hold 0 s of writes at the current rate, but the member may be down for 900 s\..*revert `version` and `image`, set `gcacheSize` to at least \d+M, and run `pulumi up`, which restarts the members one at a time/,
       );
       ok(!ran.some((line) => line.includes("systemctl stop") || line.startsWith("Nova")), ran.join("\n"));
     }));
@@ -83,7 +83,7 @@ describe("galera: a rebuild for another major version", () => {
       const { ran, ended } = await rebuilt(views(), { versioned: 2 ** 20 * gib });
       match(
         ended,
-        /it may be away for 107375083 s, 107374183 s of them to copy its tables with system versioning\..*`gcacheSize` to \d+M or more/,
+        /the member may be down for 107375083 s, including 107374183 s to copy its system-versioned tables\..*`gcacheSize` to at least \d+M/,
       );
       ok(!ran.some((line) => line.includes("systemctl stop") || line.startsWith("Nova")), ran.join("\n"));
       deepEqual((await rebuilt(views(), { versioned: 2 ** 20 * gib, version: "11.4" })).ended, "done");
@@ -100,7 +100,7 @@ describe("galera: a rebuild for another major version", () => {
       const files = `tablespace=yes\nuuid=${uuid}\nseqno=20\n`;
       match(
         (await rebuilt(views(30), { files }, idle)).ended,
-        /^refused: a member gets another major version only while the others keep what it missed\./,
+        /^refused: cannot upgrade a member to a new major version unless the others have cached the writes it missed\./,
       );
       deepEqual((await rebuilt(views(20), { files }, idle)).ended, "done");
       deepEqual((await rebuilt(views(30), { files, versions: { ...versions, "db-1": "11.8" } }, idle)).ended, "done");
@@ -138,7 +138,7 @@ describe("galera: a join among members of several major versions", () => {
       await rejects(handlers.join(three, member("db-2")), {
         name: "Refused",
         message:
-          /a member gets all data from one of its own major version.*db-2 is of 11\.8, the others of 10\.11.*set `version` and `image` back/,
+          /cannot do a full state transfer between different major versions.*db-2 has version 11\.8, the other members have 10\.11.*revert `version` and `image`/,
       });
       deepEqual(ran, []);
     }));
@@ -191,7 +191,7 @@ describe("galera: an upgrade of the system tables", () => {
     fast(async () =>
       match(
         (await upgraded({ upgrade: "fails" })).ended,
-        /^the tables of db-2 are not upgraded: still of the former version: shop\.history \| Error: The table 'history' is full\. Way forward: run `sudo systemctl stop mariadb` on db-2, then `pulumi up`/,
+        /^cannot upgrade the tables of db-2: still of the former version: shop\.history \| Error: The table 'history' is full\. Way forward: run `sudo systemctl stop mariadb` on db-2, then run `pulumi up`/,
       ),
     ));
 });

@@ -97,7 +97,7 @@ describe("options that MariaDB would not start with", () => {
     return { said, written };
   }
   const words =
-    /^MariaDB on orders-1 would not start with this configuration: unknown variable 'foo=1'\. Mend it in `configuration`$/;
+    /^MariaDB on orders-1 would not start with this configuration: unknown variable 'foo=1'\. Fix it in `configuration`$/;
 
   it("are refused in a cluster that never was", () => rejects(configure({}), { message: words }));
 

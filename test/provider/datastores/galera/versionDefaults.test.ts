@@ -143,7 +143,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     await lab.start("db-2");
     await rejects(
       upgradeSystemTables(db),
-      /^Error: the tables of db-2 are not upgraded: still of the former version: shop\.large\. Way forward: run `sudo systemctl stop mariadb` on db-2/,
+      /^Error: cannot upgrade the tables of db-2: still of the former version: shop\.large\. Way forward: run `sudo systemctl stop mariadb` on db-2/,
     );
     await lab.stop("db-2");
   });
