@@ -50,7 +50,10 @@ describe("the configuration of the OpenStack provider", function () {
       const { stdout, stderr, exitCode } = await program.pulumi(["preview", "--diff"], { reject: false });
       if (password) match(stdout, /resize orders-1 \(m1\.medium\)/);
       else
-        ok(exitCode !== 0 && `${stdout}${stderr}`.includes("password of the OpenStack provider is a secret"), stdout);
+        ok(
+          exitCode !== 0 && `${stdout}${stderr}`.includes("OpenStack provider's password, because it is a secret"),
+          stdout,
+        );
     }
   });
 

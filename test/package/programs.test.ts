@@ -38,7 +38,7 @@ describe("a program of the published package", function () {
     equal(failed, true);
     match(
       all!,
-      /configuration\.max_conections: is no setting of MariaDB: did you mean max_connections\? Write that, or leave it out/,
+      /configuration\.max_conections: is not a MariaDB setting\. Did you mean max_connections\? Correct the name or remove the setting/,
     );
   });
 });

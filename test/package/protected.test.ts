@@ -88,13 +88,13 @@ describe("a cluster that is there, when its program changes", function () {
   it("is refused before a resource changes under another name, without the former one in `aliases`", () =>
     refused(
       cluster("shop-db"),
-      /the program has no cluster orders any more.*orders is protected from deletion.*give shop-db `aliases: \[\{ name: "orders" \}\]`/,
+      /cannot create shop-db, because the protected cluster orders is missing from the program.*give shop-db `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
   it("is refused likewise under another parent, and keeps all of its resources with the alias that is printed", async () => {
     const stdout = await failing(cluster("orders", "parent: new Shop()"));
     deepEqual(await resources(), made, "a resource changed");
-    const [, alias = ""] = /give it `(aliases: \["urn:.*?"\])`/.exec(stdout)!;
+    const [, alias = ""] = /If you moved it, set `(aliases: \["urn:.*?"\])`/.exec(stdout)!;
     await up(cluster("orders", `parent: new Shop(), ${alias}`));
     deepEqual(
       (await resources()).map((each) => each.replace("my:index:Shop$", "")),
@@ -112,14 +112,14 @@ describe("a cluster that is there, when its program changes", function () {
   it("is refused before a resource changes, once the alias is taken out", () =>
     refused(
       cluster("shop-db"),
-      /the cluster of shop-db is called orders, and keeps that name.*give it `aliases: \[\{ name: "orders" \}\]`/,
+      /cannot rename the cluster of shop-db from orders to shop-db.*Set `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
   it("is refused likewise with a third name, if the alias names the second one", () =>
-    refused(cluster("shop", 'aliases: [{ name: "shop-db" }]'), /give it `aliases: \[\{ name: "orders" \}\]`/));
+    refused(cluster("shop", 'aliases: [{ name: "shop-db" }]'), /Set `aliases: \[\{ name: "orders" \}\]`/));
 
   it("may have its former name back", async () => {
-    await refused(cluster("orders", 'aliases: [{ name: "shop-db" }]'), /take `aliases` out/);
+    await refused(cluster("orders", 'aliases: [{ name: "shop-db" }]'), /Remove `aliases`/);
     await up(cluster("orders"));
     deepEqual(await resources(), made);
   });
@@ -140,7 +140,7 @@ describe("a cluster that is there, when its program changes", function () {
   it("keeps all of its resources where the program has it no more, for it is protected", () =>
     refused(
       "export const members = [];\n",
-      /orders is protected from deletion.*give that `aliases: \[\{ name: "orders" \}\]`/,
+      /cannot delete orders, because it is protected from deletion.*give the resource `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
   it("changes no resource where a change is refused and the program exports nothing", async () => {
@@ -149,13 +149,13 @@ describe("a cluster that is there, when its program changes", function () {
     await refused(silent(cluster("shop-db")), /give shop-db `aliases: \[\{ name: "orders" \}\]`/);
     await refused(
       silent(cluster("orders", "", "maintenance: true, replace: ['orders-2']")),
-      /orders is in maintenance, so no guest is touched/,
+      /orders: cannot change .* while the cluster is in maintenance/,
     );
   });
 
   it("changes no resource where the cluster itself refuses the change", () =>
     refused(
       cluster("orders", "", "maintenance: true, restartTrigger: 'now', replace: ['orders-2']"),
-      /orders is in maintenance, so no guest is touched/,
+      /orders: cannot change .* while the cluster is in maintenance/,
     ));
 });

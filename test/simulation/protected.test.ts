@@ -41,7 +41,10 @@ describe("a protected cluster, with the real engine", function () {
   it("can be renamed only with the alias that the refusal prints", async () => {
     const refused = await stack.up({ ...base, name: "shop" });
     deepEqual([refused.outcome, refused.actions], ["failed", []]);
-    match(refused.output, /db is protected from deletion.*give shop `aliases: \[\{ name: "db" \}\]`/);
+    match(
+      refused.output,
+      /the protected cluster db is missing from the program.*give shop `aliases: \[\{ name: "db" \}\]`/,
+    );
 
     const renamed = await stack.up({ ...base, name: "shop", aliases: [{ name: "db" }] });
     assertOutcome(renamed, "succeeded");
@@ -51,6 +54,6 @@ describe("a protected cluster, with the real engine", function () {
   it("keeps its servers and volumes when it is removed from the program", async () => {
     const { outcome, actions, output } = await stack.up(undefined);
     deepEqual([outcome, actions], ["failed", []]);
-    match(output, /db is protected from deletion/);
+    match(output, /cannot delete db, because it is protected from deletion/);
   });
 });

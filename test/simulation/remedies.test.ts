@@ -152,6 +152,9 @@ describe("refusals and their remedies, with the real engine", function () {
     assertOutcome(await stack.refresh(), "succeeded");
     match(stack.checkpoint, /"status": ?"unreachable"/);
     assertOutcome(await check(), "failed");
-    match((await stack.up(base)).output, /every member and its volume must be seen/);
+    match(
+      (await stack.up(base)).output,
+      /cannot change the cluster while the state of a member or its volume is unknown/,
+    );
   });
 });

@@ -185,7 +185,7 @@ const settings: Part = ({ fixture, cuts, cutAt }) => {
     await fixture.setConfig({ volumeSize: 1 });
     match(
       await fixture.refused(["preview"]),
-      /volume\.size: what is there was made with 2, and changing it makes volumes smaller, which no cloud does; set it back/,
+      /volume\.size: the existing resources were created with 2, and changing it would shrink volumes, which OpenStack does not support\. Revert the change/,
     );
     await fixture.setConfig({ volumeSize: 2 });
   });

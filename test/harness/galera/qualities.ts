@@ -202,7 +202,10 @@ export function qualities(fixture: GaleraFixture): void {
     await fixture.setConfig({ members: 2 });
     const refusal = await fixture.refused(["preview"]);
     await fixture.setConfig({ members: 3 });
-    match(refusal, /members must be odd and at least 3; it is 2, so when one fails the other stops too/);
+    match(
+      refusal,
+      /members must be odd and at least 3; it is 2, so if one member fails, the other loses quorum and stops too/,
+    );
   });
 
   it("comes back by itself when a member reboots", async () => {
@@ -228,7 +231,7 @@ export function qualities(fixture: GaleraFixture): void {
     await fixture.refresh();
     match(
       await fixture.refused(["preview"]),
-      /refused: a member whose data vanished neither starts a cluster nor joins one.*orders-3 is down without data, but once had some/,
+      /refused: cannot bootstrap or join a cluster with a member whose data has disappeared.*orders-3 is down without data \(data lost\)/,
     );
     await guest.probe("mv /var/lib/datastore/aside /var/lib/datastore/mysql; systemctl start mariadb");
     await until("orders-3 to be back", async () => (await fixture.wsrep("orders-1")).wsrep_cluster_size === "3");
@@ -271,7 +274,7 @@ export function qualities(fixture: GaleraFixture): void {
   it("cannot be destroyed while it is protected; to end that needs no guest", async () => {
     match(
       await fixture.refused(["destroy", "--yes", "--skip-preview"]),
-      /set deletionProtection to false, run `pulumi up`, then destroy/,
+      /Set deletionProtection to false, run `pulumi up`, then destroy/,
     );
     await fixture.nothingToDo();
     for (const name of fixture.cluster.names) {

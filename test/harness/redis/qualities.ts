@@ -94,7 +94,7 @@ export function qualities(fixture: RedisFixture): void {
 
   it("is told by `status` to be well, and what is wrong when a member stops", async () => {
     const well = await fixture.cli("status");
-    match(well.all!, /all well/);
+    match(well.all!, /all healthy/);
     await fixture.cluster.guest("sessions-3-2").probe("systemctl stop redis-server");
     const ill = await fixture.cli("status");
     equal(ill.exitCode, 1);
