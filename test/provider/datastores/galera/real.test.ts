@@ -13,8 +13,8 @@ import { eventually } from "../../../../provider/eventually";
 import { loopback, type Loopback } from "./loopback";
 
 /**
- * What `mariadb-dump --all-databases --flush-privileges` of an old server restores of the accounts: tables replicate,
- * and what is in these does not.
+ * The account statements in `mariadb-dump --all-databases --flush-privileges` of an old server. The table definitions
+ * replicate, but their rows do not.
  */
 const oldAccounts = `
 DROP TABLE IF EXISTS mysql.global_priv, mysql.roles_mapping;
@@ -40,7 +40,7 @@ describe("real Galera members", function () {
   const secured = async (...passwords: [string, ...string[]]) =>
     Promise.all(guests().map(async (guest) => (await observeMariadbAccounts(guest, passwords)).secured));
 
-  /** Does something while the members' clients begin with other settings. */
+  /** Runs an action while these global settings apply to new client sessions. */
   const under = async (settings: Record<string, string>, act: () => Promise<void>) => {
     const set = (valueOf: (key: string) => string) =>
       Promise.all(
@@ -64,7 +64,7 @@ describe("real Galera members", function () {
   });
   after(() => members?.end());
 
-  it("have the accounts that are made on one member for all, and seen to be there", async () => {
+  it("all get the accounts that are created on one member", async () => {
     const [one, two] = guests();
     deepEqual(await secured("first"), [false, false]);
     await secureAccounts(one, [two], ["first"]);
@@ -72,7 +72,7 @@ describe("real Galera members", function () {
     deepEqual(await secured("other"), [false, false]);
   });
 
-  it("have other passwords though a plugin validates them, and it does so afterwards", async () => {
+  it("change passwords despite a validation plugin, and leave validation enabled", async () => {
     const [one, two] = guests();
     for (const name of names) await members.sql(name, "INSTALL SONAME 'simple_password_check'");
     await secureAccounts(two, [one], ["second", "first"]);
@@ -81,7 +81,7 @@ describe("real Galera members", function () {
     equal(await members.sql("db-2", "SELECT @@strict_password_validation"), "1\n");
   });
 
-  it("get their accounts back after a whole dump of another server has replaced them: one starts once with a way in, and the others get it from there", async () => {
+  it("recover their accounts after a full dump replaced them, by restarting one member with root's login reset", async () => {
     const [one, two] = guests();
     await members.sql("db-1", oldAccounts);
     // The other member applies the dump a moment later.
@@ -103,7 +103,7 @@ describe("real Galera members", function () {
     deepEqual(readdirSync(`${members.folder("db-1")}/etc/mariadb.conf.d`), []);
   });
 
-  it("then all have those of the dump itself, but for who stood in the administrator's way", async () => {
+  it("then all have the dump's accounts, except those that shadow the administrator", async () => {
     const [one, two] = await Promise.all(
       names.map((name) =>
         members.sql(
@@ -117,7 +117,7 @@ describe("real Galera members", function () {
     match(await members.sql("db-2", "SHOW GRANTS FOR shop"), /GRANT `clerk` TO `shop`@`%`/);
   });
 
-  it("have what a dump left on one of them, and are told once of what cannot be made on the others", async () => {
+  it("copy accounts that a dump left on one member, and log those that cannot be copied", async () => {
     const [one, two] = guests();
     await members.sql(
       "db-1",
@@ -141,9 +141,9 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
     );
   });
 
-  it("have accounts and certificates made whatever is set for clients", async () => {
+  it("create accounts and reload certificates regardless of client settings", async () => {
     const [one, two] = guests();
-    // This mode has that of ANSI in it, too.
+    // This mode includes ANSI.
     await under({ tx_read_only: "ON", max_join_size: "1", sql_mode: "ORACLE" }, async () => {
       await secureAccounts(one, [two], ["third"]);
       await execute(two, reloadCertificatesInMariadb);
@@ -151,9 +151,9 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO PUBLIC`,
     });
   });
 
-  it("have no account without its password where one could not be made, and each name in its own letters", async () => {
+  it("never create an account without its password, and preserve non-ASCII names", async () => {
     const [one, two] = guests();
-    // It would let no account be without one.
+    // The plugin would reject any account without a password.
     for (const name of names)
       await members.sql(name, "SET SESSION wsrep_on = OFF; UNINSTALL SONAME 'simple_password_check'");
     await members.sql(
@@ -173,14 +173,14 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     );
   });
 
-  it("let root in again without a restart where the administrator of clients still is", async () => {
+  it("restore root's login without a restart if the remote administrator account still exists", async () => {
     const [one, two] = guests();
     await members.sql("db-1", "DROP USER root@localhost");
     equal(await tryRestoreRootLogin(two, ["other", "third"]), true);
     ok(await tryRestoreRootLogin(one, ["none"]));
   });
 
-  it("let root in again on one of them that has lost its account, once another has it from the administrator of clients", async () => {
+  it("restore root's login on a member that lost the account, from another member", async () => {
     const [one, two] = guests();
     await members.sql(
       "db-2",
@@ -191,7 +191,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     deepEqual(await secured("third"), [true, true]);
   });
 
-  it("let root do its work again where it logs in and may do nothing", async () => {
+  it("restore root's privileges if it can log in but has none", async () => {
     const [one, two] = guests();
     await members.sql("db-1", "CREATE OR REPLACE USER root@localhost IDENTIFIED VIA unix_socket");
     match((await observeMariadbAccounts(two, ["third"])).keptOut!, /^ERROR 1142 .*command denied/);
@@ -201,7 +201,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     deepEqual(await secured("third"), [true, true]);
   });
 
-  it("let root do its work again in whichever language they refuse it", async () => {
+  it("restore root's privileges regardless of the language of error messages", async () => {
     const [one, two] = guests();
     await under({ lc_messages: "'de_DE'" }, async () => {
       await members.sql("db-1", "CREATE OR REPLACE USER root@localhost IDENTIFIED VIA unix_socket");
@@ -211,7 +211,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     });
   });
 
-  it("unlock the package's own accounts, whichever of them somebody has locked", async () => {
+  it("unlock any of the package's accounts that was locked", async () => {
     const [one, two] = guests();
     for (const who of ["root@'%'", "mysql@localhost"]) {
       await members.sql("db-1", `ALTER USER ${who} ACCOUNT LOCK`);
@@ -226,7 +226,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     deepEqual(await secured("third"), [true, true]);
   });
 
-  it("let the administrator in however long ago the password was given", async () => {
+  it("accept the administrator's password regardless of its age", async () => {
     await under({ default_password_lifetime: "1" }, async () => {
       for (const name of names)
         await members.sql(
@@ -237,9 +237,9 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     });
   });
 
-  it("let in who copies their data, whatever each client has to do first", async () => {
+  it("accept the state transfer account regardless of init_connect", async () => {
     const [one, two] = guests();
-    // As its password it gets none: here its operating-system user is another one.
+    // The account gets an empty password, because the test runs as a different operating system user.
     await members.sql("db-1", "ALTER USER mysql@localhost IDENTIFIED VIA mysql_native_password");
     await under({ init_connect: "'INSERT INTO audit.logins VALUES (CURRENT_USER())'" }, async () =>
       equal(await one.run("mariadb --user=mysql --batch --skip-column-names -e 'SELECT 1'"), "1\n"),
@@ -248,7 +248,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     deepEqual(await secured("third"), [true, true]);
   });
 
-  it("do what a dump says, rows of megabytes among it, up to the first statement that fails", async () => {
+  it("load a dump with rows of several megabytes, up to the first failing statement", async () => {
     const row = "x".repeat(3 * 2 ** 20);
     const dump = `CREATE DATABASE dumped; USE dumped; CREATE TABLE a (id INT PRIMARY KEY, b LONGTEXT);\nINSERT INTO a VALUES (1, '${row}');\nINSERT INTO b VALUES (2, '');\nINSERT INTO a VALUES (3, '');\n`;
     await rejects(
@@ -258,7 +258,7 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     equal((await members.sql("db-1", "SELECT id, LENGTH(b) FROM dumped.a")).trim(), `1\t${row.length}`);
   });
 
-  it("name the tables whose rows one of them alone has, until these are copied", async () => {
+  it("name the tables with unreplicated rows until the rows are copied", async () => {
     const [one, two] = guests();
     await members.sql(
       "db-1",
@@ -273,18 +273,18 @@ FLUSH PRIVILEGES; GRANT SELECT ON many.* TO bank`,
     equal(await members.sql("db-2", "SET SESSION wsrep_sync_wait = 1; SELECT COUNT(*) FROM `old``s`.`a'b`"), "2\n");
   });
 
-  it("tell which write of another holds them up, and how far it is", async () => {
+  it("report a slow replicated write and its progress", async () => {
     await members.sql(
       "db-1",
       "CREATE DATABASE shop; CREATE TABLE shop.big (a INT, b TEXT); INSERT INTO shop.big VALUES (1, 'secret')",
     );
     for (let rows = 1; rows < 8000; rows *= 2)
       await members.sql("db-1", "INSERT INTO shop.big SELECT a + 1, b FROM shop.big");
-    // Clients read only what is up to date, and the package reads all the same.
+    // Clients wait for up-to-date reads, which must not block the package's queries.
     await members.sql("db-2", "SET GLOBAL wsrep_sync_wait = 15");
     const changed = members.sql("db-1", "UPDATE shop.big SET b = 'very secret', a = a + 1");
     let observed: SlowWrite | undefined;
-    // Who asks again within 100 ms is told by InnoDB what it told before.
+    // InnoDB returns a cached result if it is queried again within 100 ms.
     for (const deadline = Date.now() + 20_000; !observed && Date.now() < deadline; await sleep(200))
       observed = await findSlowWrite(members.guest("db-2"), 0);
     equal(observed?.statement, "UPDATE shop.big");

@@ -7,20 +7,18 @@ import { versionDependentSettings } from "../../../../provider/datastores/galera
 import { isRemovedOption } from "../../../../provider/datastores/galera/settings/removedOptions";
 import { help, type Version } from "./versions";
 
-/**
- * Defaults that differ between the two versions, and by which a statement makes the same rows and tables all the same.
- */
+/** Defaults that differ between the two versions, but do not affect the rows and tables that a statement creates. */
 const harmless = [
-  // How queries are planned, and what is kept of tables for that.
+  // Query planning and table statistics.
   ...[
     "histogram_type",
     "optimizer_adjust_secondary_key_costs",
     "optimizer_switch",
     "innodb_prefix_index_cluster_optimization",
   ],
-  // Where and how a member keeps its own files.
+  // The location and format of a member's local files.
   ...["innodb_doublewrite", "innodb_undo_tablespaces", "character_sets_dir", "lc_messages_dir"],
-  // What clients are told, and over what.
+  // Client session tracking and transport.
   ...["session_track_system_variables", "ssl"],
   ...[
     "performance_schema_max_statement_classes",
@@ -31,7 +29,7 @@ const harmless = [
   ],
 ];
 
-describe("galera: what MariaDB 10.11 and 11.8 say of their options", function () {
+describe("galera: the options of MariaDB 10.11 and 11.8", function () {
   this.timeout(120_000);
   const said = new Map<Version, Map<string, string>>();
   const folder = mkdtempSync(join(tmpdir(), "options-"));
@@ -53,7 +51,7 @@ describe("galera: what MariaDB 10.11 and 11.8 say of their options", function ()
     }
   });
 
-  it("each default that differs is held alike while versions are mixed, or makes no difference to what statements do", () => {
+  it("aligns each differing default while versions are mixed, unless it is harmless", () => {
     const [was, is] = [said.get("10.11")!, said.get("11.8")!];
     const differing = [...is.keys()].filter((key) => was.has(key) && was.get(key) !== is.get(key));
     deepEqual(
@@ -62,7 +60,7 @@ describe("galera: what MariaDB 10.11 and 11.8 say of their options", function ()
     );
   });
 
-  it("those with which the later one does not start are known before it is anywhere", async () => {
+  it("knows in advance which options the newer version rejects", async () => {
     const [was, is] = [said.get("10.11")!, said.get("11.8")!];
     const gone = [...was.keys()].filter((key) => !is.has(key));
     const refused: string[] = [];
@@ -81,7 +79,7 @@ describe("galera: what MariaDB 10.11 and 11.8 say of their options", function ()
     );
   });
 
-  it("the cluster's own options are none that either has dropped", () => {
+  it("uses no option in the template that either version has removed", () => {
     const template = readFileSync(
       join(__dirname, "../../../../provider/datastores/galera/templates/datastore.cnf.ejs"),
       "utf8",

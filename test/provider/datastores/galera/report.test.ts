@@ -4,7 +4,7 @@ import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 import { status, way } from "./look";
 
-/** What a server says at each of two looks, what systemd says of its unit, and what else lies on the guest. */
+/** The server's status in each of two samples, the state of its systemd unit, and other state of the guest. */
 interface Answers {
   unit?: string;
   views?: [string, string?];
@@ -63,7 +63,7 @@ async function told({
 }
 
 describe("galera report", () => {
-  it("of a member that is well", async () => {
+  it("reports no problem for a healthy member", async () => {
     const {
       commands: [, server],
       ...all
@@ -78,7 +78,7 @@ describe("galera report", () => {
     match(server!, /sleep 1/);
   });
 
-  it("of one that is Synced and takes no statements says so", async () => {
+  it("reports a member that is Synced but rejects queries", async () => {
     const { role, wrong } = await told({ views: [vitals({ ready: "OFF" })] });
     deepEqual(
       [role, wrong],
@@ -92,7 +92,7 @@ describe("galera report", () => {
     );
   });
 
-  it("of one whose accounts are not the package's says so, and how they come back", async () => {
+  it("reports missing accounts, and how to recreate them", async () => {
     const { role, wrong } = await told({ secured: false });
     equal(role, "in cluster");
     match(
@@ -106,7 +106,7 @@ describe("galera report", () => {
     match(locked.wrong!.what, /^db-2 is running but rejects the administrator's login/);
   });
 
-  it("of one that has rows which no other gets names their tables, and what to do", async () => {
+  it("names the tables with unreplicated rows, and gives the remedy", async () => {
     const { wrong } = await told({ own: ["shop.log (Aria)", "shop.old (MyISAM)"] });
     match(
       wrong!.what,
@@ -115,7 +115,7 @@ describe("galera report", () => {
     match(wrong!.shownBy!, /ENGINE IN \('Aria', 'MyISAM'\)"$/);
   });
 
-  it("of one that applies a large write for long names it, without its values", async () => {
+  it("names a slow write without its values", async () => {
     const { wrong } = await told({ busy: "312\t4711\tupdate shop.big set b = 'very secret', a = a + 1\n" });
     deepEqual(wrong, {
       what: "db-2 has been applying `update shop.big` for 312 s, which blocks later writes. Large changes to a table without a primary key are slow on every member",
@@ -123,7 +123,7 @@ describe("galera report", () => {
     });
   });
 
-  it("of one outside of the cluster says so first, and then which write it still applies", async () => {
+  it("reports first that a member is outside the cluster, then the write that it is still applying", async () => {
     const outside = vitals({ cluster_status: "non-Primary", cluster_size: 1, local_state_comment: "Initialized" });
     const { wrong } = await told({
       views: [outside, outside],
@@ -135,7 +135,7 @@ describe("galera report", () => {
     );
   });
 
-  it("of a donor finds nothing wrong, however far it is behind", async () => {
+  it("reports no problem for a donor, however far behind it is", async () => {
     const donor = vitals({ local_state_comment: "Donor/Desynced", local_recv_queue: 5000 });
     const { role, state, lag, wrong } = await told({ views: [donor, donor] });
     deepEqual([role, state, lag!.words, wrong], ["donor", "Donor/Desynced", "5000 writes", undefined]);
@@ -145,12 +145,12 @@ describe("galera report", () => {
     ["Joining: receiving State Transfer", "joining"],
     ["Joined", "joining"],
   ] as const)
-    it(`of one that is ${state} says that it has still to catch up`, async () => {
+    it(`reports that a member in state ${state} is still catching up`, async () => {
       const { wrong, ...said } = await told({ views: [vitals({ local_state_comment: state })] });
       deepEqual([said.role, said.state, wrong!.what], [role, state, "db-2 is still catching up with the cluster"]);
     });
 
-  it("of one that is kept stopped finds that wrong only where it is to run", async () => {
+  it("reports a held member as a problem only if it should be running", async () => {
     const { commands: _, ...stopped } = await told({ unit: "inactive", held: true, wanted: "stopped" });
     deepEqual(stopped, { role: "stopped", state: "held", version: "10.11.19" });
     deepEqual((await told({ unit: "inactive", held: true })).wrong, {
@@ -158,7 +158,7 @@ describe("galera report", () => {
     });
   });
 
-  it("of one without a majority says how many it sees", async () => {
+  it("reports the cluster size that a member without a majority sees", async () => {
     const { role, state, wrong } = await told({
       views: [vitals({ cluster_status: "non-Primary", local_state_comment: "Initialized", cluster_size: 1 })],
     });
@@ -167,7 +167,7 @@ describe("galera report", () => {
   });
 
   for (const unit of ["inactive", "failed", "unknown"])
-    it(`of one whose unit is ${unit} is not asked of its server, and tells the version that would run`, async () => {
+    it(`reports the installed version without querying the server if the unit is ${unit}`, async () => {
       const { role, state, lag, version, wrong, commands } = await told({ unit });
       deepEqual(
         [role, state, lag, version, wrong!.what],
@@ -179,7 +179,7 @@ describe("galera report", () => {
       );
     });
 
-  it("of a guest on which nothing is installed tells no version", async () =>
+  it("reports no version if nothing is installed", async () =>
     equal((await told({ unit: "inactive", package: "" })).version, undefined));
 
   const refuses = "ERROR 2002 (HY000): Can't connect to local server through socket '/run/mysqld/mysqld.sock' (2)\n";
@@ -189,19 +189,19 @@ describe("galera report", () => {
     ["deactivating", false, "stopping"],
     ["active", false, "silent"],
   ] as const)
-    it(`of one that is ${unit}${transfer ? " in a state transfer" : ""} and does not answer says ${role}`, async () => {
+    it(`reports an unresponsive member that is ${unit}${transfer ? " in a state transfer" : ""} as ${role}`, async () => {
       const { wrong, ...said } = await told({ unit, transfer, views: [refuses] });
       equal(said.role, role);
       if (role === "silent") match(wrong!.what, /does not respond to root on its socket: ERROR 2002/);
     });
 
-  it("of one that ends between the two looks tells what the first saw", async () =>
+  it("uses the first sample if the server exits before the second", async () =>
     deepEqual(
       [(await told({ views: [vitals(), refuses] })).role, (await told({ views: [vitals(), refuses] })).state],
       ["in cluster", "Synced"],
     ));
 
-  describe("of the lag", () => {
+  describe("replication lag", () => {
     const lag = async (was: Record<string, string | number>, is: Record<string, string | number>) => {
       const { lag: { words, measures } = { words: "", measures: {} }, wrong } = await told({
         views: [vitals(was), vitals(is)],
@@ -209,12 +209,12 @@ describe("galera report", () => {
       return { words, measures, wrong };
     };
 
-    it("counts what still waits after a second", async () => {
+    it("counts the writes that are still queued after a second", async () => {
       const { words, measures, wrong } = await lag({ local_recv_queue: 500 }, { local_recv_queue: 1 });
       deepEqual([words, measures, wrong], ["1 write", { waiting: 1, paused: 0 }, undefined]);
     });
 
-    it("finds wrong more than Galera lets wait before it holds the others up: its limit grows with the cluster", async () => {
+    it("reports a queue above the flow control limit, which grows with the cluster size", async () => {
       for (const [waiting, options, isWrong] of [
         [27, "gcs.fc_limit = 16; gcs.fc_single_primary = no", false],
         [28, "gcs.fc_limit = 16; gcs.fc_single_primary = no", true],
@@ -228,7 +228,7 @@ describe("galera report", () => {
       }
     });
 
-    it("tells for how much of the second writes were held up, and blames who asked for it", async () => {
+    it("reports the fraction of time that writes were paused, and blames the member that requested the pause", async () => {
       const since = { flow_control_paused_ns: 5_400_000_000 };
       const other = await lag({}, since);
       deepEqual(
@@ -242,7 +242,7 @@ describe("galera report", () => {
       });
     });
 
-    it("makes nothing of a pause that nobody feels", async () =>
+    it("ignores a negligible pause", async () =>
       equal((await lag({}, { flow_control_paused_ns: 5_050_000_000, flow_control_sent: 8 })).wrong, undefined));
   });
 });

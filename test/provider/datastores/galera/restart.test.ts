@@ -13,13 +13,13 @@ describe("a restart of a galera member", () => {
     "systemctl start --no-block mariadb",
   ];
 
-  /** Once the member is told to start it is in the cluster again, as long as it may. */
+  /** Simulates that the member rejoins the cluster as soon as it is started. */
   const comesBack = async (views: Record<string, View | undefined>, at: (what: string) => number) => {
     while (at(start) < 0) await sleep(10);
     Object.assign(views, running("db-1", "db-2", "db-3"));
   };
 
-  it("waits for all, makes the unit as it is to be, stops, and joins", () =>
+  it("waits for all members, updates the unit, stops the member, and rejoins it", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, asked, at } = guests(views);
@@ -33,7 +33,7 @@ describe("a restart of a galera member", () => {
       deepEqual(asked.at(-1)!.slice(-3), ["db-1", "db-2", "db-3"]);
     }));
 
-  it("of one that lets nobody in gives it a way in for that start alone, and then brings accounts back on all", () =>
+  it("resets root's login for one start if the member rejects logins", () =>
     fast(async () => {
       const [file, option] = [
         "/etc/mysql/datastore/accounts.sql",
@@ -67,7 +67,7 @@ describe("a restart of a galera member", () => {
       );
     }));
 
-  it("of one that is down while the others let nobody in starts it as a boot does, with a way in", () =>
+  it("starts a stopped member as a boot does, with root's login reset, if the others reject logins", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = {};
       const { three, ran, at } = guests(views, {
@@ -88,14 +88,14 @@ describe("a restart of a galera member", () => {
       );
     }));
 
-  it("of one that lets root in by now stops nobody", () =>
+  it("stops nothing if the member accepts root's login again", () =>
     fast(async () => {
       const { three, ran } = guests(running("db-1", "db-2", "db-3"));
       await handlers.restart(three, member("db-1"), { do: "restart", on: ["db-1"], argument: "locked" });
       deepEqual(ran, []);
     }));
 
-  it("of two side by side asks all once before, stops both, and has one come back after the other", () =>
+  it("stops both members of a batch, and rejoins them one at a time", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, at } = guests(views);
@@ -118,7 +118,7 @@ describe("a restart of a galera member", () => {
       await both;
     }));
 
-  it("of two side by side leaves the second down where the first does not come back: it would have no donor of its own", () =>
+  it("leaves the second member of a batch down if the first fails to rejoin", () =>
     fast(async () => {
       const { three, ran } = guests(running("db-1", "db-2", "db-3"), {
         unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0",
@@ -131,7 +131,7 @@ describe("a restart of a galera member", () => {
       equal(ran.filter((line) => line.includes(start)).length, 1);
     }));
 
-  it("says for how many writes the others have what it misses", () =>
+  it("logs how many writes the other members cache", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = {
         "db-1": synced(3, { cached: 11 }),
@@ -148,7 +148,7 @@ describe("a restart of a galera member", () => {
       );
     }));
 
-  it("says that it gets all data anew where the others keep no writes", () =>
+  it("logs that a full state transfer is needed if the other members cache no writes", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = {
         "db-1": synced(3, { cached: 50 }),
@@ -165,7 +165,7 @@ describe("a restart of a galera member", () => {
       );
     }));
 
-  it("says that it does not know what the others keep where one does not tell it, and restarts the member", () =>
+  it("logs that the cache check failed if a member does not respond, and still restarts", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1", "db-2", "db-3");
       const { three, ran, at } = guests(views, { forgetful: ["db-3"] });
@@ -177,16 +177,16 @@ describe("a restart of a galera member", () => {
     }));
 
   for (const [what, views] of Object.entries<Record<string, View>>({
-    "one of the others receives its data": {
+    "another member is receiving a state transfer": {
       ...running("db-1", "db-2", "db-3"),
       "db-3": synced(3, { state: "Joining: receiving State Transfer" }),
     },
-    "one of the others gives its data": {
+    "another member is a donor": {
       ...running("db-1", "db-2", "db-3"),
       "db-1": synced(3, { state: "Donor/Desynced" }),
     },
-    "one of the others is down": running("db-1", "db-2"),
-    "the cluster has a stranger": { "db-1": synced(4), "db-2": synced(4), "db-3": synced(4) },
+    "another member is down": running("db-1", "db-2"),
+    "the cluster has an unmanaged node": { "db-1": synced(4), "db-2": synced(4), "db-3": synced(4) },
   }))
     it(`stops nothing while ${what}`, () =>
       fast(async () => {
@@ -201,7 +201,7 @@ describe("a restart of a galera member", () => {
         );
       }));
 
-  it("of one that was to answer nobody, answers, and takes its settings is none", () =>
+  it("is skipped if an unresponsive member responds again and applies its settings", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-1": synced(3), "db-2": synced(3), "db-3": undefined }, { mute: ["db-3"] });
       await handlers.restart({ ...three, authority: await newAuthority("db") }, member("db-2"), {
@@ -216,7 +216,7 @@ describe("a restart of a galera member", () => {
       );
     }));
 
-  it("of one that answers for moments, and in none of them takes its settings, is done like that of a silent one", () =>
+  it("proceeds if the member responds only intermittently and does not apply its settings", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = { "db-1": synced(3), "db-2": synced(3), "db-3": undefined };
       const { three, ran, at } = guests(views, { mute: ["db-3"], deaf: true });
@@ -234,7 +234,7 @@ describe("a restart of a galera member", () => {
       ok(refused >= 0 && refused < at(stop) && at(stop) < at(start), ran.join("\n"));
     }));
 
-  it("of a silent member is done while all that answer are in the cluster, and waits for it alone among the silent", () =>
+  it("proceeds for an unresponsive member without waiting for other unresponsive members", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = { "db-1": synced(3), "db-2": undefined, "db-3": undefined };
       const { three, ran, at } = guests(views, { mute: ["db-2", "db-3"] });
@@ -245,7 +245,7 @@ describe("a restart of a galera member", () => {
       ok(at(unit) < at(stop) && at(stop) < at(start), ran.join("\n"));
     }));
 
-  it("of one of members that are all silent lets it find them, and bootstraps nothing", () =>
+  it("bootstraps nothing if all members are unresponsive", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = {};
       const { three, ran, at } = guests(views, { mute: ["db-1", "db-2", "db-3"] });
@@ -257,7 +257,7 @@ describe("a restart of a galera member", () => {
       equal(at("galera_new_cluster"), -1);
     }));
 
-  it("in which a silent member among silent ones gets another flavor starts it by the guest that has booted since", () =>
+  it("starts the member over a new connection after a resize while all members are unresponsive", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = {};
       const { three, ran, at } = guests(views, { mute: ["db-1", "db-2", "db-3"] });
@@ -276,7 +276,7 @@ describe("a restart of a galera member", () => {
       deepEqual([boots, at(stop) < at(start)], [1, true], ran.join("\n"));
     }));
 
-  it("of the only member starts the cluster again", () =>
+  it("bootstraps the cluster again if it has only one member", () =>
     fast(async () => {
       const views: Record<string, View | undefined> = running("db-1");
       const {

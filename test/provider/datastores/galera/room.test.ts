@@ -10,7 +10,7 @@ import { cluster, member } from "../../../support/cluster";
 import { Room } from "./room";
 
 const log = "/var/log/mysql";
-/** What these data are made with, and what only a restart would change. */
+/** Settings that are fixed at initialization or need a restart to change. */
 const made = { "innodb-page-size": "32K", "log-bin": true };
 
 describe("Galera's settings on a real MariaDB", function () {
@@ -32,7 +32,7 @@ describe("Galera's settings on a real MariaDB", function () {
   const has = async (...variables: string[]) =>
     (await room.ask(`SELECT ${variables.map((name) => `@@${name}`).join(", ")}`)).split("\t");
 
-  it("count from its first start: those of its first data, a time zone's name, and a log in a folder that Debian names and has not", async () => {
+  it("apply at the first start, including initialization options, a named time zone, and a log in a missing folder", async () => {
     const first = {
       ...made,
       default_time_zone: "Europe/Berlin",
@@ -52,7 +52,7 @@ describe("Galera's settings on a real MariaDB", function () {
     match(await room.guest.probe(`cat ${log}/slow.log`), /this was slow/);
   });
 
-  it("are given to it while it runs, a file before its switch, and Galera's own among them", async () => {
+  it("are applied at runtime, including provider options, with a log's file set before the log is enabled", async () => {
     deepEqual(
       await configure({
         ...made,
@@ -81,7 +81,7 @@ describe("Galera's settings on a real MariaDB", function () {
     match((await has("wsrep_provider_options"))[0]!, /gcs\.fc_limit = 200;/);
   });
 
-  it("go back to what they were without a word", async () => {
+  it("return to their defaults silently when removed", async () => {
     deepEqual(await configure(made), []);
     deepEqual(await has("time_zone", "general_log", "max_connections", "wsrep_slave_threads"), [
       "SYSTEM",
@@ -92,7 +92,7 @@ describe("Galera's settings on a real MariaDB", function () {
     match((await has("wsrep_provider_options"))[0]!, /gcs\.fc_limit = 16;/);
   });
 
-  it("that need what is not there are refused by name, before anything is written", async () => {
+  it("are refused by name before anything is written if a prerequisite is missing", async () => {
     await rejects(
       configure({ "log-bin": true }),
       /configuration\.innodb_page_size cannot change, because the data was initialized with the value 32768\. Revert it/,
@@ -109,7 +109,7 @@ describe("Galera's settings on a real MariaDB", function () {
     equal((await has("slow_query_log_file"))[0], "vm-slow.log".replace("vm", (await has("hostname"))[0]!));
   });
 
-  it("that one refuses keep no others from coming", async () => {
+  it("are still applied if the server rejects one of them", async () => {
     await rejects(
       configure({ ...made, innodb_ft_user_stopword_table: "no/such", max_connections: 77 }),
       /innodb_ft_user_stopword_table/,
@@ -117,7 +117,7 @@ describe("Galera's settings on a real MariaDB", function () {
     deepEqual(await has("max_connections"), ["77"]);
   });
 
-  it("of a plugin that was installed by hand raise no alarm", async () => {
+  it("cause no warning if they belong to a manually installed plugin", async () => {
     await room.ask("INSTALL SONAME 'server_audit'");
     deepEqual(await configure({ ...made, server_audit_logging: "ON", server_audit_events: "CONNECT" }), []);
     deepEqual(await has("server_audit_logging", "server_audit_events"), ["1", "CONNECT"]);
@@ -125,7 +125,7 @@ describe("Galera's settings on a real MariaDB", function () {
 
   const optionsOf = (configuration: Options["configuration"]) =>
     renderOptionsFile(cluster(["db-1"], { configuration }, async () => room.guest).spec, member("db-1"), authority);
-  /** What becomes of these settings on a new disk, where the running members have those of `others`. */
+  /** Checks the prerequisites of these settings on a new disk, while the running members use `others`. */
   const provided = async (configuration: Options["configuration"], others?: Options["configuration"]) => {
     const before = room.said.length;
     const ended = await ensureSettingPrerequisites(
@@ -140,7 +140,7 @@ describe("Galera's settings on a real MariaDB", function () {
     return { ended, said: room.said.slice(before).join("\n") };
   };
 
-  it("need no file of a time zone on a new disk, where the data know it", async () => {
+  it("need no time zone file on a new disk if the data has the time zone", async () => {
     await room.stop();
     await room.guest.run("rm /usr/share/zoneinfo/Europe/Berlin");
     deepEqual(await provided({ default_time_zone: "Europe/Berlin" }), { ended: "taken", said: "" });
@@ -150,7 +150,7 @@ describe("Galera's settings on a real MariaDB", function () {
     );
   });
 
-  it("keep nobody away for a log whose folder a new disk has not, where the others write it", async () => {
+  it("only log a missing log folder on a new disk if the other members already use the setting", async () => {
     const slow = { slow_query_log_file: "/srv/logs/slow.log" };
     deepEqual(await provided(slow, slow), {
       ended: "taken",
@@ -167,7 +167,7 @@ describe("Galera's settings on a real MariaDB", function () {
     await room.start("--wsrep-new-cluster");
   });
 
-  it("keep none from starting again: one that is down and has no time zones is not given the name of one", async () => {
+  it("refuse a named time zone for a stopped member without time zones, because it would not start again", async () => {
     await room.ask("TRUNCATE TABLE mysql.time_zone_name");
     await room.stop();
     await rejects(

@@ -10,17 +10,17 @@ import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
 
 /**
- * A room on this machine in which Debian's MariaDB is installed: folders, processes and a loopback of its own. What the
- * provider tells a guest does here what it does there, but for systemd. It leaves nothing behind once it has ended.
+ * A local sandbox with Debian's MariaDB installed, in its own mount, PID and network namespaces. The provider's
+ * commands work as on a guest, except that systemd is faked. It leaves nothing behind when it ends.
  */
 export class Room {
-  /** What the provider said of it. */
+  /** The lines that the provider logged. */
   readonly said: string[] = [];
 
   private constructor(
     private readonly folder: string,
     private readonly holder: ChildProcess,
-    /** Of the first process in it: what it has started ends with it. */
+    /** The PID of the sandbox's first process. Killing it ends all the others. */
     private readonly pid: number,
     private readonly vendor: Vendor,
   ) {}
@@ -29,7 +29,7 @@ export class Room {
     return Room.with(await unpackDebianPackage(suite, "mariadb-server", console.log), mariadb);
   }
 
-  /** A room with the files of a folder installed, which has a server under the names of this vendor. */
+  /** Opens a sandbox with the files of the `packages` folder installed, which must contain this vendor's server. */
   static async with(packages: string, vendor: Vendor): Promise<Room> {
     const folder = mkdtempSync(join(tmpdir(), "room-"));
     writeFileSync(join(folder, "begin"), begin);
@@ -46,7 +46,6 @@ export class Room {
     return new Room(folder, holder, Number(first), vendor);
   }
 
-  /** A shell command in the room. */
   private async shell(command: string, input = ""): Promise<string> {
     const { stdout, stderr, exitCode } = await execa(
       "nsenter",
@@ -69,7 +68,7 @@ export class Room {
     },
   };
 
-  /** Starts MariaDB as Debian's unit does, and waits until it answers or has ended; answers what it printed. */
+  /** Starts MariaDB as Debian's unit does, waits until it responds or exits, and returns its output. */
   async start(...options: string[]): Promise<string> {
     await this.shell(`install -d -o mysql /run/mysqld
 setsid runuser -u mysql -- ${this.vendor.daemon} ${options.join(" ")} >/run/log 2>&1 &
@@ -101,7 +100,7 @@ exit 1`);
 
 const openSeconds = 60;
 
-/** Overlays keep this machine's own folders as they are. The packages' `/lib` is `/usr/lib` here. */
+/** Sets up the sandbox. Overlays protect the host's folders. The packages' `/lib` is copied to `/usr/lib`. */
 const begin = `set -e
 packages=$1 folder=$2
 exec >"$folder/log" 2>&1

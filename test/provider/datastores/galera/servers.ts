@@ -3,7 +3,7 @@ import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { cluster } from "../../../support/cluster";
 
-/** `busy` is how many bytes come in between two looks. */
+/** A fake server's wsrep status. `busy` is the number of bytes received between two queries. */
 export interface View {
   state: string;
   size: number;
@@ -27,8 +27,8 @@ export const running = (...names: string[]): Record<string, View> =>
   Object.fromEntries(names.map((name) => [name, synced(names.length)]));
 
 /**
- * Guests whose servers answer with one view each, for as long as they are asked; one that is stopped leaves the others'
- * views: at once, or after the seconds that `stops` says. A forgetful one says how it is, and then does not answer.
+ * Creates fake guests whose servers each report one view. A stopped server leaves the others' views, and its unit stops
+ * after `stops` seconds. A `forgetful` server reports its status, but fails the query for its provider options.
  */
 export function guests(
   views: Record<string, View | undefined>,
@@ -58,15 +58,15 @@ export function guests(
     busy = {} as Record<string, string>,
   } = {},
 ) {
-  /** What was done on each guest, in order. */
+  /** The actions on all guests, in order. */
   const ran: string[] = [];
-  /** Who was asked for its view after each of these. */
+  /** The members whose status was queried after each action. */
   const asked: string[][] = [[]];
   const note = (what: string) => {
     ran.push(what);
     asked.push([]);
   };
-  /** When the server of each has stopped. */
+  /** The time at which each server finishes stopping. */
   const until: Record<string, number> = {};
   const stop = (name: string) => {
     until[name] ??= Date.now() + stops * 1000;

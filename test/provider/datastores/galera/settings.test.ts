@@ -25,8 +25,8 @@ interface Wish {
 const [optionsFile, runningFile] = ["/etc/mysql/mariadb.conf.d/99-datastore.cnf", "/run/datastores/options"];
 
 /**
- * A member that runs, with the files that its guest has, and a server that takes these variables live; at its next
- * start it would have these values.
+ * Fakes a running member and its files. `types` lists the variables that the server can change at runtime, and `next`
+ * the values that it would have at its next start.
  */
 async function server(
   wanted: Wish,
@@ -111,7 +111,7 @@ const settled = (observed: Status) =>
     : undefined;
 
 describe("galera settings", () => {
-  it("differ by their variables, however they are written, and only by what is not the package's own", async () => {
+  it("are compared by variable, ignoring spelling and the options that the package manages", async () => {
     const { textOf } = await server({}, { options: {} });
     const [was, wanted] = [
       textOf({ configuration: { "max-connections": 100, slow_query_log: "1" } }),
@@ -129,7 +129,7 @@ describe("galera settings", () => {
     );
   });
 
-  it("the room for writes that others missed is given to Galera, and a restart is due for it", async () => {
+  it("pass gcacheSize to Galera, and need a restart when it changes", async () => {
     const { textOf } = await server({}, { options: {} });
     const [none, one, two, back] = [{}, { gcacheSize: "1G" }, { gcacheSize: "2G" }, { restartTrigger: "1" }].map(
       (options) => textOf(options),
@@ -142,12 +142,12 @@ describe("galera settings", () => {
     );
   });
 
-  it("a file tells no text that a restart was asked for with", async () => {
+  it("do not write the text of restartTrigger to the options file", async () => {
     const { textOf } = await server({}, { options: {} });
     ok(!textOf({ restartTrigger: "because" }).includes("because"));
   });
 
-  it("a preview knows of each how it comes to count", () => {
+  it("are previewed as applied at runtime or at a restart", () => {
     const outdated = (was: Wish, wanted: Wish) =>
       galera.options.withPendingChange(sight("synced", 3), {
         members: false,
@@ -209,7 +209,7 @@ describe("galera settings", () => {
     );
   });
 
-  describe("that a server takes while it runs", () => {
+  describe("dynamic settings", () => {
     const types = {
       max_connections: "BIGINT UNSIGNED",
       sql_mode: "SET",
@@ -217,7 +217,7 @@ describe("galera settings", () => {
       init_connect: "VARCHAR",
     };
 
-    it("are set, as it would have them at its next start, before the options file says so, and one that is taken out goes back", () =>
+    it("are set to their next-start values before the options file is written, and reset when removed", () =>
       fast(async () => {
         const {
           configure,
@@ -253,7 +253,7 @@ describe("galera settings", () => {
         deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 
-    it("are told by what it made of them", () =>
+    it("are logged if the server adjusts the value", () =>
       fast(async () => {
         const told = async (wanted: string, taken: string) => {
           const { configure, said } = await server(
@@ -269,7 +269,7 @@ describe("galera settings", () => {
         deepEqual(await told("30", "30"), []);
       }));
 
-    it("are given a file before the switch that opens it, and again where another one of them came in between", () =>
+    it("set a log file before enabling the log, and are set again if the value did not take effect", () =>
       fast(async () => {
         const wish = {
           configuration: { slow_query_log: true, slow_query_log_file: "/var/log/mysql/slow.log", max_connections: 30 },
@@ -289,7 +289,7 @@ describe("galera settings", () => {
         ]);
       }));
 
-    it("and that it refuses fail before any file says that they count", () =>
+    it("fail before any file records them as applied if the server rejects them", () =>
       fast(async () => {
         const refuses = "ERROR 1231 (42000) at line 2: Variable 'sql_mode' can't be set to the value of 'NONE'";
         const { configure, files, textOf } = await server(
@@ -301,11 +301,11 @@ describe("galera settings", () => {
           /cannot apply a setting while MariaDB is running on db-2: .*can't be set to the value of 'NONE'\. Fix the setting in `configuration`\. Or also change `restartTrigger`, to apply it with a restart/,
         );
         equal(files.get(optionsFile), textOf({}));
-        // What was tried may count all the same: taken back, it is set back.
+        // The attempt may still have taken effect, so reverting the setting must reset it.
         deepEqual(changedSettings(files.get(runningFile)!, textOf({})), ["sql_mode"]);
       }));
 
-    it("and that it refuses wait for a restart that is to come anyway", () =>
+    it("are deferred to a pending restart if the server rejects them", () =>
       fast(async () => {
         const { configure, files, said, textOf } = await server(
           { configuration: { sql_mode: "NONE" }, restartTrigger: "2" },
@@ -316,7 +316,7 @@ describe("galera settings", () => {
         deepEqual(changedSettings(files.get(runningFile)!, textOf({ restartTrigger: "1" })), ["sql_mode"]);
       }));
 
-    it("are given to one that was configured while it received its data", () =>
+    it("are applied to a member that was configured during its state transfer", () =>
       fast(async () => {
         const wish = { configuration: { max_connections: 100 } };
         const { observe: probe } = await server(wish, { options: wish, running: {}, types });
@@ -324,8 +324,8 @@ describe("galera settings", () => {
       }));
   });
 
-  describe("that count from a server's next start", () => {
-    it("are written, and until then it is remembered with which it runs", () =>
+  describe("settings that need a restart", () => {
+    it("are written, and the running values are recorded until the restart", () =>
       fast(async () => {
         const wish = { configuration: { performance_schema: true, max_connections: 100 } };
         const {
@@ -345,7 +345,7 @@ describe("galera settings", () => {
         deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 
-    it("taken back before it, wait for none", () =>
+    it("need no restart if they are reverted first", () =>
       fast(async () => {
         const {
           configure,
@@ -357,7 +357,7 @@ describe("galera settings", () => {
         deepEqual(settled(await probe()), { configured: true, current: true });
       }));
 
-    it("are those too of which only the server knows", () =>
+    it("include those that the server does not report as dynamic", () =>
       fast(async () => {
         const wish = { configuration: { max_connections: 100 } };
         const { configure, observe: probe, told } = await server(wish, { options: {} });
@@ -365,18 +365,18 @@ describe("galera settings", () => {
         deepEqual([told, settled(await probe())], [[], { configured: true, current: false }]);
       }));
 
-    it("of one that was configured before that was remembered, are none: what it runs with is what its file said", () =>
+    it("are assumed to match the options file if the running values were never recorded", () =>
       fast(async () => {
         const { observe: probe } = await server({}, { options: {} });
         deepEqual(settled(await probe()), { configured: true, current: true });
       }));
   });
 
-  describe("with which a server would not start", () => {
+  describe("settings that would prevent a start", () => {
     const judged = "2026-11-28  3:00:00 0 [ERROR] mariadbd: unknown variable 'no_such_option=1'\nexit status 7";
     const bad = { configuration: { no_such_option: 1 } };
 
-    it("are refused before any is written or set, though the cluster runs", () =>
+    it("are refused before anything is written or set, even if the cluster is running", () =>
       fast(async () => {
         const { configure, told, files, textOf } = await server(
           { configuration: { ...bad.configuration, max_connections: 5 } },
@@ -389,14 +389,14 @@ describe("galera settings", () => {
         deepEqual([told, files.get(optionsFile)], [[], textOf({})]);
       }));
 
-    it("are said, where it runs with them all the same", () =>
+    it("are logged if the server is already running with them", () =>
       fast(async () => {
         const { configure, said } = await server(bad, { options: bad, judged });
         await configure();
         match(said.join("\n"), /would not start with this configuration/);
       }));
 
-    it("are taken back without a word", () =>
+    it("are reverted silently", () =>
       fast(async () => {
         const { configure, said, files, textOf } = await server({}, { options: bad, running: {}, judged });
         await configure();
@@ -404,7 +404,7 @@ describe("galera settings", () => {
       }));
   });
 
-  it("the names that are live are variables in lower case, each once", () => {
+  it("list each dynamic variable once, in lower case", () => {
     const text = readFileSync(join(__dirname, "../../../../provider/datastores/galera/settings/dynamic.ts"), "utf8");
     const [, list = ""] = /new Set\(\s*`([^`]*)`/.exec(text) ?? [];
     const names = list.trim().split(/\s+/);

@@ -1,7 +1,7 @@
 import { equal } from "node:assert/strict";
 import { statementWithoutValues } from "../../../../provider/datastores/galera/report/slowWrites";
 
-describe("a write that holds up a Galera member", () => {
+describe("a slow write on a Galera member", () => {
   for (const [statement, words] of [
     ["update shop.big set b = 'very secret', a = a + 1", "update shop.big"],
     ["UPDATE `my shop`.`big` AS t SET t.b = 1", "UPDATE `my shop`.`big` AS t"],

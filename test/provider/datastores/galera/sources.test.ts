@@ -8,7 +8,7 @@ import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { install } from "../../../../provider/datastores/galera/actions/prepare";
 import { cluster, member } from "../../../support/cluster";
 
-/** What MariaDB's own repository has of one version: each depends on others of just that one. */
+/** The packages of one version in MariaDB's repository. Each depends on exactly the same version of the others. */
 const family: [name: string, ...needs: string[]][] = [
   ["mysql-common"],
   ["mariadb-common", "mysql-common"],
@@ -67,7 +67,7 @@ describe("galera: package sources that offer several major versions", function (
   });
 
   for (const version of ["10.11", "11.4", "11.8"])
-    it(`get the one that is wanted, whole: ${version}`, async () => {
+    it(`install all packages in the requested version: ${version}`, async () => {
       const env = { APT_CONFIG: join(folder, "apt.conf") };
       const guest = {
         name: "db-1",

@@ -1,7 +1,7 @@
 import { equal } from "node:assert/strict";
 import { baseOptionName, settingLine } from "../../../../provider/datastores/galera/settings/spelling";
 
-describe("a setting as people write it", () => {
+describe("the spelling of a Galera setting", () => {
   for (const [option, value, line] of [
     ["max_connections", 500, 'max_connections = "500"'],
     ["innodb_buffer_pool_size", "1G", 'innodb_buffer_pool_size = "1G"'],

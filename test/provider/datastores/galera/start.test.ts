@@ -7,13 +7,13 @@ import { needsRoot } from "../../guest/box";
 import { nil, uuid } from "./look";
 import { guests, running } from "./servers";
 
-/** What is written below a guest's data directory and in its /run, by path; and what a start of it leaves there. */
+/** File contents by path, in a guest's data directory and in /run. */
 type Files = Record<string, string>;
 
-describe("galera steps: what a start makes of the data", () => {
+describe("galera steps: the effect of a start on the data directory", () => {
   before(needsRoot);
 
-  /** Runs the step's own commands on a guest's files, where systemd only says what it is told. */
+  /** Runs the step's commands on the given files, with a fake systemd that only records its calls. */
   async function started(
     step: "bootstrap" | "recover" | "join",
     files: Files,
@@ -70,26 +70,26 @@ cat /run/told 2>/dev/null || true; echo ---; cd /var/lib/datastore/mysql; for na
     `# GALERA saved state\nversion: 2.1\nuuid:    ${id}\nseqno:   ${seqno}\nsafe_to_bootstrap: ${safe}\n`;
   const position = { "/run/datastores/position": `2026-11-23 [Note] WSREP: Recovered position: ${uuid}:42,0-1-7\n` };
 
-  it("keeps what a graceful end left, and lets it start", async () => {
+  it("keeps the state of a clean shutdown, and marks it safe to bootstrap", async () => {
     const { exitCode, told, left } = await started("recover", data(file(uuid, 95, 0)));
     equal(exitCode, 0);
     match(told, /galera_new_cluster/);
     deepEqual(left, { ibdata1: "rows", "galera.cache": "writes", "grastate.dat": file(uuid, 95, 1) });
   });
 
-  it("gives torn data their history back, and nobody writes to join by", async () => {
+  it("restores the cluster state UUID of torn data, and removes the write cache", async () => {
     const { exitCode, left } = await started("recover", data(file(nil, -1, 0), position));
     equal(exitCode, 0);
     deepEqual(left, { ibdata1: "rows", "grastate.dat": file(uuid, -1, 1) });
   });
 
-  it("gives data without Galera's file one", async () => {
+  it("creates grastate.dat if it is missing", async () => {
     const restored = data("", position);
     delete restored["/var/lib/datastore/mysql/grastate.dat"];
     deepEqual((await started("recover", restored)).left, { ibdata1: "rows", "grastate.dat": file(uuid, -1, 1) });
   });
 
-  it("never begins another history over data whose own nobody tells", async () => {
+  it("never bootstraps with a new cluster state UUID if that of the existing data is unknown", async () => {
     for (const more of [{}, { "/run/datastores/position": "" }] as Files[]) {
       const { exitCode, told, left } = await started("recover", data(file(nil, -1, 0), more));
       deepEqual(
@@ -99,7 +99,7 @@ cat /run/told 2>/dev/null || true; echo ---; cd /var/lib/datastore/mysql; for na
     }
   });
 
-  it("begins one over data that were made for it and that nobody wrote to", async () => {
+  it("bootstraps a new cluster from freshly initialized data", async () => {
     const { exitCode, told } = await started(
       "bootstrap",
       data(file(nil, -1, 0), { "/var/lib/datastore/mysql/unsecured": "" }),
@@ -107,7 +107,7 @@ cat /run/told 2>/dev/null || true; echo ---; cd /var/lib/datastore/mysql; for na
     deepEqual([exitCode, told.includes("galera_new_cluster")], [0, true]);
   });
 
-  it("lets who joins ask for all anew where no transfer is whole on its disk", async () => {
+  it("makes a joiner request a full state transfer if no completed transfer is on its disk", async () => {
     deepEqual((await started("join", data(file(uuid, -1, 0)))).left, { ibdata1: "rows", "galera.cache": "writes" });
   });
 

@@ -11,11 +11,11 @@ import { guests, running, synced, type View } from "./servers";
 
 describe("galera steps", () => {
   describe("an install", () => {
-    it("has the server guarded and its packages spared from unattended upgrades before they are there", () =>
+    it("guards the server and disables its unattended upgrades before installing the packages", () =>
       fast(async () => {
         const { three, ran, at } = guests({}, { bare: true, unit: "inactive" });
         await handlers.install(three, member("db-2"));
-        // By the guard an installation that was cut is seen: what comes before it is there where it is.
+        // The guard is how an interrupted installation is detected, so everything else must be written before it.
         const places = [
           "systemctl mask",
           "db-2 writes /etc/apt/apt.conf.d/99-datastore",
@@ -32,7 +32,7 @@ describe("galera steps", () => {
         );
       }));
 
-    /** Of a guest on which apt left these out, or brought this version. */
+    /** Installs on a fake guest where apt offers the `offered` version and fails to install the `missing` packages. */
     const installed = (
       version: string | undefined,
       { missing = "", journal = "", offered = "1:10.11.19-0+deb12u1\n", ran = [] as string[] } = {},
@@ -62,7 +62,7 @@ describe("galera steps", () => {
       );
     };
 
-    it("takes any version where none is named, and that which is", async () => {
+    it("accepts the requested version, or any version if none is requested", async () => {
       await installed(undefined);
       await installed("10.11");
     });
@@ -75,7 +75,7 @@ describe("galera steps", () => {
     const missing = "mariadb-server\nmariadb-backup\n";
     const journal = "Reading package lists...\nE: Version '1:11.4.*' for 'mariadb-server' was not found\n";
 
-    it("of another version than is named is refused, by apt before it fetches any of it", async () => {
+    it("refuses a different version before apt downloads anything", async () => {
       const ran: string[] = [];
       await rejects(installed("11.4", { missing, journal, ran }), refused("is offered"));
       match(
@@ -84,15 +84,15 @@ describe("galera steps", () => {
       );
     });
 
-    it("is refused where the image has brought another version", () => rejects(installed("11.4"), refused("has")));
+    it("is refused if the image has a different version installed", () => rejects(installed("11.4"), refused("has")));
 
-    it("of a version of which no source says anything is the source's failure", () =>
+    it("reports apt's error if no source offers any version", () =>
       rejects(installed("11.4", { missing, journal, offered: "" }), {
         message:
           /^could not install mariadb-server, mariadb-backup: E: Version '1:11.4.\*' for 'mariadb-server' was not found/,
       }));
 
-    it("of packages that nobody offers says what apt said, and the way forward", () =>
+    it("reports apt's error and the remedy if no source offers a package", () =>
       rejects(
         installed(undefined, {
           missing: "galera-4\nsocat\n",
@@ -106,7 +106,7 @@ describe("galera steps", () => {
         },
       ));
 
-    it("that failed of something else blames no source", () =>
+    it("does not blame the package sources for other failures", () =>
       rejects(
         installed(undefined, {
           missing: "galera-4\n",
@@ -127,7 +127,7 @@ describe("galera steps", () => {
       return { done: () => handlers.configure({ ...three, authority }, member("db-2")), ...rest };
     };
 
-    it("lets a server that runs take the certificates before the options file says that all is done", () =>
+    it("reloads the certificates of a running server before writing the options file", () =>
       fast(async () => {
         const { done, ran, at } = await configured(running("db-1", "db-2", "db-3"));
         await done();
@@ -138,14 +138,14 @@ describe("galera steps", () => {
         );
       }));
 
-    it("asks nothing of a server that is down", () =>
+    it("sends no statements to a server that is down", () =>
       fast(async () => {
         const { done, at } = await configured({});
         await done();
         deepEqual([at("mariadb --batch"), at("99-datastore.cnf") >= 0], [-1, true]);
       }));
 
-    it("does not say that all is done when a server that runs does not take them", () =>
+    it("does not write the options file if a running server fails to reload the certificates", () =>
       fast(async () => {
         const { done, at } = await configured(running("db-1", "db-2", "db-3"), { deaf: true });
         await rejects(done(), /Too many connections/);
@@ -154,13 +154,13 @@ describe("galera steps", () => {
   });
 
   describe("a join", () => {
-    it("passes its gate while another member is still in the transfer that a dead run began", () =>
+    it("passes its gate while another member is still in a transfer that an interrupted run started", () =>
       fast(async () => {
         const { three } = guests({ "db-1": synced(3), "db-2": synced(3) });
         await handlers.join(three, member("db-2"));
       }));
 
-    it("finds the cluster in its donor alone", () =>
+    it("proceeds if the only other running member is a donor", () =>
       fast(async () => {
         const views: Record<string, View> = { "db-1": { state: "Donor/Desynced", size: 2 }, "db-2": synced(2) };
         const { three, ran } = guests(views);
@@ -172,7 +172,7 @@ describe("galera steps", () => {
         match(ran.join("\n"), /systemctl start --no-block mariadb/);
       }));
 
-    it("finds the cluster in members that are to leave", () =>
+    it("proceeds if only leaving members are running", () =>
       fast(async () => {
         const { three, ran } = guests(running("db-2", "db-3"), { leaving: ["db-3"] });
         await handlers.join(three, member("db-2"));
@@ -182,7 +182,7 @@ describe("galera steps", () => {
         );
       }));
 
-    it("is refused when no cluster runs: it could start one", () =>
+    it("is refused if no cluster is running, because it could start a new one", () =>
       fast(async () => {
         const { three, ran } = guests({ "db-1": synced(1, { primary: false }) });
         await rejects(handlers.join(three, member("db-2")), {
@@ -192,7 +192,7 @@ describe("galera steps", () => {
         deepEqual(ran, []);
       }));
 
-    it("takes back that its member left, before it starts it", () =>
+    it("clears the member's `left` marker before starting it", () =>
       fast(async () => {
         const { three, at } = guests(running("db-1", "db-2", "db-3"), {
           marks: { "db-2": { hasHadData: true, left: true } },
@@ -202,7 +202,7 @@ describe("galera steps", () => {
         ok(marked >= 0 && marked < at("systemctl start --no-block mariadb"));
       }));
 
-    it("is refused of what holds later writes than those that run, which a new server tells only now", () =>
+    it("is refused if the member turns out to have newer writes than the running cluster", () =>
       fast(async () => {
         const held = (seqno: number) =>
           guests(running("db-1", "db-3"), { files: `tablespace=yes\nuuid=A\nseqno=${seqno}\n` });
@@ -218,7 +218,7 @@ describe("galera steps", () => {
         while (older.at("systemctl start --no-block mariadb") < 0) await sleep(10);
       }));
 
-    it("keeps what a member held that the others threw out, before it gets all anew: it may be the only copy of some rows", () =>
+    it("keeps an evicted member's data before the full state transfer, because it may be the only copy of some rows", () =>
       fast(async () => {
         const { three, ran, at } = guests(
           { ...running("db-1", "db-3"), "db-2": synced(0, { state: "Inconsistent", primary: false }) },
@@ -241,7 +241,7 @@ describe("galera steps", () => {
         );
       }));
 
-    it("begins without a state where a transfer was cut off from power, so that it gets all anew", () =>
+    it("removes the Galera state after a power loss during a transfer, to force a full state transfer", () =>
       fast(async () => {
         const { three, ran } = guests(running("db-1", "db-2", "db-3"));
         await handlers.join(three, member("db-2"));
@@ -256,7 +256,7 @@ describe("galera steps", () => {
 
     for (const [what, unreadable, done] of [
       [
-        "moves aside what MariaDB cannot open of such a transfer, once the marker says that no data are there",
+        "clears hasHadData, then moves an interrupted transfer's data aside if MariaDB cannot open it",
         true,
         [
           "db-2 tells its position",
@@ -266,7 +266,11 @@ describe("galera steps", () => {
           "db-2 runs mkdir",
         ],
       ],
-      ["leaves to MariaDB what it can open of such a transfer", false, ["db-2 tells its position", "db-2 runs mkdir"]],
+      [
+        "leaves an interrupted transfer's data if MariaDB can open it",
+        false,
+        ["db-2 tells its position", "db-2 runs mkdir"],
+      ],
     ] as const)
       it(what, () =>
         fast(async () => {
@@ -284,7 +288,7 @@ describe("galera steps", () => {
         }),
       );
 
-    it("says on the volume again that it has had data, once they are there", () =>
+    it("sets hasHadData again once the data has arrived", () =>
       fast(async () => {
         const views = running("db-1", "db-3");
         const { three, ran, at } = guests(views, {
@@ -304,7 +308,7 @@ describe("galera steps", () => {
         ]);
       }));
 
-    it("writes no marker of a member that did not leave", () =>
+    it("writes no marker for a member that did not leave", () =>
       fast(async () => {
         const { three, at } = guests(running("db-1", "db-2", "db-3"), {
           marks: { "db-2": { hasHadData: true, left: false } },
@@ -314,8 +318,8 @@ describe("galera steps", () => {
       }));
 
     for (const [what, written, donors] of [
-      ["leaves out as donor who writes most", { "db-1": 5, "db-2": 900, "db-3": 7 }, "db-1,db-3,"],
-      ["prefers as donor who writes least", { "db-1": 900, "db-2": 8, "db-3": 7 }, "db-3,db-2,"],
+      ["does not use the member with the most writes as a donor", { "db-1": 5, "db-2": 900, "db-3": 7 }, "db-1,db-3,"],
+      ["prefers the member with the fewest writes as the donor", { "db-1": 900, "db-2": 8, "db-3": 7 }, "db-3,db-2,"],
     ] as const)
       it(what, () =>
         fast(async () => {
@@ -342,13 +346,13 @@ describe("galera steps", () => {
 
   describe("a join of terabytes", () => {
     const hour = 3600 * 1000;
-    /** What goes over the joiner's volume for so many hours, at 1 Gbit/s. */
+    /** Simulates I/O on the joiner's volume at 1 Gbit/s for the given number of hours. */
     const during = (hours: number) => {
       const began = Date.now();
       return () => `0 0 0 0 0 0 ${Math.min(Date.now() - began, hours * hour) * 250} 0\n`;
     };
 
-    it("has no end while data arrive", () =>
+    it("does not time out while data is arriving", () =>
       fast(async () => {
         const views: Record<string, View | undefined> = running("db-1", "db-3");
         const { three } = guests(views, { traffic: during(6), unit: "ActiveState=activating" });
@@ -360,7 +364,7 @@ describe("galera steps", () => {
         await joined;
       })).timeout(60_000);
 
-    it("ends half an hour after the last of them, and says how many there were, and which write is in the way", () =>
+    it("times out after 30 minutes without progress, and reports the amount of I/O and the blocking write", () =>
       fast(async () => {
         const { three } = guests(running("db-1", "db-3"), {
           traffic: during(1),
@@ -375,7 +379,7 @@ describe("galera steps", () => {
       })).timeout(60_000);
   });
 
-  it("a join that a donor could not serve says why, in the donor's words, and donors may open more files before it", () =>
+  it("raises the donors' open file limit before a join, and reports a donor's error if the join fails", () =>
     fast(async () => {
       const { three, ran, at } = guests(running("db-1", "db-3"), {
         unit: "ActiveState=failed\nResult=exit-code",
@@ -407,7 +411,7 @@ describe("galera steps", () => {
         return /--wsrep-sst-donor=(\S+)/.exec(ran.join("\n"))![1];
       };
 
-    it("is never named by what another's name begins with: Galera would take either", () =>
+    it("is not chosen if its name is a prefix of another member's, because Galera would match either", () =>
       fast(async () => {
         equal(
           await named({
@@ -419,7 +423,7 @@ describe("galera steps", () => {
         );
         equal(await named({ "db-1": synced(2), "db-10": synced(2) })(), "db-10,");
       }));
-    it("is never named by what the name of who joins begins with: Galera would take that for itself", () =>
+    it("is not chosen if its name is a prefix of the joiner's, because Galera would match the joiner", () =>
       fast(async () =>
         equal(
           await named({ "db-1": synced(2, { written: 1 }), "db-3": synced(2, { written: 5 }) }, "db-10")(),
@@ -428,7 +432,7 @@ describe("galera steps", () => {
       ));
   });
 
-  describe("a bootstrap, and a recovery,", () => {
+  describe("a bootstrap or recovery", () => {
     const closesPromise = (line: string) => line.endsWith(closePromiseScript);
     const exceptPromises = (ran: string[]) => ran.filter((line) => !closesPromise(line));
 
@@ -489,7 +493,7 @@ describe("galera steps", () => {
         equal(exceptPromises(ran).length, 1);
       }));
 
-    it("starts from the data that are there, or not at all", () =>
+    it("starts only from existing data", () =>
       fast(async () => {
         const views: Record<string, View | undefined> = {};
         const { three, ran } = guests(views);
@@ -506,7 +510,7 @@ describe("galera steps", () => {
         doesNotMatch(ran.at(-1)!, /mariadb-install-db|rm -rf/);
       }));
 
-    it("by a person's decision is written down before it starts: first that those start at no boot whose data it goes on without", () =>
+    it("records a forced recovery before starting, first marking the abandoned members so that they do not start at boot", () =>
       fast(async () => {
         const over = { "db-1": "A:95", "db-3": "vanished" };
         const views: Record<string, View | undefined> = {};
@@ -535,7 +539,7 @@ describe("galera steps", () => {
         match(ran.at(-1)!, /^db-2 runs [^]*galera_new_cluster/);
       }));
 
-    it("writes nothing on a volume that is not mounted: nothing starts from there", () =>
+    it("writes nothing to an unmounted volume, because no server starts from it", () =>
       fast(async () => {
         const views: Record<string, View | undefined> = {};
         const { three, ran } = guests(views, {
@@ -562,7 +566,7 @@ describe("galera steps", () => {
       [undefined, "left"],
       ["given-up", "given-up"],
     ] as const)
-      it(`keeps on its volume what is there: ${kept}`, () =>
+      it(`keeps the old data on the volume: ${kept}`, () =>
         fast(async () => {
           const { three, ran } = guests({}, { marks: { "db-2": { hasHadData: true, left: true } } });
           await handlers.clean(three, member("db-2"), { do: "clean", on: ["db-2"], argument: what });
@@ -586,7 +590,7 @@ describe("galera steps", () => {
   });
 
   describe("a verification", () => {
-    it("wants all members and nobody else", () =>
+    it("waits until the cluster has exactly the desired members", () =>
       fast(async () => {
         const views: Record<string, View> = { "db-1": synced(3), "db-2": synced(3), "db-3": synced(3) };
         const { three, ran } = guests(views, { leaving: ["db-3"] });
@@ -598,7 +602,7 @@ describe("galera steps", () => {
         equal(ran.at(-1), 'db-1 marked {"hasHadData":true,"left":false}');
       }));
 
-    it("passes a server that runs, however often it was started before", () =>
+    it("accepts a running server, however often it has restarted", () =>
       fast(async () => {
         const { three } = guests(running("db-1", "db-2", "db-3"), {
           unit: "ActiveState=active\nResult=success\nNRestarts=4",
@@ -606,13 +610,13 @@ describe("galera steps", () => {
         await handlers.verify(three, member("db-1"));
       }));
 
-    it("of a server that starts again and again ends at once", () =>
+    it("fails immediately if the server is in a restart loop", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=activating\nResult=exit-code\nNRestarts=2" });
         await rejects(handlers.verify(three, member("db-1")), /MariaDB failed to start on db-1/);
       }));
 
-    it("of a server that gave up ends at once, with what its journal says", () =>
+    it("fails immediately with the journal's message if the unit has failed", () =>
       fast(async () => {
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0" });
         await rejects(handlers.verify(three, member("db-1")), {
@@ -620,7 +624,7 @@ describe("galera steps", () => {
         });
       }));
 
-    it("of a server that cannot open its data says how the member gets those of others", () =>
+    it("explains how to copy the data from other members if the server cannot open its own", () =>
       fast(async () => {
         const journal = "[ERROR] Plugin 'InnoDB' registration as a STORAGE ENGINE failed.\n";
         const { three } = guests({}, { unit: "ActiveState=failed\nResult=exit-code\nNRestarts=0", journal });
@@ -630,7 +634,7 @@ describe("galera steps", () => {
         );
       }));
 
-    it("of a server that gave up says so where its volume is full, of which the server may say nothing", () =>
+    it("reports a full volume if the unit has failed, because the server may not log it", () =>
       fast(async () => {
         const { three } = guests(
           {},

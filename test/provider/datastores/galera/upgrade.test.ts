@@ -14,7 +14,7 @@ const versions = { "db-1": "10.11", "db-2": "10.11", "db-3": "10.11" };
 const stop = "db-2 runs systemctl stop --no-block mariadb";
 
 describe("galera: a rebuild for another major version", () => {
-  /** What is done on a member whose server gets its disk. */
+  /** Rebuilds db-2, and returns the commands that ran and the outcome. */
   const rebuilt = async (
     views: Record<string, View | undefined>,
     more: Parameters<typeof guests>[1] = {},
@@ -37,7 +37,7 @@ describe("galera: a rebuild for another major version", () => {
   const keep = (cached: number) =>
     Object.fromEntries(Object.keys(versions).map((name) => [name, synced(3, { cached })]));
 
-  it("is done while the others keep what it will miss, and its data say whose they are before its server goes", () =>
+  it("proceeds if the others can cache the missed writes, and records the data's version first", () =>
     fast(async () => {
       const { ran, ended } = await rebuilt(keep(1));
       deepEqual(ended, "done");
@@ -54,7 +54,7 @@ describe("galera: a rebuild for another major version", () => {
       ok(ran[places[2]!]!.endsWith(recordTableVersionScript));
     }));
 
-  it("stops nobody for whom the others keep too little, and says what else there is to do", () =>
+  it("stops no member if the others cache no writes, and gives the remedy", () =>
     fast(async () => {
       const { ran, ended } = await rebuilt(keep(50));
       match(
@@ -64,7 +64,7 @@ describe("galera: a rebuild for another major version", () => {
       ok(!ran.some((line) => line.includes("systemctl stop") || line.startsWith("Nova")), ran.join("\n"));
     }));
 
-  it("stops nobody while more is written than their caches hold in a quarter of an hour", () =>
+  it("stops no member if the caches hold less than 15 minutes of writes", () =>
     fast(async () => {
       const busy = Object.fromEntries(Object.keys(versions).map((name) => [name, synced(3, { busy: 2 ** 40 })]));
       const { ran, ended } = await rebuilt(busy);
@@ -75,7 +75,7 @@ describe("galera: a rebuild for another major version", () => {
       ok(!ran.some((line) => line.includes("systemctl stop") || line.startsWith("Nova")), ran.join("\n"));
     }));
 
-  it("reckons with the time in which a member copies its tables with system versioning, and names the room that would do", () =>
+  it("allows time to copy system-versioned tables, and names a sufficient cache size", () =>
     fast(async () => {
       const views = () => Object.fromEntries(Object.keys(versions).map((name) => [name, synced(3, { busy: 1 })]));
       const gib = 2 ** 30;
@@ -89,10 +89,10 @@ describe("galera: a rebuild for another major version", () => {
       deepEqual((await rebuilt(views(), { versioned: 2 ** 20 * gib, version: "11.4" })).ended, "done");
     }));
 
-  it("of the same version asks for none of that", () =>
+  it("skips the cache check if the version does not change", () =>
     fast(async () => deepEqual((await rebuilt(keep(50), { version: "10.11" })).ended, "done")));
 
-  it("of one that is down is refused where the others do not keep what it missed, unless one has the new version already", () =>
+  it("refuses a stopped member whose missed writes are not cached, unless another member already has the new version", () =>
     fast(async () => {
       const idle: Step<Action> = { do: "rebuild", on: ["db-2"], argument: "idle" };
       const uuid = "6a1f6d3e-0b1c-11f0-9d2a-2f5d7c2b9a10";
@@ -120,9 +120,9 @@ describe("galera: a join among members of several major versions", () => {
     return /--wsrep-sst-donor=(\S+)/.exec(ran.join("\n"))![1];
   };
 
-  it("gets what it missed from anybody", () =>
+  it("takes an incremental transfer from a donor of any version", () =>
     fast(async () => deepEqual(await donorsOf(among({ "db-2": "11.8" }, 20)), "db-1,")));
-  it("counts on nothing that Galera gives nobody: the oldest part of what is kept", () =>
+  it("does not rely on the oldest part of the cache, which Galera does not serve", () =>
     fast(async () => {
       await rejects(handlers.join(among({ "db-2": "11.8" }, 21).three, member("db-2")), { name: "Refused" });
       await rejects(handlers.join(among({ "db-2": "11.8" }, 10, 10 + 11 * 128).three, member("db-2")), {
@@ -130,9 +130,9 @@ describe("galera: a join among members of several major versions", () => {
       });
       equal(await donorsOf(among({ "db-2": "11.8" }, 10, 10 + 10 * 128)), "db-1,");
     }));
-  it("gets all data from one of its own version, and from no other", () =>
+  it("takes a full state transfer only from a donor of the same version", () =>
     fast(async () => deepEqual(await donorsOf(among({ "db-2": "11.8", "db-3": "11.8" }, 30)), "db-3")));
-  it("is refused all data of another version", () =>
+  it("refuses a full state transfer from a different version", () =>
     fast(async () => {
       const { three, ran } = among({ "db-2": "11.8" }, 30);
       await rejects(handlers.join(three, member("db-2")), {
@@ -158,7 +158,7 @@ describe("galera: an upgrade of the system tables", () => {
     return { ran, ended };
   };
 
-  it("is done on the member alone, in a unit that a lost connection does not cut, which also looks whether any other table was left out", () =>
+  it("runs only on the member, in a unit that survives a dropped connection, and checks for skipped tables", () =>
     fast(async () => {
       const {
         ran: [first = "", ...rest],
@@ -170,7 +170,7 @@ describe("galera: an upgrade of the system tables", () => {
       );
       deepEqual([rest, ended], [[], "done"]);
     }));
-  it("that an earlier run began is waited for: systemd calls its unit `activating` as long as it works", async () => {
+  it("waits for an upgrade that an earlier run started, while its unit is `activating`", async () => {
     const states = ["activating", "activating", "inactive", "activating", "inactive"];
     const { three } = guests(running("db-1", "db-2", "db-3"));
     const guest = async (name: string) => {
@@ -187,7 +187,7 @@ describe("galera: an upgrade of the system tables", () => {
     await handlers.upgrade({ ...three, guest }, member("db-2"));
     deepEqual(states, []);
   });
-  it("that came to nothing says so, with the server's words and how the member gets it", () =>
+  it("reports a failure with the server's error and the remedy", () =>
     fast(async () =>
       match(
         (await upgraded({ upgrade: "fails" })).ended,

@@ -11,24 +11,24 @@ const limits = `2026-11-24  0:59:13 0 [Warning] Could not increase number of max
 2026-11-24  1:07:31 0 [Warning] Could not open mysql.plugin table: "Table 'mysql.plugin' doesn't exist". Some options may be missing from the help text
 `;
 
-/** What MariaDB 10.11 of Debian 12 printed. */
-describe("what MariaDB says of its options", () => {
+/** The samples are the output of MariaDB 10.11 on Debian 12. */
+describe("parsing MariaDB's validation output", () => {
   for (const [name, printed, errors, warnings] of [
-    ["nothing", limits, [], []],
+    ["no problems", limits, [], []],
     [
-      "a name that it does not know",
+      "an unknown option",
       `${limits}2026-11-24  0:59:13 0 [ERROR] /usr/sbin/mariadbd: unknown variable 'foo_bar=1'\nexit status 7\n`,
       ["unknown variable 'foo_bar=1'"],
       [],
     ],
     [
-      "a value that it does not know",
+      "an invalid value",
       `2026-11-24  0:59:14 0 [ERROR] /usr/sbin/mariadbd: Error while setting value 'NOPE' to 'sql_mode'\n${limits}exit status 13\n`,
       ["Error while setting value 'NOPE' to 'sql_mode'"],
       [],
     ],
     [
-      "an engine that would be off, without a failure",
+      "a disabled engine, with exit status 0",
       `${limits}2026-11-24  0:59:15 0 [ERROR] /usr/sbin/mariadbd: Error while setting value 'x' to 'innodb-flush-method'
 2026-11-24  0:59:15 0 [ERROR] Parsing options for plugin 'InnoDB' failed. Disabling plugin\n`,
       [
@@ -38,21 +38,21 @@ describe("what MariaDB says of its options", () => {
       [],
     ],
     [
-      "a failure without a label, said twice",
+      "a repeated error without a label",
       `${limits}/usr/sbin/mariadbd: Character set 'klingon' is not a compiled character set
 /usr/sbin/mariadbd: Character set 'klingon' is not a compiled character set\n2026-11-24  0:59:14 0 [ERROR] Aborting\nexit status 1\n`,
       ["Character set 'klingon' is not a compiled character set", "exit status 1"],
       [],
     ],
-    ["a failure without a word", "exit status 139\n", ["exit status 139"], []],
+    ["a failure without a message", "exit status 139\n", ["exit status 139"], []],
     [
-      "a value that it takes for another",
+      "an adjusted value",
       `${limits}2026-11-24  0:59:14 0 [Warning] Buffered warning: option 'max_connections': unsigned value 0 adjusted to 10\n`,
       [],
       ["Buffered warning: option 'max_connections': unsigned value 0 adjusted to 10"],
     ],
     [
-      "a name that it may ignore",
+      "an unknown option with the loose prefix",
       `${limits}2026-11-24  0:59:15 0 [Warning] /usr/sbin/mariadbd: unknown variable 'loose_foo=1'\n`,
       [],
       ["unknown variable 'loose_foo=1'"],
@@ -62,7 +62,7 @@ describe("what MariaDB says of its options", () => {
 });
 
 describe("options that MariaDB would not start with", () => {
-  /** Configures the first of two members; each answers as told. */
+  /** Configures the first of two fake members. */
   async function configure({ configured = false, running = false }): Promise<{ said: string[]; written: string[] }> {
     const [said, written] = [[] as string[], [] as string[]];
     const guest = (name: string): Guest => ({
@@ -99,13 +99,13 @@ describe("options that MariaDB would not start with", () => {
   const words =
     /^MariaDB on orders-1 would not start with this configuration: unknown variable 'foo=1'\. Fix it in `configuration`$/;
 
-  it("are refused in a cluster that never was", () => rejects(configure({}), { message: words }));
+  it("are refused in a new cluster", () => rejects(configure({}), { message: words }));
 
   for (const [where, how] of [
-    ["a member that had them before", { configured: true }],
-    ["a cluster that runs", { running: true }],
+    ["an already configured member", { configured: true }],
+    ["a running cluster", { running: true }],
   ] as const)
-    it(`are only told to ${where}: with its data it may know them`, async () => {
+    it(`are only logged for ${where}, because its data may make them valid`, async () => {
       const { said, written } = await configure(how);
       match(said[0]!, words);
       equal(written.at(-1), "/etc/mysql/mariadb.conf.d/99-datastore.cnf");

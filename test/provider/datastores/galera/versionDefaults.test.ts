@@ -24,8 +24,8 @@ const collations =
 const defaults =
   "SELECT @@GLOBAL.character_set_collations, @@GLOBAL.collation_server, @@GLOBAL.innodb_snapshot_isolation";
 
-describe("galera: defaults that members are to share", () => {
-  it("are read as settings are: what has no value is written as none, and on and off are words", async () => {
+describe("galera: defaults that all members must share", () => {
+  it("are written as settings, with an empty string for no value and ON or OFF for booleans", async () => {
     const files: string[] = [];
     const guest = (name: string): Guest => ({
       name,
@@ -70,7 +70,7 @@ describe("galera: members of two major versions, on real servers", function () {
       "db-1",
       "USE shop; CREATE TABLE shop.large (id INT PRIMARY KEY, word VARCHAR(200)) WITH SYSTEM VERSIONING; INSERT INTO shop.large SELECT seq, REPEAT('a', 200) FROM seq_1_to_80000",
     );
-    // As one has it where rows were there before a rule was.
+    // Simulates rows that predate a constraint.
     await lab.sql(
       "db-1",
       "SET SESSION check_constraint_checks = OFF, system_versioning_alter_history = KEEP; ALTER TABLE shop.large ADD CONSTRAINT short CHECK (LENGTH(word) < 200)",
@@ -79,7 +79,7 @@ describe("galera: members of two major versions, on real servers", function () {
   });
   after(() => lab?.end());
 
-  /** What all members say, who are in one cluster. */
+  /** Runs a query on all members, checks that the results are equal, and returns the result. */
   const same = async (query: string): Promise<string> => {
     const answers = await Promise.all(
       members.map((name) => lab.sql(name, `SET SESSION wsrep_sync_wait = 15; ${query}`)),
@@ -92,7 +92,7 @@ describe("galera: members of two major versions, on real servers", function () {
   };
   const inOldTables = "SELECT * FROM shop.history ORDER BY id";
   const install = async (name: string) => {
-    // One that has just come back can give only what was written since.
+    // A member that has just rejoined can serve only the writes made since then.
     await lab.sql(name, "CREATE DATABASE IF NOT EXISTS shop;".repeat(5));
     await lab.stop(name);
     await lab.install(name, "11.8");
@@ -103,7 +103,7 @@ describe("galera: members of two major versions, on real servers", function () {
     await lab.guest(name).run(offlineUpgradeScript);
     await lab.start(name);
   };
-  /** Statements that leave collations to the server, from one member. */
+  /** Creates tables with the server's default collations, through one member. */
   const define = (name: string, table: string) =>
     lab.sql(
       name,
@@ -118,7 +118,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   const upgradedTo = (name: string) =>
     lab.guest(name).probe("cat /var/lib/datastore/mysql/mariadb_upgrade_info 2>/dev/null || true");
 
-  it("name a table that has no room for the copy which an upgrade makes, and do not write down that it is upgraded", async () => {
+  it("name a table that has no space for the upgrade's copy, and do not record the upgrade", async () => {
     await install("db-2");
     await rejects(
       lab.guest("db-2").run(`ulimit -f 16000; trap '' XFSZ; ${offlineUpgradeScript}`),
@@ -127,7 +127,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     equal(await upgradedTo("db-2"), "");
   });
 
-  it("end the upgrade with the server's words where it does not let root in", async () => {
+  it("fail the upgrade with the server's error if it rejects the login", async () => {
     const asStranger = ["mariadb", "mariadb-check"]
       .map((program) => `${program}() { command ${program} "$@" --user=stranger; }`)
       .join("\n");
@@ -137,7 +137,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     equal(await upgradedTo("db-2"), "");
   });
 
-  it("find that a member runs with tables that are not upgraded, though that is written down", async () => {
+  it("detect outdated tables on a running member, even if the upgrade is recorded", async () => {
     const db = lab.guest("db-2");
     await db.run("printf 11.8.3-MariaDB >/var/lib/datastore/mysql/mariadb_upgrade_info");
     await lab.start("db-2");
@@ -148,7 +148,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     await lab.stop("db-2");
   });
 
-  it("have all rows once it upgrades them before it joins, whatever limits there are for clients, and though a rule refuses some", async () => {
+  it("keep all rows in an upgrade before the join, despite client limits and violated constraints", async () => {
     const db = lab.guest("db-2");
     await db.write(
       settings,
@@ -165,7 +165,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     await lab.sql("db-1", "DROP TABLE shop.large");
   });
 
-  /** Stops db-2, and leaves its system tables as a power cut does that comes just after `mariadb-upgrade` wrote them. */
+  /** Stops db-2, and damages its system tables as a power loss just after `mariadb-upgrade` would. */
   const tear = async () => {
     await lab.stop("db-2");
     await lab
@@ -174,7 +174,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
   };
   const damaged = () => lab.guest("db-2").probe("mariadb-check --silent mysql 2>&1 || true");
 
-  it("go on with an upgrade whose system tables a power cut has damaged", async () => {
+  it("resume an upgrade after a power loss has damaged the system tables", async () => {
     await tear();
     await lab.guest("db-2").run("rm /var/lib/datastore/mysql/*_upgrade_info");
     equal(await upgradeTables(lab.guest("db-2")), true);
@@ -182,7 +182,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     equal(await damaged(), "");
   });
 
-  it("rebuild such tables on a member that has started with them, and send nothing to the others", async () => {
+  it("repair damaged system tables on a running member without replicating anything", async () => {
     await tear();
     await lab.start("db-2");
     match(await damaged(), /mysql\.table_stats.*Corrupt/s);
@@ -193,7 +193,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     equal(await position(), before);
   });
 
-  it("take Galera's own options and other certificates while they run, whether these are one variable or many", async () => {
+  it("apply provider options and reload certificates at runtime in both versions", async () => {
     const options =
       '[mysqld]\nwsrep_provider_options = "gcs.fc_limit=200;evs.suspect_timeout=PT6S;cert.log_conflicts=yes;repl.max_ws_size=1073741824;gcache.keep_pages_size=64M"\n';
     for (const name of ["db-1", "db-2"]) {
@@ -210,7 +210,7 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     }
   });
 
-  it("have the same collations whoever is asked for a table, and refuse the same rows", async () => {
+  it("use the same collations whichever member creates a table, and reject the same rows", async () => {
     await define("db-2", "words");
     await define("db-1", "others");
     ok(!/uca1400/.test(await same(collations)));
@@ -222,14 +222,14 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     equal(await same("SELECT * FROM shop.words"), "1\ts\n");
   });
 
-  it("keep rows that an older version wrote with their history, and write to them for each other", async () => {
+  it("keep system-versioned rows from the older version, and replicate changes to them both ways", async () => {
     await lab.sql("db-1", "UPDATE shop.history SET word = 'b' WHERE id = 1; DELETE FROM shop.history WHERE id = 2");
     await lab.sql("db-2", "UPDATE shop.history SET word = 'd' WHERE id = 3");
     equal(await same(inOldTables), "1\tb\n3\td\n");
     equal(await same("SELECT COUNT(*) FROM shop.history FOR SYSTEM_TIME ALL"), "5\n");
   });
 
-  it("keep an older version's defaults until the last has changed, through a restart too", async () => {
+  it("keep the older version's defaults until the last member is upgraded, even across a restart", async () => {
     await alignVersionDefaults(lab.cluster, member("db-2"), true);
     await lab.stop("db-2");
     await lab.start("db-2");
@@ -245,13 +245,13 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     match(await same(collations), /late_1_converted\tword\tutf8mb4_general_ci/);
   });
 
-  it("have them after a restart too", async () => {
+  it("keep the new defaults after a restart", async () => {
     await lab.stop("db-3");
     await lab.start("db-3");
     equal(await same(defaults), "\tutf8mb4_uca1400_ai_ci\t1\n");
   });
 
-  it("exclude the one that has rows which they have not, and it still tells them", async () => {
+  it("evict an inconsistent member, whose rows stay readable", async () => {
     await lab.sql(
       "db-1",
       "USE shop; CREATE TABLE own (id INT PRIMARY KEY, word TEXT) ENGINE=MyISAM; INSERT INTO own VALUES (1, 'a'); ALTER TABLE own ENGINE=InnoDB; UPDATE own SET word = 'b'",
@@ -263,13 +263,13 @@ ALTER TABLE ${table}_converted CONVERT TO CHARACTER SET utf8mb4`,
     equal(await lab.sql("db-1", "SET SESSION wsrep_dirty_reads = ON; SELECT * FROM shop.own"), "1\tb\n");
   });
 
-  it("note on the excluded one, when its unit stops, that no boot is to start it", async () => {
+  it("mark the evicted member when its unit stops, so that it does not start at boot", async () => {
     const noted = async (name: string) => {
       await lab.guest(name).run(evictionStopHook(lab.guest(name)).text);
       return lab.guest(name).probe(printIfEvictedScript);
     };
     deepEqual(await Promise.all(members.map(noted)), ["differs\n", "", ""]);
-    // A server that is down tells nothing, and what was noted stays.
+    // A stopped server reports nothing, so the marker stays.
     await lab.stop("db-1");
     equal(await noted("db-1"), "differs\n");
   });

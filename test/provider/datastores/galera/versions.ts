@@ -12,7 +12,7 @@ import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacked";
 import { cluster } from "../../../support/cluster";
 
-/** What Debian's releases have of MariaDB, and where its files lie there. */
+/** The Debian release of each MariaDB version, with its file locations and default settings. */
 export const releases = {
   "10.11": {
     suite: "bookworm",
@@ -26,7 +26,7 @@ export type Version = keyof typeof releases;
 export const programsOf = (version: Version): Promise<string> =>
   unpackDebianPackage(releases[version].suite, "mariadb-server", () => undefined);
 
-/** What a server says of its options when it is started with some. `folder` is an empty one. */
+/** Returns the server's `--help --verbose` output for the given options. `folder` must be empty. */
 export async function help(version: Version, folder: string, options: string[] = []): Promise<execa.ExecaReturnValue> {
   const programs = await programsOf(version);
   const place = [`--lc-messages-dir=${programs}/${releases[version].share}`, `--datadir=${folder}`];
@@ -38,8 +38,8 @@ export async function help(version: Version, folder: string, options: string[] =
 }
 
 /**
- * Real members of one Galera cluster on this machine's loopback, each of Debian 12's MariaDB or of Debian 13's. They
- * begin with the same data, and get from each other what they missed.
+ * A real Galera cluster on the loopback interface, whose members run the MariaDB of Debian 12 or 13. They start with
+ * the same data, and catch up by incremental transfers.
  */
 export class Versions {
   private readonly folder = mkdtempSync(join(tmpdir(), "galera-versions-"));
@@ -48,7 +48,7 @@ export class Versions {
 
   private constructor(readonly members: string[]) {}
 
-  /** Starts a cluster of the former version. */
+  /** Starts a cluster of the older version. */
   static async of(members: string[]): Promise<Versions> {
     const lab = new Versions(members);
     try {
@@ -64,7 +64,7 @@ export class Versions {
   private place = (name: string, ...parts: string[]): string => join(this.folder, name, ...parts);
   private address = (name: string): string => `${this.network}${this.members.indexOf(name) + 1}`;
 
-  /** Gives a member another version over its data, as another image does: nothing else of its former disk is there. */
+  /** Installs a version on a member as a rebuild does, keeping only its data. */
   async install(name: string, version: Version): Promise<void> {
     const programs = await programsOf(version);
     const { share, own } = releases[version];
@@ -118,7 +118,7 @@ wsrep_sst_method = nothing
     );
     program("dpkg-query", `echo "ii 1:${version}.0-0+deb"`);
     program("install", "");
-    // What systemd would do: a unit runs to its end at once, and its journal is a file.
+    // Fakes systemd: a unit runs to completion immediately, and its journal is a file.
     program(
       "systemctl",
       `case $1 in is-active) echo inactive;; is-failed) [ "$(cat ${this.place(name, "ended")})" != 0 ];; esac`,
@@ -129,7 +129,7 @@ wsrep_sst_method = nothing
       `while [ "$1" != /bin/bash ]; do shift; done\n"$@" >${this.place(name, "journal")} 2>&1; echo $? >${this.place(name, "ended")}`,
     );
     program("journalctl", `cat ${this.place(name, "journal")}`);
-    // It starts the programs that lie beside it.
+    // mariadb-upgrade runs the client programs from its own folder.
     mkdirSync(join(bin, "beside"));
     cpSync(join(programs, "usr/bin/mariadb-upgrade"), join(bin, "beside/mariadb-upgrade"), { dereference: true });
     for (const file of ["mariadb", "mariadb-check"]) program(`beside/${file}`, `exec ${programs}/run ${file} "$@"`);
@@ -153,7 +153,7 @@ exec ${programs}/usr/lib64/ld-linux-x86-64.so.2 --library-path "$libraries" ${bi
       { input },
     );
     await this.start(first, ["--wsrep-new-cluster"]);
-    // The others begin with its data, of which it tells the position once it is down.
+    // The others start with a copy of its data, whose position is saved only at shutdown.
     await this.stop(first);
     for (const name of others)
       cpSync(this.place(first, "data"), this.place(name, "data"), {
@@ -196,7 +196,7 @@ exec ${programs}/usr/lib64/ld-linux-x86-64.so.2 --library-path "$libraries" ${bi
 
   log = (name: string): string => readFileSync(this.place(name, "log.err"), "utf8");
 
-  /** What a member answers its administrator. */
+  /** Runs statements as root on a member, and returns the output. */
   sql = (name: string, statements: string): Promise<string> =>
     this.shell(name, "mariadb --batch --skip-column-names", statements);
 
@@ -218,7 +218,7 @@ exec ${programs}/usr/lib64/ld-linux-x86-64.so.2 --library-path "$libraries" ${bi
     return answer.stdout;
   }
 
-  /** A guest whose commands run here, and reach its own server. */
+  /** Returns a guest whose commands run locally against the member's server. */
   guest = (name: string): GaleraGuest => ({
     vendor: mariadb,
     name,
@@ -237,17 +237,14 @@ exec ${programs}/usr/lib64/ld-linux-x86-64.so.2 --library-path "$libraries" ${bi
     return cluster(this.members, {}, async (name) => this.guest(name));
   }
 
-  /** Ends all servers, and leaves nothing. */
+  /** Stops all servers and removes their files. */
   async end(): Promise<void> {
     await Promise.all(this.members.map((name) => this.stop(name)));
     rmSync(this.folder, { recursive: true, force: true });
   }
 }
 
-/**
- * A state transfer that brings nothing: a member that missed writes gets those by themselves, and one that needs more
- * fails.
- */
+/** Returns a state transfer script that copies nothing: incremental transfers succeed, and full transfers fail. */
 const transfer = (folder: string): string => `
 while [ $# -gt 0 ]; do case "$1" in --role) role=$2;; --address) address=$2;; --gtid) gtid=$2;; --bypass) bypass=yes;; esac; shift; done
 file=${folder}/transfer-\${address%%[:/]*}

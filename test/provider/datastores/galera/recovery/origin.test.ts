@@ -34,7 +34,7 @@ const disks = fc.record({
 });
 type Disk = typeof disks extends fc.Arbitrary<infer T> ? T : never;
 
-/** As `observe` sees it. */
+/** Returns the status that `observe` would report for this disk. */
 function sightOf({ files, found, marks }: Disk): Status {
   const data = classifyDataDirectory(files, marks.hasHadData);
   const isFound =
@@ -50,7 +50,7 @@ function sightOf({ files, found, marks }: Disk): Status {
   };
 }
 
-/** As the agent's script prints it. */
+/** Returns the facts that the agent's script would print for this disk. */
 const factsOf = (names: string[], { files, found, marks }: Disk) => ({
   ...files,
   position: `WSREP: Recovered position: ${found.uuid}:${found.seqno},0-1-7`,

@@ -2,7 +2,7 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { join } from "node:path";
 import { Modules, modulesOfSuite } from "./modules";
 
-/** `HISTORIES=20000` searches for longer, and `SEED` elsewhere. */
+/** `HISTORIES=20000` runs a longer search, and `SEED` sets the first seed. */
 const histories = Number(process.env.HISTORIES ?? 150);
 const firstSeed = Number(process.env.SEED ?? 0);
 
@@ -64,6 +64,6 @@ result = [decide(report("db-1", own), peer(other), memory, now).action for now, 
     deepEqual(await actions("busy", "waiting"), [null, null, null, "stop"]);
   });
 
-  it("begins again when a member was away", async () =>
+  it("starts over if a member was unreachable", async () =>
     deepEqual(await actions("waiting", "silent"), [null, null, null, null]));
 });
