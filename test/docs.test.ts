@@ -11,7 +11,7 @@ describe("the reference", function () {
   const out = mkdtempSync(join(tmpdir(), "datastores-docs-"));
   after(() => rmSync(out, { recursive: true }));
 
-  it("has words for each public name, and no link leads nowhere", async () => {
+  it("documents every public name, and has no broken link", async () => {
     const { exitCode, all } = await execa("node", [join(root, "node_modules/typedoc/bin/typedoc"), "--out", out], {
       cwd: root,
       reject: false,
@@ -30,7 +30,7 @@ const anchorsOf = (page: string): string[] =>
       .replaceAll(" ", "-"),
   );
 
-describe("what is written for people", () => {
+describe("the documentation", () => {
   for (const file of [
     "README.md",
     "CHANGELOG.md",
@@ -46,7 +46,7 @@ describe("what is written for people", () => {
     "examples/vertica/README.md",
     ...readdirSync(join(root, "docs")).map((name) => `docs/${name}`),
   ])
-    it(`${file} leads to files and headings that there are`, () => {
+    it(`${file} links only to files and headings that exist`, () => {
       const links = [...readFileSync(join(root, file), "utf8").matchAll(/\]\((?!https?:)([^)#]*)(?:#([^)]*))?\)/g)];
       deepEqual(
         links

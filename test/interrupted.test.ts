@@ -4,11 +4,11 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import execa from "execa";
 
-describe("tests that are interrupted", () => {
+describe("an interrupted test run", () => {
   const folder = mkdtempSync(join(tmpdir(), "interrupted-"));
   after(() => rmSync(folder, { recursive: true }));
 
-  it("let the one that runs end, though it runs a program, and take away what was made", async () => {
+  it("finishes the current test, even if it runs a program, and then cleans up", async () => {
     const file = join(folder, "some.test.js");
     writeFileSync(
       file,

@@ -7,8 +7,8 @@ const reportFile = process.env.TEST_REPORT;
 delete process.env.TEST_REPORT;
 
 /**
- * The spec report, closed by one line that says what ran: machines read it too. Interrupted once it lets the test that
- * runs end, and what was made be taken away.
+ * The spec reporter, with a final machine-readable summary line. After one interrupt, it lets the current test finish
+ * and the cleanup hooks run.
  */
 module.exports = class extends reporters.Spec {
   skipped = [];
@@ -26,7 +26,7 @@ module.exports = class extends reporters.Spec {
       last = process.uptime();
     });
     let interrupted = false;
-    // It stays: where nobody else listens, a library that runs programs ends this process at the first signal.
+    // The listener is never removed. Without one, execa's exit hook would end this process at the first signal.
     const interrupt = () => {
       if (interrupted) process.exit(130);
       interrupted = true;
@@ -52,7 +52,7 @@ module.exports = class extends reporters.Spec {
   }
 };
 
-/** A test that failed, and why in few lines. */
+/** Returns a failed test's title and its shortened error. */
 function reasonOf(test) {
   const reason = test.err?.stack || test.err?.message || String(test.err);
   return { title: test.fullTitle(), reason: reason.slice(0, 1000) };

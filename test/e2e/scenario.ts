@@ -23,7 +23,7 @@ export interface Scenario {
   setting: Change & { assertApplied(): Promise<void> };
 }
 
-/** Defines the end-to-end tests of a datastore. A client writes throughout, and each test looks for all its rows. */
+/** Defines the end-to-end tests of a datastore. A client writes throughout, and each test checks all its rows. */
 export function endToEnd(fixture: Fixture, { members, grow, afterGrow, shrink, lost, setting }: Scenario): void {
   async function assertHealthy(names: string[]): Promise<void> {
     deepEqual(await fixture.servers(), [...names].sort());

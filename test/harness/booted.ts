@@ -1,8 +1,8 @@
 import type { Step } from "../../provider/planning/step";
 
 /**
- * Whether a server that was down came up with its machine: one that gets another flavor boots, and nothing tells before
- * whether its database starts by itself then.
+ * Returns whether a database that was down started when its server booted. A resize reboots the server, and the model
+ * cannot predict whether the database then starts by itself.
  */
 export const cameWithBoot = (
   before: Record<string, { is: string }>,

@@ -5,7 +5,7 @@ type Statuses = Record<string, object & CertificateStatus>;
 
 const starts = ["bootstrap", "recover", "join", "start", "restart"];
 
-/** Whose certificates members have after a step; `forgets` is a server that gives up at once whom it trusts no more. */
+/** Predicts the members' CAs after a step. `forgets` means that the server stops trusting a removed CA at once. */
 export function certifiedAfter<Seen extends Statuses>(
   before: Seen,
   step: Step,

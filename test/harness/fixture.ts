@@ -19,22 +19,22 @@ const folder = `${devcloud}.trial`;
 const compared = join(folder, "compared");
 const quiet = () => undefined;
 
-/** An acknowledged row that is not there, and on whom, where each has all. */
+/** An acknowledged row that is missing. `on` names the member, in datastores where every member has all rows. */
 export interface Lost {
   id: number;
   on?: string;
 }
 
-/** A program that makes one cluster, and how its guests are simulated. */
+/** A program that creates one cluster, and the model that simulates its guests. */
 export interface Trying {
   /** Folder of the program. */
   program: string;
   cluster: string;
-  /** Module of what the simulated guests show. */
+  /** The module that predicts the guests' statuses. */
   model: string;
 }
 
-/** A cluster on real guests: a stack of a program, its members as a person reaches them, a client that writes. */
+/** A cluster on real guests: a Pulumi stack, SSH access to its members, and a client that writes. */
 export abstract class Fixture {
   stack!: Stack;
   /** The time limit of one `pulumi up`. */
@@ -45,10 +45,7 @@ export abstract class Fixture {
   private writer: Writer | undefined;
   private readonly table: string[] = [];
 
-  /**
-   * The tests of `suite` go on from one another, in a devcloud of their own and with a stack that nothing was made in
-   * yet.
-   */
+  /** The tests of `suite` run in order, in their own devcloud, starting from an empty stack. */
   constructor(
     suite: Mocha.Suite,
     private readonly trying: Trying,
@@ -69,12 +66,12 @@ export abstract class Fixture {
     rmSync(folder, { recursive: true, force: true });
     const tools = await engine(quiet);
     this.release = await reserve((line) => console.log(`    ${line}`));
-    // What an earlier run left, or a demo that was kept, has servers of the same names.
+    // An earlier run or a demo may have left servers with the same names.
     await down(quiet);
     await up(quiet);
     this.stack = await stack(tools, this.trying.program, folder, "test");
     this.stack.env.PULUMI_DEBUG_COMMANDS = "true"; // for `--event-log`
-    this.stack.env.PULUMI_NODEJS_TRANSPILE_ONLY = "true"; // `npm run check` knows the programs' types
+    this.stack.env.PULUMI_NODEJS_TRANSPILE_ONLY = "true"; // `npm run check` checks the programs' types
     Object.assign(this.stack.env, {
       NODE_OPTIONS: `--require ${join(__dirname, "probe.js")}`,
       PROBE_COMPARED: compared,
@@ -91,12 +88,12 @@ export abstract class Fixture {
     ]);
   }
 
-  /** Also of one that did not begin well. */
+  /** Cleans up, even if the setup failed. */
   private async end(): Promise<void> {
     if (!this.hasBegun) return;
     await this.writer?.end();
     this.reached?.close();
-    // Servers and volumes go with their cloud, also those of a cluster that a failed test left protected.
+    // Stopping the cloud deletes all servers and volumes, even those of a cluster that a failed test left protected.
     await down(quiet);
     rmSync(folder, { recursive: true, force: true });
     this.release();
@@ -107,7 +104,7 @@ export abstract class Fixture {
     return this.reached;
   }
 
-  /** Reaches the members that there are now: servers may be others than before. */
+  /** Reconnects to the current members, whose servers may have changed. */
   async again(): Promise<void> {
     this.reached?.close();
     this.reached = await members(this.stack);
@@ -155,8 +152,8 @@ export abstract class Fixture {
   }
 
   /**
-   * Sets what the program reads from its configuration. What is not secret there Pulumi itself stores in plain text,
-   * for a dynamic provider is given all of it.
+   * Sets the program's configuration. Pulumi passes all of it to a dynamic provider, so values that are not marked as
+   * secret end up in the state as plain text.
    */
   async setConfig(
     wanted: Record<string, number | boolean | string | string[] | Record<string, string | number | boolean>>,
@@ -171,7 +168,7 @@ export abstract class Fixture {
       ]);
   }
 
-  /** The forecast of a preview: the lines that the cluster prints, but for the word that the last run did not end. */
+  /** Returns the lines that the cluster prints in a preview, without the notice about an unfinished last run. */
   async previewed(): Promise<string[]> {
     const { stdout } = await this.stack.pulumi(["preview"]);
     return stdout
@@ -181,7 +178,7 @@ export abstract class Fixture {
       );
   }
 
-  /** What a command says that has to fail. */
+  /** Runs a command that must fail, and returns its output. */
   async refused(command: string[]): Promise<string> {
     const { exitCode, all } = await this.stack.pulumi(command, { reject: false, all: true });
     if (exitCode === 0) throw new Error(`pulumi ${command.join(" ")} did not fail:\n${all}`);
@@ -196,7 +193,7 @@ export abstract class Fixture {
     return cut;
   }
 
-  /** Cuts a run in this step, and goes on from there. */
+  /** Interrupts a run in this step, then runs `pulumi up` again. */
   async cutAndUp(step: string, kind: Kind, after: number): Promise<void> {
     await this.cutAt([step], kind, after);
     await this.up();
@@ -216,13 +213,15 @@ export abstract class Fixture {
     return steps;
   }
 
-  /** Cuts one run in each of these steps, as today's seed draws it. `first` is the place of the first in the life. */
+  /**
+   * Interrupts one run in each of these steps, as today's seed selects. `first` is the first step's index in the suite.
+   */
   async cutEach(steps: string[], first: number): Promise<void> {
     for (const [index, step] of steps.entries())
       await this.cutAt([step], today.kind(step, first + index), today.after(first + index));
   }
 
-  /** A command of ours, of this stack. */
+  /** Runs this package's CLI on the stack. */
   cli(...args: string[]): execa.ExecaChildProcess {
     return execa(
       "node",
@@ -235,7 +234,7 @@ export abstract class Fixture {
     return JSON.parse((await this.stack.pulumi(["stack", "output", "--json", "--show-secrets"])).stdout) as T;
   }
 
-  /** The program asks for a new key from now on, by which we reach the members, too. Returns the former one. */
+  /** Switches the program and this fixture to a new SSH key. Returns the previous key. */
   async newKey(): Promise<string> {
     const former = readFileSync(this.stack.keyFile, "utf8");
     this.stack.keyFile = join(folder, "id_ed25519.new");
@@ -244,7 +243,7 @@ export abstract class Fixture {
     return former;
   }
 
-  /** Whether a member's login user is let in by a key. */
+  /** Returns whether a member accepts this key for its login user. */
   async admits(name: string, privateKey: string): Promise<boolean> {
     return connect(
       { name, address: this.cluster.address(name) },
@@ -271,7 +270,7 @@ export abstract class Fixture {
     return (await guest.probe(command).finally(close)).trim();
   }
 
-  /** What the cloud itself says of its servers and volumes, by their names. */
+  /** Returns the zones, volume types and volume names that the cloud reports. */
   async whereabouts(): Promise<Record<"zones" | "types", Record<string, string>> & { volumes: string[] }> {
     const ask = async <T>(...what: string[]) =>
       JSON.parse((await exec(["openstack", "--os-cloud", "devcloud", ...what, "-f", "json"])).stdout) as T;
@@ -290,19 +289,19 @@ export abstract class Fixture {
     };
   }
 
-  /** The cluster's servers that the cloud has. */
+  /** Returns the names of the cluster's servers in the cloud. */
   servers(): Promise<string[]> {
     return this.namesOf("servers");
   }
 
   /** Waits until all members take part again. */
   protected abstract settled(): Promise<void>;
-  /** A client that writes from now on. */
+  /** Connects the client that will write. */
   protected abstract client(): Promise<Database>;
-  /** What of these is not where it has to be. */
+  /** Returns the acknowledged rows that are missing. */
   protected abstract lostOf(acknowledged: number[]): Promise<Lost[]>;
 
-  /** From now on a client writes, until `nothingLost`. */
+  /** Starts a client that writes until `nothingLost` is called. */
   async write(): Promise<void> {
     this.writer = new Writer(await this.client());
   }
@@ -321,8 +320,8 @@ export abstract class Fixture {
   private lost = (): Promise<Lost[]> => this.lostOf(this.writer!.soFar());
 
   /**
-   * What a member's server answers, in OpenSSL's words, to who verifies it by these authorities; `as` are files of a
-   * certificate and its key on that guest.
+   * Returns OpenSSL's verdict on a TLS handshake with a member, verified with these CAs. `as` holds the options for a
+   * client certificate and key on that guest.
    */
   handshake(name: string, end: string, authorities: string, as = ""): Promise<string> {
     return this.cluster.guest(name).probe(
@@ -332,16 +331,15 @@ export abstract class Fixture {
     );
   }
 
-  /** How often a member's journal says this. */
+  /** Counts the lines with this text in a member's journal. */
   async told(name: string, text: string, unit: string): Promise<number> {
     return Number(await this.cluster.guest(name).probe(`journalctl -q -o cat ${unit} | grep -c -e '${text}' || true`));
   }
 
   /**
-   * Every row that was acknowledged by the end of `act` is on every member that has to have it, and no time without one
-   * was longer than `within` seconds. After `patience` seconds the client gives up on a member that does not answer.
-   * `mayLose` is how many seconds before a failure the datastore itself does not answer for. `whole` is false while a
-   * member is down on purpose.
+   * Runs `act`, and asserts that no acknowledged row is lost and that writes never stall for more than `within`
+   * seconds. The client gives up on an unresponsive member after `patience` seconds. `mayLose` is the number of seconds
+   * of writes that the datastore itself may lose in a failure. `whole` is false while a member is down on purpose.
    */
   async during(
     operation: string,
@@ -374,8 +372,8 @@ export abstract class Fixture {
   }
 
   /**
-   * The client writes no more: prints how it fared, and looks for its rows once more; and the steps were compared with
-   * the simulated ones.
+   * Stops the client, prints its statistics, and checks all its rows again. Also asserts that steps were compared with
+   * the simulation.
    */
   async nothingLost(): Promise<void> {
     await this.writer!.stop();

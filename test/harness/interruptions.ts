@@ -7,9 +7,9 @@ import { connect } from "../../provider/guest/ssh";
 import type { Stack } from "../../demo/stack";
 import { Cloud } from "../devcloud/cloud";
 
-/** How a run is cut while a step is done on `member`. What a kind returns is done once the run has ended. */
+/** The ways to interrupt a run during a step on `member`. A returned function is called once the run has ended. */
 const kinds = {
-  /** The first waits for what runs, the second does not. */
+  /** The first signal waits for running operations; the second does not. */
   "Ctrl-C, twice": async ({ run }) => {
     run.kill("SIGINT");
     await sleep(1000);
@@ -45,7 +45,7 @@ export async function dropConnections(member: string, stack: Stack): Promise<voi
       log: () => undefined,
     },
   );
-  // It cuts its own too.
+  // The command also kills its own session.
   await guest.probe("pkill -KILL -f '^sshd: debian'").catch(() => undefined);
   close();
 }
@@ -53,19 +53,19 @@ export async function dropConnections(member: string, stack: Stack): Promise<voi
 export type Kind = keyof typeof kinds;
 export const kindsOfCut = Object.keys(kinds) as Kind[];
 
-/** Draws from `seed`: the same one draws the same. */
+/** Picks a value at random. The same seed and place always pick the same value. */
 export const drawn = <T>(seed: number, place: number, from: readonly T[]): T =>
   fc.sample(fc.constantFrom(...from), { seed: seed + place, numRuns: 1 })[0]!;
 
-/** How the steps of a life are cut. */
+/** The choice of interruptions for a suite's steps. */
 export interface Cuts {
-  /** Which kind of cut a step meets; the number is the step's place in the life. */
+  /** Returns the kind of interruption for a step. `place` is the step's index in the suite. */
   kind(step: string, place: number): Kind;
   /** Milliseconds into the step. */
   after(place: number): number;
 }
 
-/** Each day draws its own cuts, the same all day, so that a failure can be met again; SEED=number draws others. */
+/** The seed changes daily, so a failure can be reproduced on the same day. SEED=number overrides it. */
 export const seed = Number(process.env.SEED ?? Math.floor(Date.now() / 86_400_000));
 export const today: Cuts = {
   kind: (_, place) => drawn(seed, place, kindsOfCut),
@@ -78,14 +78,14 @@ export type Moment = number | (() => Promise<unknown>);
 interface Cut {
   kind: Kind;
   after: Moment;
-  /** When the run is killed in any case: Pulumi was seen to stay, for ever, after it had said that its run failed. */
+  /** The time limit of the run. Pulumi has been seen to hang after reporting that its run failed. */
   runMinutes: number;
 }
 
 /**
- * Runs `pulumi up`, and cuts it `after` so long into the first of these steps, such as `join` or `join orders-5`,
- * or at its end when it is shorter. Returns the step, and fails if the run ends without being interrupted. It reads the
- * engine's events, because the printed output omits short steps.
+ * Runs `pulumi up`, and interrupts it at the moment `after` in the first of these steps, such as `join` or `join
+ * orders-5`, or at the step's end if that comes first. Returns the step, and fails if the run ends without being
+ * interrupted. It reads the engine's events, because the printed output omits short steps.
  */
 export async function upCutAt(stack: Stack, steps: string[], { kind, after, runMinutes }: Cut): Promise<string> {
   const events = join(stack.program, "..", "events.json");

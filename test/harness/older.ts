@@ -1,8 +1,8 @@
 import type { Guest } from "../../provider/guest/guest";
 
 /**
- * Has apt take a guest's packages for an older release: then it upgrades them to the one that they are, as their own
- * scripts have it. Package sources offer one release alone.
+ * Marks a guest's installed packages as an older release, so that apt upgrades them and runs their maintainer scripts.
+ * The package sources offer only one release.
  */
 export const takeForOlder = (guest: Guest, beginnings: string[]): Promise<string> =>
   guest.probe(

@@ -1,6 +1,7 @@
-// Loaded into the provider process of the guest tests. After each step it looks at all guests, and fails the step when
-// they do not show what the simulated guests predict: so what is tested on simulated guests holds for real ones. And a
-// step that is to be cut lasts until it was: the short ones would be over before anybody can.
+// Preloaded into the provider process in tests on real guests. It has two jobs:
+// - After each step, it observes all guests and fails the step if they differ from the simulation's prediction. This
+//   shows that results from simulated guests also hold for real ones.
+// - It holds a step that the test wants to interrupt. A short step would otherwise finish before the interruption.
 const { appendFileSync, existsSync, readFileSync } = require("fs");
 const Module = require("module");
 const { setTimeout: sleep } = require("timers/promises");
@@ -31,8 +32,8 @@ Module._load = function (request, parent, ...rest) {
 };
 
 /**
- * Whether the test has interrupted this run and needs it to end there. The run still reconnects, but it does not plan
- * again, and it does not wait long for a member without power.
+ * Returns whether the test has interrupted this run and needs it to end there. The run still reconnects, but it does
+ * not plan again, and it does not wait long for a member that is powered off.
  */
 const mustEnd = () => existsSync(`${process.env.PROBE_HELD}.end`);
 
@@ -43,7 +44,7 @@ function compared(it, look) {
   let authorities;
   let interrupted;
   const done = new Map();
-  // A canary is planned from what those that are kept back are taken for.
+  // The latest observed statuses. During a canary rollout, the planner gets assumed statuses for the deferred members.
   const shown = new Map();
   const act = (what) => async (cluster, member, step) => {
     // The provider outlives a killed engine by a second. It must leave the next step for the test to interrupt.
@@ -54,7 +55,7 @@ function compared(it, look) {
     const ended = done.get(step) ?? { members: 0, all: undefined };
     done.set(step, ended);
     ended.members += 1;
-    // The last one looks, for all of the step; the others are done.
+    // The last member to finish runs the comparison for the whole step.
     if (ended.members < step.on.length) return;
     const before = expected;
     expected = after(before, step, wanted, authorities);
@@ -90,14 +91,14 @@ function compared(it, look) {
 }
 
 /**
- * Takes `current` of the started members from the observation. A member that is down does not show whether its upgrade
+ * Copies `current` of the started members from the observation. A member that is down does not show whether its upgrade
  * is pending. If it is, `start` runs the old packages, and the next plan restarts the member.
  */
 function acceptPendingUpgrades(step, expected, seen) {
   for (const name of step.on) if (seen[name].current === false) expected[name].current = false;
 }
 
-/** Ends when the file that names the step is gone. */
+/** Holds a step while the file PROBE_HELD matches it, for at most a minute. */
 async function cut(step) {
   for (const end = Date.now() + 60_000; Date.now() < end && new RegExp(named()).test(step);) await sleep(50);
 }

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from "node:timers/promises";
 
-/** How a client fared while something was done to its cluster. */
+/** A client's statistics during an operation on its cluster. */
 export interface Fared {
   rows: number;
   /** Milliseconds of the longest time without an acknowledged row. */
@@ -8,13 +8,13 @@ export interface Fared {
   seconds: number;
 }
 
-/** A database, as a client of it sees it. */
+/** A client's interface to a database. */
 export interface Database {
   /** Milliseconds between two rows, where the usual pace would take too much of the machine. */
   readonly pause?: number;
-  /** Writes one row, and gives up after `patience` milliseconds. Throws when it is not acknowledged. */
+  /** Writes one row, with a timeout in milliseconds. Throws if the write is not acknowledged. */
   put(id: number, waitOptions: number): Promise<void>;
-  /** The last row failed: the next one may go elsewhere. */
+  /** Called after a failed write, so that the next one can use another member. */
   failed(): void;
   end(): void;
 }
@@ -24,8 +24,8 @@ const pause = 15;
 export const mostASecond = 1000 / pause;
 
 /**
- * A client that writes one row after another. A row counts as acknowledged when the server said so: of a row that was
- * cut off nobody knows.
+ * A client that writes one row after another. A row counts only if the server acknowledged it, because the outcome of
+ * an interrupted write is unknown.
  */
 export class Writer {
   private acknowledged: number[] = [];
@@ -33,7 +33,7 @@ export class Writer {
   private readonly times: number[] = [];
   private id = 0;
   private running = true;
-  /** Milliseconds after which it gives a row up. */
+  /** The timeout of one write, in milliseconds. */
   patience = 15_000;
   private lastFailure = "none";
   private last = Date.now();
@@ -44,7 +44,7 @@ export class Writer {
     this.loop = this.write();
   }
 
-  /** How it fared since the last call. */
+  /** Returns the statistics since the last call. */
   fared(): Fared {
     const { began, rows, longestGap } = this.phase;
     const now = Date.now();
@@ -52,7 +52,7 @@ export class Writer {
     return { rows, longestGap: Math.max(longestGap, now - Math.max(this.last, began)), seconds: (now - began) / 1000 };
   }
 
-  /** What its last failure said. */
+  /** The message of the last failure. */
   get failure(): string {
     return this.lastFailure;
   }
@@ -69,13 +69,13 @@ export class Writer {
     return first;
   }
 
-  /** These are known to be gone. */
+  /** Stops tracking rows that are known to be lost. */
   forget(lost: { id: number }[]): void {
     const ids = new Set(lost.map(({ id }) => id));
     this.acknowledged = this.acknowledged.filter((id) => !ids.has(id));
   }
 
-  /** Writes no more; its rows can still be looked for. */
+  /** Stops writing, but keeps the connection so that the rows can still be checked. */
   async stop(): Promise<void> {
     this.running = false;
     await this.loop;

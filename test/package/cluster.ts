@@ -1,4 +1,4 @@
-/** Given by its id, a network is not looked up: so a preview asks nothing of a cloud. */
+/** The network is given by ID, so a preview makes no request to a cloud. */
 const cluster = `new GaleraCluster("orders", {
   members: 3, vendor: "mariadb", locality: Locality.AntiAffinity,
   flavor: "m1.small", image: "debian-12", network: "5b6e1a52-8a3f-4f0d-9c55-0d8c0f9a1c2e", volume: { size: 10 },

@@ -23,16 +23,16 @@ for (const [name, last, resources] of [
       program = await (await project()).program(name, files);
     });
 
-    it("wants packages that go together, this one among them", async () => {
+    it("has dependencies that are compatible with this package", async () => {
       await npm(program.folder, "install", "--dry-run", (await project()).tarball);
     });
 
-    it("asks for the key, and for nothing else", async () => {
+    it("requires only the private key", async () => {
       const { all } = await program.pulumi(["preview"], { reject: false, all: true });
       match(all!, /^error: validating stack config: Stack 'dev' is missing configuration value 'privateKey'$/m);
     });
 
-    it("previews all members, open to who is named", async () => {
+    it("previews all members, with access for the allowed CIDRs", async () => {
       const { privateKey } = generateKeyPairSync("ed25519", {
         privateKeyEncoding: { format: "pem", type: "pkcs8" },
         publicKeyEncoding: { format: "pem", type: "spki" },

@@ -1,5 +1,6 @@
-// Loaded into the provider process when a state is made: the provider is this repository's, and all it meets are the
-// simulated guests that GUESTS names. They are new, unless OBSERVED gives their state.
+// Preloaded into the provider process when a test creates a state. It loads the provider from this repository's
+// sources, and replaces the guests with simulated ones. GUESTS names Galera's guests; Redis's are created on demand.
+// Guests start as new servers, unless OBSERVED gives their status.
 const Module = require("module");
 const { join } = require("path");
 

@@ -6,7 +6,7 @@ import { noCloud, ofProject, project, type Program } from "./project";
 import { installSafeguards } from "./safeguards";
 import { states } from "./stored";
 
-/** A cluster that an earlier version has made, without any of it. */
+/** The stored cluster was created by an earlier version, without any provider configuration. */
 describe("the configuration of the OpenStack provider", function () {
   ofProject(this);
   const stored = async (
@@ -29,7 +29,7 @@ describe("the configuration of the OpenStack provider", function () {
     for (const [name, value] of Object.entries(settings)) await pulumi(["config", "set", `openstack:${name}`, value]);
   };
 
-  it("changes no cluster that is there", async () => {
+  it("does not change an existing cluster", async () => {
     const program = await stored("configured", (text) => text);
     await installSafeguards(program, readFileSync(join(states, "0.1.0/least.json"), "utf8"));
     await configured(program, { region: "nowhere" });
@@ -38,7 +38,7 @@ describe("the configuration of the OpenStack provider", function () {
     match(stdout, /\d+ unchanged/);
   });
 
-  it("is a way to Nova for another flavor, and its password is looked for in the environment", async () => {
+  it("gives access to Nova for a resize, with the password from the environment", async () => {
     const settings = { authUrl: "http://127.0.0.1:9/v3", userName: "nobody", tenantName: "none", region: "nowhere" };
     for (const password of ["", "nothing"]) {
       const program = await stored(`resized${password}`, (text) => text.replace("m1.small", "m1.medium"), {
@@ -57,7 +57,7 @@ describe("the configuration of the OpenStack provider", function () {
     }
   });
 
-  it("gives way to an explicit provider, whose secrets are not in the cluster's inputs either", async () => {
+  it("is overridden by an explicit provider, whose secrets stay out of the cluster's inputs", async () => {
     const provider = `, { provider: new openstack.Provider("mine", { authUrl: "${noCloud.OS_AUTH_URL}", userName: "nobody", password: "not-to-be-found", tenantName: "none", region: "nowhere" }) });`;
     const text = `import * as openstack from "@pulumi/openstack";\n${readFileSync(join(states, "0.1.0/least.ts"), "utf8").replace(/\);\s*$/, provider)}`;
     const program = await (

@@ -14,9 +14,7 @@ export const { members } = new GaleraCluster("orders", {
 });
 `;
 
-/**
- * From 5.1 on the plugin has volumes get another type in place, be they in use or not, where it replaced them before.
- */
+/** Imitates plugin 5.1 and later, which change a volume's type in place, even while it is in use. */
 function inPlace(type: string, change: DiffResponse): void {
   if (type !== "Volume") return;
   change.setReplacesList([]);
@@ -24,7 +22,7 @@ function inPlace(type: string, change: DiffResponse): void {
   change.getDetaileddiffMap().forEach((property: PropertyDiff) => property.setKind(PropertyDiff.Kind.UPDATE));
 }
 
-describe("another volume type", function () {
+describe("a changed volume type", function () {
   ofProject(this);
   let program: Program;
   let made: string;
@@ -45,10 +43,10 @@ describe("another volume type", function () {
   });
 
   for (const [plugin, differently] of variants(Object.entries({ "that is installed": undefined, "5.x": inPlace })))
-    it(`comes with a new volume to the member in \`replace\` alone, whose former volume outlives its server: plugin ${plugin}`, async () => {
+    it(`gives a new volume only to the member in \`replace\`, whose old volume outlives its server: plugin ${plugin}`, async () => {
       await program.pulumi(["stack", "import"], { input: made, stdin: "pipe" });
-      // The guests of each run are new ones, so the cluster itself refuses. Until then all servers and volumes are as
-      // they are to be.
+      // Each run gets new simulated guests, so the Cluster resource refuses. By then, all servers and volumes have been
+      // changed.
       const pulumi: Program["pulumi"] = (args, options) => program.pulumi(args, { ...options, reject: false });
       deepEqual(await pretended({ pulumi, differently }, guests, "up", "--yes", "--skip-preview"), [
         "create Volume orders-2",

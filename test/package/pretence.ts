@@ -20,18 +20,17 @@ import { engine } from "../../tools/engine";
 import { isUnknown } from "../../provider/document/unknowns";
 import { noCloud } from "./project";
 
-/** Of a stack or program, as far as it is needed to run a command; without `env` it brings its own. */
+/** The parts of a stack or program that are needed to run a command. `env` defaults to `noCloud`. */
 interface Runs {
   env?: Record<string, string>;
   pulumi(args: string[], options: execa.Options): PromiseLike<unknown>;
-  /** Makes what the plugin says of a change into what another version of it says. */
+  /** Rewrites the plugin's diff to imitate another version of the plugin. */
   differently?(type: string, change: DiffResponse): void;
 }
 
 /**
- * A command of `pulumi` for which OpenStack and the guests are pretended, and all else is as ever. Galera's guests are
- * named; of Redis' any is there. Gives back what was made, changed and deleted, in order, such as `create Volume
- * orders-1`.
+ * Runs a `pulumi` command with a fake OpenStack and simulated guests. `guests` names Galera's guests; Redis's are
+ * created on demand. Returns the cloud operations in order, such as `create Volume orders-1`.
  */
 export async function pretended(
   { env = noCloud, pulumi, differently = () => undefined }: Runs,
@@ -64,8 +63,8 @@ export async function pretended(
 }
 
 /**
- * OpenStack's plugin for a cloud that is not there. All is the real one's, but what is to be made, changed or deleted:
- * that is taken for done as it was planned, and what is made has an id that is the same at each run.
+ * Serves OpenStack's plugin without a cloud. Requests go to the real plugin, except that creations, updates and
+ * deletions succeed as previewed. Created resources get the same ID in every run.
  */
 async function pretence(
   plugin: string,
@@ -126,7 +125,7 @@ async function pretence(
 /** The type and the name in a URN, such as `Volume orders-1`. */
 const whatIs = (urn: string): string => urn.split(":").filter(Boolean).slice(-2).join(" ");
 
-/** Made as planned: with an id and addresses, and without what else only a cloud knows. */
+/** Completes a previewed creation with an ID and addresses, and drops the other unknown properties. */
 function taken(planned: CreateResponse, urn: string): CreateResponse {
   const hex = createHash("sha256").update(urn).digest("hex");
   const id = `${hex.slice(0, 8)}-${hex.slice(8, 12)}-4${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
@@ -138,7 +137,7 @@ function taken(planned: CreateResponse, urn: string): CreateResponse {
   return new CreateResponse().setId(id).setProperties(Struct.fromJavaScript(properties as never));
 }
 
-/** Of a collection that is not there the plugin says that it is yet to come. */
+/** Defaults for the collections that the plugin previews as unknown. */
 const collections = {
   allMetadata: {},
   allSecurityGroupIds: [],
@@ -150,7 +149,7 @@ const collections = {
   securityGroups: [],
 };
 
-/** What is known of a value at any depth; of a property that is not, what `instead` has for it. */
+/** Removes unknown values at any depth, or replaces them with the value of that key in `instead`. */
 function known(value: unknown, instead: Record<string, unknown>): unknown {
   if (Array.isArray(value)) return value.map((each) => known(each, instead));
   if (typeof value !== "object" || value === null) return value;

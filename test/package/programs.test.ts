@@ -9,7 +9,7 @@ describe("a program of the published package", function () {
   ofProject(this);
 
   for (const [kind, files] of variants(Object.entries(programs)))
-    it(`may be ${kind}: it previews a cluster, and what goes into its state is the same`, async () => {
+    it(`previews a cluster with the same serialized provider when it is ${kind}`, async () => {
       const { pulumi } = await (await project()).program(kind.replaceAll(" ", "-"), files);
       const { steps, changeSummary, diagnostics } = JSON.parse((await pulumi(["preview", "--json"])).stdout) as Preview;
       deepEqual(changeSummary, { create: 25 });
@@ -25,7 +25,7 @@ describe("a program of the published package", function () {
       );
     });
 
-  slow("is refused by its preview for a setting with a typing error", async () => {
+  slow("is refused at preview if a setting is misspelt", async () => {
     const files = {
       ...programs.TypeScript,
       "index.ts": programs.TypeScript["index.ts"]!.replace(

@@ -10,34 +10,34 @@ import { lightCli } from "../support/lightCli";
 
 const root = dirname(dirname(__dirname));
 
-/** A user's project, empty but for the package as it is published and what the package is used with. */
+/** A user's project that has only the published package and its peer dependencies. */
 export interface Project {
   folder: string;
   /** The package, as `npm publish` would send it. */
   tarball: string;
   /**
-   * Makes a program of these files, with a stack `dev` that nothing was made in yet. `cloud` is how it reaches one;
-   * without, it has none.
+   * Creates a program from these files, with an empty stack `dev`. `cloud` holds the OpenStack environment variables;
+   * by default there is no cloud.
    */
   program(name: string, files: Record<string, string>, cloud?: Record<string, string>): Promise<Program>;
 }
 
-/** A Pulumi program of the project. Of OpenStack it has the plugin. */
+/** A Pulumi program in the project, with the OpenStack plugin available. */
 export interface Program {
   folder: string;
-  /** Where its commands are looked for. */
+  /** The PATH of its commands. */
   path: string;
   pulumi(args: string[], options?: execa.Options): execa.ExecaChildProcess;
-  /** Any other command, in its folder and with what `pulumi` is run with. */
+  /** Runs any other command in the program's folder, with the same environment as `pulumi`. */
   run(command: string, args: string[], options?: execa.Options): execa.ExecaChildProcess;
 }
 
 let made: Promise<Project> | undefined;
 
-/** One project serves all tests of the package: to install it takes longest. */
+/** Returns the project that all package tests share, because installing it is slow. */
 export const project = (): Promise<Project> => (made ??= make());
 
-/** The tests of `suite` are of the project. Where no other test did, it gets the engine, which may have to be built. */
+/** Sets up the project before `suite`. The first call may have to build the engine. */
 export function ofProject(suite: Mocha.Suite): void {
   suite.timeout("5m");
   suite.beforeAll(async function () {
@@ -86,7 +86,7 @@ async function pack(destination: string): Promise<string> {
 const hasSource = (path: string): boolean =>
   existsSync(join(root, relative(join(root, "dist"), path)).replace(/\.(js|d\.ts)$/, ".ts"));
 
-/** As users run it, but for scripts: that of `@pulumi/openstack` would get a plugin that the engine has. */
+/** Runs npm without install scripts: that of `@pulumi/openstack` would download a plugin that the engine has. */
 export const npm = (cwd: string, ...args: string[]): execa.ExecaChildProcess =>
   execa("npm", [...args, "--prefer-offline", "--ignore-scripts", "--no-fund", "--no-audit", "--loglevel=error"], {
     cwd,
@@ -126,7 +126,7 @@ async function program(
   return { folder, path, pulumi, run };
 }
 
-/** Enough for the plugin to be configured. It logs in with its first question, so none is answered. Port 9 discards. */
+/** Enough to configure the plugin. It logs in at its first request, which fails because port 9 is the discard port. */
 export const noCloud = {
   OS_AUTH_URL: "http://127.0.0.1:9/v3",
   OS_USERNAME: "nobody",
@@ -136,8 +136,8 @@ export const noCloud = {
 };
 
 /**
- * The same at each run: a stored state knows its public half. All know it: it opens only guests that a test makes, and
- * takes away.
+ * The key is fixed, because stored states contain its public key. It is no secret: it opens only the temporary guests
+ * of tests.
  */
 const seed = Buffer.concat([Buffer.from("302e020100300506032b657004220420", "hex"), Buffer.alloc(32, "opens nothing")]);
 export const privateKey = createPrivateKey({ key: seed, format: "der", type: "pkcs8" }).export({

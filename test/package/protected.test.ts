@@ -20,8 +20,8 @@ interface Resource {
   type: string;
 }
 
-/** Each `up` is one without a preview, as the Automation API and most CI jobs do it. */
-describe("a cluster that is there, when its program changes", function () {
+/** Each `up` skips the preview, as the Automation API and most CI jobs do. */
+describe("an existing cluster whose program changes", function () {
   ofProject(this);
   let program: Program;
   let made: string[];
@@ -31,7 +31,7 @@ describe("a cluster that is there, when its program changes", function () {
     await write(text);
     await pretended(program, guests, "up", "--yes", "--skip-preview");
   };
-  /** What is in the cloud, and the cluster, with the name and id of each. */
+  /** Returns the URN and ID of each cloud resource, and of the cluster. */
   const resources = async () => {
     const { deployment } = JSON.parse((await program.pulumi(["stack", "export"])).stdout) as {
       deployment: { resources: Resource[] };
@@ -85,13 +85,13 @@ describe("a cluster that is there, when its program changes", function () {
     deepEqual(await resources(), made);
   });
 
-  it("is refused before a resource changes under another name, without the former one in `aliases`", () =>
+  it("refuses a rename without an alias before any resource changes", () =>
     refused(
       cluster("shop-db"),
       /cannot create shop-db, because the protected cluster orders is missing from the program.*give shop-db `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
-  it("is refused likewise under another parent, and keeps all of its resources with the alias that is printed", async () => {
+  it("refuses a new parent, and keeps all resources with the alias that the refusal prints", async () => {
     const stdout = await failing(cluster("orders", "parent: new Shop()"));
     deepEqual(await resources(), made, "a resource changed");
     const [, alias = ""] = /If you moved it, set `(aliases: \["urn:.*?"\])`/.exec(stdout)!;
@@ -104,27 +104,27 @@ describe("a cluster that is there, when its program changes", function () {
     deepEqual(await resources(), made);
   });
 
-  it("keeps all of its resources under another name, with the former one in `aliases`", async () => {
+  it("keeps all resources when it is renamed with an alias", async () => {
     await up(cluster("shop-db", 'aliases: [{ name: "orders" }]'));
     deepEqual(await resources(), made);
   });
 
-  it("is refused before a resource changes, once the alias is taken out", () =>
+  it("refuses the removal of the alias before any resource changes", () =>
     refused(
       cluster("shop-db"),
       /cannot rename the cluster of shop-db from orders to shop-db.*Set `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
-  it("is refused likewise with a third name, if the alias names the second one", () =>
+  it("refuses a third name whose alias is the second name", () =>
     refused(cluster("shop", 'aliases: [{ name: "shop-db" }]'), /Set `aliases: \[\{ name: "orders" \}\]`/));
 
-  it("may have its former name back", async () => {
+  it("can return to its original name", async () => {
     await refused(cluster("orders", 'aliases: [{ name: "shop-db" }]'), /Remove `aliases`/);
     await up(cluster("orders"));
     deepEqual(await resources(), made);
   });
 
-  it("gets its servers back where a rename was cut, by the command that the refusal prints", async () => {
+  it("recovers from an interrupted rename with the command that the refusal prints", async () => {
     const edit = async (...how: string[]) =>
       program.run("sh", ["-c", `pulumi stack export | ${how.join(" ")} | pulumi stack import`]);
     await edit("sed", "-E", `'/Cluster::orders/!s/::orders(["-])/::shop-db\\1/g'`);
@@ -137,13 +137,13 @@ describe("a cluster that is there, when its program changes", function () {
     deepEqual(await resources(), made);
   });
 
-  it("keeps all of its resources where the program has it no more, for it is protected", () =>
+  it("keeps all resources when it is removed from the program, because it is protected", () =>
     refused(
       "export const members = [];\n",
       /cannot delete orders, because it is protected from deletion.*give the resource `aliases: \[\{ name: "orders" \}\]`/,
     ));
 
-  it("changes no resource where a change is refused and the program exports nothing", async () => {
+  it("changes no resource when a change is refused and the program exports nothing", async () => {
     const silent = (text: string) => text.replace("export const { members } = ", "");
     await up(silent(cluster("orders")));
     await refused(silent(cluster("shop-db")), /give shop-db `aliases: \[\{ name: "orders" \}\]`/);
@@ -153,7 +153,7 @@ describe("a cluster that is there, when its program changes", function () {
     );
   });
 
-  it("changes no resource where the cluster itself refuses the change", () =>
+  it("changes no resource when the cluster itself refuses the change", () =>
     refused(
       cluster("orders", "", "maintenance: true, restartTrigger: 'now', replace: ['orders-2']"),
       /orders: cannot change .* while the cluster is in maintenance/,

@@ -8,8 +8,8 @@ import { variants } from "../support/depth";
 const [first, second, third] = ["first-pass-w0rd", "second-pass-w0rd", "third-pass-w0rd"];
 
 /**
- * A program that marks none of them itself. Of its configuration the key would be in the state by Pulumi's own doing: a
- * dynamic provider is given all of it.
+ * A program that marks nothing as secret. It reads the key from a file, because Pulumi passes the whole configuration
+ * to a dynamic provider and would store the key in the state.
  */
 const program = (type: "GaleraCluster" | "RedisCluster", size: string, passwords: string) => `
 import { readFileSync } from "node:fs";
@@ -27,7 +27,7 @@ describe("a state", function () {
     ["GaleraCluster", 'members: 3, vendor: "mariadb"', "rootPassword", ["orders-1", "orders-2", "orders-3"]],
     ["RedisCluster", 'shards: 3, vendor: "redis"', "password", []],
   ] as const))
-    it(`of a ${type} holds no password in plain text, and no key: once it is made, and after a run that failed with former passwords`, async () => {
+    it(`of a ${type} has no password or key in plain text, after its creation or after a failed run with former passwords`, async () => {
       const made = await (
         await project()
       ).program(`secrets-${type}`, {
@@ -41,7 +41,7 @@ describe("a state", function () {
         return stateOf(made);
       };
       holdsNone(await state(`${password}: "${first}"`));
-      // The pretended guests of another run know nothing of the first.
+      // Each run gets new simulated guests, which have no state from the first run.
       await rejects(
         state(`${password}: "${second}", formerPasswords: ["${third}", "${first}"]`),
         /cannot run steps that the preview did not list/,
@@ -64,7 +64,7 @@ const holdsNone = (state: State) => {
   for (const secret of [first, second, third, "PRIVATE KEY"]) deepEqual(holding(state, secret), []);
 };
 
-/** The paths to it, for who reads the failure. */
+/** Returns the paths of the values that contain the text, for the failure message. */
 const holding = (value: unknown, text: string, path = ""): string[] => {
   if (typeof value === "string") return value.includes(text) ? [path] : [];
   return typeof value === "object" && value !== null

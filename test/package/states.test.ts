@@ -12,10 +12,10 @@ import { slow } from "../support/depth";
 const testOf = (name: string) => (name === "least" ? slow : it);
 
 /**
- * A state that any version stored is one that this version knows: a program that did not change has nothing to do,
- * once it has a journal. A version's folder has programs and their states; `GOLDEN=1 npx mocha test/package/states.test.ts` makes those of this
- * version that are not there, but for the real one. One that is there stays: of a version that was published it is the
- * truth.
+ * This version must accept the state of every earlier version: once it has a journal, an unchanged program has nothing
+ * to do. Each version's folder has programs and their states. `GOLDEN=1 npx mocha test/package/states.test.ts` creates
+ * the missing states of this version, except the real one. It never overwrites a state, because a published version's
+ * state must not change.
  */
 describe("a stored state", function () {
   ofProject(this);
@@ -24,7 +24,7 @@ describe("a stored state", function () {
     for (const { base, name, ext } of readdirSync(join(states, of))
       .map((file) => parse(file))
       .filter(({ ext }) => [".js", ".ts"].includes(ext)))
-      testOf(name)(`of ${of}, ${name.replaceAll("-", " ")}: nothing to do`, async () => {
+      testOf(name)(`of version ${of} (${name.replaceAll("-", " ")}) needs no changes`, async () => {
         const main = `index${ext}`;
         const program = await (
           await project()
@@ -43,7 +43,7 @@ describe("a stored state", function () {
         match(stdout, /\d+ unchanged/);
       });
 
-  it("is there of this version", () =>
+  it("exists for this version", () =>
     ok(
       existsSync(join(states, version)),
       `copy the newest programs to ${join(states, version)}, and make their states`,

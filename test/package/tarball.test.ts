@@ -13,7 +13,7 @@ const { name } = manifest;
 describe("the published package", function () {
   ofProject(this);
 
-  it("holds these files: what is compiled, the templates beside it, and nothing of tests or of the devcloud", async () => {
+  it("contains the compiled code and its templates, and no tests or devcloud files", async () => {
     const { stdout } = await execa("tar", ["--list", "--gzip", "--file", (await project()).tarball]);
     golden(
       join(__dirname, "tarball.files"),
@@ -25,7 +25,7 @@ describe("the published package", function () {
     );
   });
 
-  it("has what its pages for users link to", async () => {
+  it("contains every file that its documentation links to", async () => {
     const { stdout } = await execa("tar", ["--list", "--gzip", "--file", (await project()).tarball]);
     const files = stdout.split("\n").map((file) => file.replace("package/", ""));
     const pages = files.filter((file) => /^(README|docs\/.*)\.md$/.test(file));
@@ -41,22 +41,22 @@ describe("the published package", function () {
     );
   });
 
-  it("runs nothing when it is installed, but where it is made of its sources", () => {
+  it("runs no install script, except when it is installed from source", () => {
     const scripts = Object.keys(manifest.scripts);
-    // npm runs `prepare` of what it gets from a repository, not of what was published.
+    // npm runs `prepare` for a package from a repository, but not for a published one.
     deepEqual(
       scripts.filter((script) => /install|prepare$/.test(script)),
       ["prepare"],
     );
   });
 
-  /** What a module of the project says of the package. */
+  /** Runs a module in the project, and parses its output as JSON. */
   const evaluate = async (text: string, type: "commonjs" | "module" = "commonjs") =>
     JSON.parse(
       (await execa("node", [`--input-type=${type}`, "--eval", text], { cwd: (await project()).folder })).stdout,
     ) as unknown;
 
-  it("has what states name for ever: a subpath with just the functions that the door calls", async () => {
+  it("exports the subpath that stored states name, with exactly the functions that the provider stub calls", async () => {
     const called = [...readFileSync(join(root, "provider/index.ts"), "utf8").matchAll(/require\("(.*?)"\)\.(\w+)\(/g)];
     deepEqual([...new Set(called.map(([, module]) => module))], [`${name}/provider`]);
     const functions = `Object.entries(all).filter(([, each]) => typeof each === "function").map(([name]) => name).sort()`;
@@ -76,7 +76,7 @@ describe("the published package", function () {
     );
   });
 
-  it("opens its public names and its manifest, and no inner file", async () => {
+  it("exports its public names and its manifest, but no internal file", async () => {
     const inner = ["dist/provider/guest/ssh.js", "dist/components/rules.js", "provider/lifecycle"];
     const refused =
       await evaluate(`const codes = ${JSON.stringify(inner)}.map((file) => { try { require("${name}/" + file); return "open"; } catch ({ code }) { return code; } });
@@ -88,7 +88,7 @@ describe("the published package", function () {
     ["@pulumi/pulumi", "3.215.0"],
     ["@pulumi/openstack", "3.14.0"],
   ] as const)
-    slow(`is not installed beside ${peer} ${tooOld}`, async () => {
+    slow(`cannot be installed with ${peer} ${tooOld}`, async () => {
       const { folder, tarball } = await project();
       const beside = join(folder, `beside-${peer.slice(8)}`);
       mkdirSync(beside);

@@ -4,7 +4,7 @@ import { ofProject, project, type Program } from "./project";
 
 const guests = ["orders-1", "orders-2", "orders-3"];
 
-/** A program with clusters, and with something that needs none of them. */
+/** A program with clusters, and with a resource that depends on none of them. */
 const program = (members: number) => `import * as openstack from "@pulumi/openstack";
 import * as pulumi from "@pulumi/pulumi";
 import { GaleraCluster, RedisCluster } from "pulumi-openstack-datastores";
@@ -17,14 +17,14 @@ export const orders = new GaleraCluster("orders", { members: ${members}, vendor:
 export const sessions = new RedisCluster("sessions", { shards: 3, vendor: "redis", ...common }).endpoints;
 `;
 
-describe("`pulumi up --target` of something that needs no cluster", function () {
+describe("`pulumi up --target` on a resource that depends on no cluster", function () {
   ofProject(this);
   let there: Program;
   const up = (...more: string[]) => pretended(there, guests, "up", "--yes", "--skip-preview", ...more);
   const endpoints = async () =>
     JSON.parse((await there.pulumi(["stack", "output", "--json"])).stdout) as Record<string, string[]>;
 
-  it("makes that alone, be a cluster not there yet or be it to grow", async () => {
+  it("changes only that resource, even if a cluster is new or has a pending grow", async () => {
     there = await (
       await project()
     ).program("targets", { "index.ts": program(3), "package.json": JSON.stringify({ main: "index.ts" }) });

@@ -5,7 +5,7 @@ import * as ts from "typescript";
 import { ofProject, project } from "./project";
 import { variants } from "../support/depth";
 
-/** All that a program may say, and lines that must not compile: one that does is an error, too. */
+/** A program with valid uses of the types, and with lines that must fail to compile. */
 const program = `
 import * as pulumi from "@pulumi/pulumi";
 import { GaleraCluster, GaleraVendor, Locality, Unsafe, type AccessArgs, type GaleraClusterArgs } from "pulumi-openstack-datastores";
@@ -36,7 +36,7 @@ orders.status = pulumi.output("ready");
 
 const root = dirname(dirname(__dirname));
 const [, readme = ""] = /```ts\n([^]*?)```/.exec(readFileSync(join(root, "README.md"), "utf8")) ?? [];
-/** The example that editors show of a class. */
+/** Returns the example in a class's doc comment. */
 const exampleOf = (file: string, name: string): string => {
   const [, lines = "no example"] =
     /```ts\n([^]*?) \* ```/.exec(readFileSync(join(root, "components", file), "utf8")) ?? [];
@@ -61,10 +61,10 @@ describe("the types of the published package", function () {
     nodenext: { module: ModuleKind.NodeNext, moduleResolution: ModuleResolutionKind.NodeNext },
   };
   for (const [name, resolution] of variants(Object.entries(resolutions)))
-    it(`with moduleResolution ${name} take what is right, and nothing else`, async () => {
+    it(`accept valid programs and reject invalid ones with moduleResolution ${name}`, async () => {
       const folder = join((await project()).folder, `types-${name}`);
       mkdirSync(folder);
-      // As a CommonJS and as an ES module: to these resolutions they are two questions.
+      // These resolutions treat CommonJS and ES modules differently, so both are checked.
       const files = name === "node10" ? ["index.ts"] : ["index.cts", "index.mts"];
       for (const file of files) writeFileSync(join(folder, file), program);
       for (const [file, text] of Object.entries(examples)) writeFileSync(join(folder, file), text);

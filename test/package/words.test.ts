@@ -10,8 +10,8 @@ const root = dirname(dirname(__dirname));
 const text = (file: string) => readFileSync(join(root, file), "utf8");
 const workflow = text("examples/preview-in-pull-request.yml");
 
-/** What people read of a grow, here and there, against what the engine shows of one. */
-describe("the words of a grow", function () {
+/** Compares the documented output of a grow with the engine's real output. */
+describe("the documented output of a grow", function () {
   ofProject(this);
   let shown: string[];
   before(async () => {
@@ -31,7 +31,7 @@ describe("the words of a grow", function () {
     shown = stdout.split("\n").map((line) => line.trim());
   });
 
-  /** Resources come in any order, steps in theirs. */
+  /** Resources may appear in any order, but steps must appear in the plan's order. */
   const areShown = (lines: string[]) => {
     deepEqual(
       lines.filter((line) => !shown.includes(line)),
@@ -41,12 +41,12 @@ describe("the words of a grow", function () {
     deepEqual(steps(lines), steps(shown));
   };
 
-  it("in the README are those of a preview", () => {
+  it("in the README matches a real preview", () => {
     const [, grow = ""] = /by writing `members: 5`[^]*?```\n([^]*?)```/.exec(text("README.md")) ?? [];
     areShown(grow.trim().split("\n"));
   });
 
-  it("in the workflow for pull requests are those of a preview", () => {
+  it("in the pull request workflow matches a real preview", () => {
     const [, comment = ""] = /shortened:\n#\n([^]*?)#\n# To read it/.exec(workflow) ?? [];
     areShown(
       comment

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import execa from "execa";
 import { cached, cacheFolder } from "../../tools/cache";
 
-describe("the cache of what is built", function () {
+describe("the build cache", function () {
   this.timeout(60_000);
   const before = process.env.DATASTORES_CACHE;
   let root: string;
@@ -28,13 +28,13 @@ describe("the cache of what is built", function () {
   });
   const quiet = () => undefined;
 
-  it("gives folders that only their owner can enter", () => {
+  it("creates folders that only their owner can enter", () => {
     assert.equal(cacheFolder("a", "b"), join(root, "a", "b"));
     assert.equal(statSync(join(root, "a")).mode & 0o777, 0o700);
     assert.equal(statSync(join(root, "a", "b")).mode & 0o777, 0o700);
   });
 
-  it("builds an entry once, and again when what goes in has changed", async () => {
+  it("builds an entry once, and again when its inputs change", async () => {
     const built: number[] = [];
     const thing = (from: number) =>
       cached(
@@ -69,7 +69,7 @@ describe("the cache of what is built", function () {
       { reject: false },
     );
 
-  it("builds once for two processes that want the same at once, and the second says what it waits for", async () => {
+  it("builds once for two concurrent processes, and the second reports that it is waiting", async () => {
     const [first, second] = await Promise.all([sleeper(5), sleeper(5)]);
     const place = (stdout: string) => /^place: (.*)$/m.exec(stdout)?.[1];
     assert.equal(readFileSync(log(), "utf8"), "built\n");
@@ -79,7 +79,7 @@ describe("the cache of what is built", function () {
   });
 
   for (const signal of ["SIGINT", "SIGTERM"] as const)
-    it(`leaves no half entry and no process after ${signal}, and builds anew after it`, async () => {
+    it(`leaves no partial entry or process after ${signal}, and can build again`, async () => {
       const seconds = signal === "SIGINT" ? 321.5 : 322.5;
       const process = sleeper(seconds);
       while (!existsSync(log()) || !(await sleeps(seconds))) await new Promise((resolve) => setTimeout(resolve, 50));
@@ -94,7 +94,7 @@ describe("the cache of what is built", function () {
     });
 });
 
-/** Whether a `sleep` of just these seconds runs. */
+/** Returns whether a `sleep` process with exactly this duration is running. */
 async function sleeps(seconds: number): Promise<boolean> {
   return !(await execa("pgrep", ["-fx", `sleep ${seconds}`], { reject: false })).failed;
 }

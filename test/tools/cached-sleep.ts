@@ -1,4 +1,4 @@
-// Wants one slow entry of the cache, as a process that a test can run twice at once or interrupt.
+// Requests one slow cache entry. Tests run this script twice at once, or interrupt it.
 import { appendFileSync } from "node:fs";
 import { join } from "node:path";
 import { cached } from "../../tools/cache";

@@ -22,7 +22,7 @@ describe("the apt repository with Cassandra", function () {
   });
   afterEach(() => rmSync(scratch, { recursive: true, force: true }));
 
-  /** What apt says of a repository, with lists of its own: nothing of this machine changes. */
+  /** Runs apt on a repository with separate package lists, so that this machine does not change. */
   async function apt(folder: string, ...command: string[]) {
     for (const each of ["lists/partial", "archives/partial"]) mkdirSync(join(scratch, each), { recursive: true });
     writeFileSync(join(scratch, "key.asc"), repository.key);
@@ -48,7 +48,7 @@ describe("the apt repository with Cassandra", function () {
     });
   }
 
-  it("is one that apt trusts by its key, with each release", async () => {
+  it("is trusted by apt with its key, and offers every release", async () => {
     const { exitCode, all } = await apt(repository.folder, "apt-get", "update", "--error-on=any");
     deepEqual([exitCode, /^[WE]:.*/m.exec(all!)], [0, null]);
     const { stdout } = await apt(repository.folder, "apt-cache", "madison", "cassandra");
@@ -63,7 +63,7 @@ describe("the apt repository with Cassandra", function () {
       deepEqual((await apt(repository.folder, "apt-get", "download", `cassandra=${version}`)).exitCode, 0);
   });
 
-  it("is none once somebody has changed it", async () => {
+  it("is rejected by apt after it is modified", async () => {
     const changed = join(scratch, "changed");
     cpSync(join(repository.folder, "dists"), join(changed, "dists"), { recursive: true });
     const file = join(changed, "dists", repository.suite, "InRelease");
@@ -71,7 +71,7 @@ describe("the apt repository with Cassandra", function () {
     match((await apt(changed, "apt-get", "update", "--error-on=any")).all!, /^E: .*not signed/m);
   });
 
-  it("has left no private key", async () => {
+  it("contains no private key", async () => {
     const { stdout } = await execa("find", [join(repository.folder, ".."), "-type", "f"]);
     const names = stdout.split("\n").map((name) => name.split("/").pop()!);
     deepEqual(names.filter((name) => !name.endsWith(".deb")).sort(), [
@@ -85,7 +85,7 @@ describe("the apt repository with Cassandra", function () {
     ok(repository.key.startsWith("-----BEGIN PGP PUBLIC KEY BLOCK-----"));
   });
 
-  it("says what a machine lacks that cannot make it", async () => {
+  it("names the missing programs if it cannot be built", async () => {
     await withPrograms(["sh", "rm", "flock"], scratch, () =>
       rejects(
         cassandraRepository("5.0", () => undefined),

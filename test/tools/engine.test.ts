@@ -70,7 +70,7 @@ describe("the Pulumi engine", function () {
     await pulumi("stack", "init", "dev");
   }
 
-  it("is got by several runs at the same time", async () => {
+  it("can be requested by several processes at once", async () => {
     const get = [
       "-r",
       require.resolve("../../tools/transpile"),
@@ -80,12 +80,12 @@ describe("the Pulumi engine", function () {
     await Promise.all(Array.from({ length: 4 }, () => execa("node", get, { cwd: root })));
   });
 
-  it("is there", async () => {
+  it("prints its version", async () => {
     const { all } = await pulumi("version");
     assert.match(all!, /^v3\.\d+\.\d+$/);
   });
 
-  it("has the OpenStack plugin of the version that @pulumi/openstack wants", async () => {
+  it("has the OpenStack plugin version that @pulumi/openstack requires", async () => {
     const { all } = await pulumi("plugin", "ls", "--json");
     const [plugin] = JSON.parse(all!) as { name: string; version: string }[];
     assert.deepEqual([plugin?.name, `v${plugin?.version}`], ["openstack", openstack]);
@@ -102,14 +102,14 @@ describe("the Pulumi engine", function () {
     assert.doesNotMatch(up.all!, /warning/i);
   });
 
-  slow("tells a program's error, and fails", async () => {
+  slow("fails with a program's error", async () => {
     await program(`throw new Error("no such luck");`);
     const { exitCode, all } = await pulumi("preview");
     assert.notEqual(exitCode, 0);
     assert.match(all!, /no such luck/);
   });
 
-  slow("reaches the OpenStack plugin, which misses a cloud", async () => {
+  slow("reaches the OpenStack plugin, which reports that no cloud is configured", async () => {
     await program(`import { compute } from "@pulumi/openstack"; new compute.Keypair("key");`);
     const { exitCode, all } = await pulumi("preview");
     assert.notEqual(exitCode, 0);
@@ -125,7 +125,7 @@ function processesIn(folder: string): string[] {
     try {
       return readlinkSync(`/proc/${id}/cwd`).startsWith(folder) ? [readFileSync(`/proc/${id}/cmdline`, "utf8")] : [];
     } catch {
-      return []; // Ended meanwhile, or somebody else's.
+      return []; // The process has ended, or belongs to another user.
     }
   });
 }
@@ -161,12 +161,12 @@ describe("the choice of the engine", () => {
     return { ours: readdirSync(bin), plugin: readlinkSync(plugin).replace(machine, "") };
   };
 
-  it("takes what is on PATH", async () => {
+  it("uses the programs on PATH", async () => {
     install("bin", ...official, "pulumi-resource-openstack");
     assert.deepEqual(await choose(), { ours: [], plugin: "/bin/pulumi-resource-openstack" });
   });
 
-  it("takes the OpenStack plugin that Pulumi has installed for the user, in the version that is wanted", async () => {
+  it("uses the user's installed OpenStack plugin of the required version", async () => {
     const installed = `.pulumi/plugins/resource-openstack-${openstack}`;
     install("bin", ...official);
     install(installed, "pulumi-resource-openstack");
@@ -178,7 +178,7 @@ describe("the choice of the engine", () => {
     assert.deepEqual((await choose()).ours, ["pulumi-language-nodejs", "pulumi-resource-pulumi-nodejs"]);
   });
 
-  it("asks for Go where something is to be built and Go is missing or too old", async () => {
+  it("asks for Go if a build is needed and Go is missing or too old", async () => {
     install("bin", ...official);
     await assert.rejects(choose(), /because Go is not installed. Install Go 1.21 or newer/);
     install("bin", "go");
@@ -193,11 +193,11 @@ describe("the OpenStack plugin that we build", () => {
     name: name!,
   }));
 
-  it("is of the version that @pulumi/openstack wants", () => {
+  it("has the version that @pulumi/openstack requires", () => {
     assert.equal(`v${/const version = "(.*)"/.exec(source)?.[1]}`, openstack);
   });
 
-  it("knows its resources and data sources by the names that @pulumi/openstack has for them", () => {
+  it("names its resources and data sources as @pulumi/openstack does", () => {
     assert.equal(names.length, 33);
     for (const { module, name } of names) {
       const file = name[0]!.toLowerCase() + name.slice(1);

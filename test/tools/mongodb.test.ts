@@ -21,10 +21,10 @@ describe("the apt repository with MongoDB", () => {
       ),
     );
 
-  it("says which of Debian's programs a machine lacks that cannot make it", () =>
+  it("names the missing Debian programs if it cannot be built", () =>
     lacks(/^Error: .* are missing: strip, .*\. Run "sudo apt-get install binutils .*"\.$/));
 
-  it("says how a person gets micromamba", async () => {
+  it("explains how to install micromamba", async () => {
     for (const name of ["strip", "gpg", "dpkg-deb"]) symlinkSync("/bin/true", join(scratch, name));
     await lacks(/^Error: .* micromamba is not on the PATH\. Install it as described at https:.*/);
   });

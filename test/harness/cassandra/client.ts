@@ -10,7 +10,7 @@ export interface Access {
 
 const { consistencies } = types;
 
-/** A client over TLS that takes a row for written once most of the members that are to hold it have it. */
+/** A TLS client that counts a row as written once a quorum of its replicas has it. */
 export class Client implements Database {
   readonly pause = 100;
 
@@ -29,7 +29,7 @@ export class Client implements Database {
     return new Client(driver, authorities);
   }
 
-  /** Verifies members by these authorities, from the next connection on. */
+  /** Uses these CAs to verify members, from the next connection on. */
   trust(caCertificate: string): void {
     this.authorities[0] = caCertificate;
   }
@@ -41,7 +41,7 @@ export class Client implements Database {
     });
   }
 
-  /** The ids of all rows that most of their members have. */
+  /** Returns the ids of all rows, read at quorum. */
   async ids(): Promise<Set<number>> {
     const ids = new Set<number>();
     for await (const row of await this.driver.execute("SELECT id FROM written.rows_", [], {
@@ -52,7 +52,7 @@ export class Client implements Database {
     return ids;
   }
 
-  /** The driver itself goes to another member. */
+  /** The driver fails over to another member by itself. */
   failed(): void {}
 
   end(): void {

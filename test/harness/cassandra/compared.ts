@@ -8,7 +8,7 @@ import { certifiedAfter } from "../certified";
 
 type Seen = Record<string, Status>;
 
-/** Adds what the simulation knows and no look shows: the ring that lies on the volume of a member which is not up. */
+/** Adds state that the simulation needs but cannot be observed: the ring stored on a member that is not up. */
 function withVolumes(observed: Seen): Seen {
   const isMember = (status: Status) => "hasHadData" in status && status.hasHadData && !status.left;
   const members = Object.entries(observed).filter(([, status]) => isMember(status));
@@ -20,7 +20,7 @@ function withVolumes(observed: Seen): Seen {
   };
 }
 
-/** What the simulated guests show once the step is done. */
+/** Returns the statuses that the simulation predicts after the step. */
 export function after(observed: Seen, step: Step, wanted: string[], authorities = defaultAuthorities): Seen {
   const expected = certifiedAfter(
     observed,
@@ -38,7 +38,10 @@ export function after(observed: Seen, step: Step, wanted: string[], authorities 
   return expected;
 }
 
-/** What nothing tells before: which version an image has, what a ring holds that was down, and what a server turns out to be that was starting. */
+/**
+ * Copies unpredictable values from the observation: an image's version, the contents of a ring that was down, and the
+ * state of a server that was starting.
+ */
 export function untold(before: Seen, step: Step, expected: Seen, observed: Seen): void {
   if (cameWithBoot(before, step, observed)) Object.assign(expected, observed);
   for (const [name, status] of Object.entries(observed)) {
@@ -55,7 +58,7 @@ export function untold(before: Seen, step: Step, expected: Seen, observed: Seen)
   untoldOfRemovals(expected, observed);
 }
 
-/** A removal that a cut run has begun ends by itself, at a time that nothing tells. */
+/** Accepts that a removal begun by an interrupted run finishes by itself, at an unpredictable time. */
 function untoldOfRemovals(expected: Seen, observed: Seen): void {
   for (const [name, { ring }] of runningMembers(Object.entries(expected))) {
     const real = observed[name];
@@ -64,20 +67,20 @@ function untoldOfRemovals(expected: Seen, observed: Seen): void {
   }
 }
 
-/** A member lets nobody in while most of those that hold the accounts are down: only a later look shows the passwords. */
+/** Copies `secured` from the observation, because logins fail while most replicas of the accounts are down. */
 function untoldOfAccounts(before: Seen, step: Step, expected: Seen, observed: Seen): void {
   if (step.do !== "start" || runningMembers(Object.entries(before)).some(([, { secured }]) => secured)) return;
   for (const [name, { secured }] of runningMembers(Object.entries(observed)))
     Object.assign(expected[name]!, { secured });
 }
 
-/** Deals the simulated members to the racks of this cluster: the simulation itself has three. */
+/** Assigns the simulated members to this cluster's racks. The simulation itself always has three. */
 export function placed(expected: Seen, { racks }: { racks: string[] }): void {
   for (const [name, view] of runningMembers(Object.entries(expected)))
     view.rack = racks[(Number(name.split("-").at(-1)) - 1) % racks.length]!;
 }
 
-/** What a simulation cannot know: how Cassandra calls its members, and how much they hold. */
+/** Removes the values that a simulation cannot know: host IDs and data sizes. */
 export const alike = (statuses: Seen): Record<string, unknown> =>
   Object.fromEntries(
     Object.entries(statuses)

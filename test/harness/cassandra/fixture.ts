@@ -9,7 +9,7 @@ import { Fixture, until, type Lost } from "../fixture";
 import type { Database } from "../writer";
 import { Client, driverOf, type Access } from "./client";
 
-/** Three JVMs that start side by side take minutes on a busy machine. */
+/** Three JVMs that start in parallel take minutes on a busy machine. */
 const untilAll = (holds: () => Promise<boolean>): Promise<void> => until("each member to see all others", holds, 300);
 
 /** The cluster `events` of the program beside this file. */
@@ -29,7 +29,7 @@ export class CassandraFixture extends Fixture {
     suite.beforeAll(() => this.takePackagesOf("5.0"));
   }
 
-  /** The program names the package source of this major version from now on. */
+  /** Configures the program with the package source of this major version. */
   async takePackagesOf(major: Major): Promise<void> {
     const { source, key } = await serveCassandra(major, () => undefined);
     const keyFile = join(this.stack.program, "packages.asc");
@@ -37,14 +37,14 @@ export class CassandraFixture extends Fixture {
     await this.setConfig({ source: `deb ${source}`, keyFile });
   }
 
-  /** These are the members, and each sees all of them up and normal, and nobody else. */
+  /** Asserts that the cluster has exactly these members, and that each reports all of them as up and normal. */
   async whole(names: string[]): Promise<void> {
     await this.again();
     deepEqual(this.cluster.names, names);
     await this.settled();
   }
 
-  /** What a member sees: by address, `UN` for one that is up and normal. */
+  /** Returns a member's view of the ring, by address. `UN` means up and normal. */
   async ring(name: string): Promise<Record<string, string>> {
     const status = await this.cluster.guest(name).probe("nodetool status || true");
     return Object.fromEntries(
@@ -52,7 +52,7 @@ export class CassandraFixture extends Fixture {
     );
   }
 
-  /** The start of each member's server: another one after a restart. */
+  /** Returns the systemd invocation ID of each member's server, which changes at a restart. */
   async starts(): Promise<Record<string, string>> {
     const started = async (name: string) => [
       name,
@@ -81,7 +81,7 @@ export class CassandraFixture extends Fixture {
     });
   }
 
-  /** How many of the rows that `fill` wrote are there. */
+  /** Counts the rows that `fill` wrote. */
   count(keyspace: string): Promise<number> {
     return this.asClient(async (driver) => {
       const ids = new Set<unknown>();
@@ -94,13 +94,13 @@ export class CassandraFixture extends Fixture {
     });
   }
 
-  /** The client trusts the authorities that the cluster now tells. */
+  /** Makes the client trust the CAs in the stack's current outputs. */
   async trust(): Promise<void> {
     const { caCertificate } = await this.outputs<Access>();
     this.writing!.trust(caCertificate);
   }
 
-  /** Whether a member lets clients in with this account. */
+  /** Returns whether a member accepts this account. */
   async letsIn(name: string, account: string, password: string): Promise<boolean> {
     const { caCertificate } = await this.outputs<Access>();
     const driver = driverOf(

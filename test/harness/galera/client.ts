@@ -7,7 +7,7 @@ export interface Access {
   caCertificate: string;
 }
 
-/** A client over TLS that stays with one member until that fails, and goes to the next. */
+/** A TLS client that uses one member until that member fails, then moves to the next. */
 export class Client implements Database {
   private at = 0;
   private connection: Connection | undefined;
@@ -37,12 +37,12 @@ export class Client implements Database {
     });
   }
 
-  /** Verifies by these from its next connection on. */
+  /** Uses these CAs from the next connection on. */
   trust(caCertificate: string): void {
     this.access.caCertificate = caCertificate;
   }
 
-  /** From its next connection on. */
+  /** Uses this password from the next connection on. */
   changeOver(password: string): void {
     this.access.password = password;
   }
@@ -72,7 +72,7 @@ async function connect(
     connectTimeout: waitOptions,
     ssl: { ca: caCertificate },
   });
-  // What breaks while idle is told by the next row.
+  // An error on an idle connection is reported by the next write.
   connection.on("error", () => undefined);
   return connection;
 }

@@ -7,13 +7,13 @@ import { certifiedAfter } from "../certified";
 
 type Seen = Record<string, Status>;
 
-/** What the simulated guests show once the step is done. */
+/** Returns the statuses that the simulation predicts after the step. */
 export const after = (observed: Seen, step: Step, _: string[], authorities = defaultAuthorities): Seen =>
   certifiedAfter(observed, step, simulated(observed, step as never), authorities, false);
 
 /**
- * What nothing tells before: the data below a server that is starting, the position in data that it did not close, and
- * whether a bootstrap that was cut had come to its administrators.
+ * Copies unpredictable values from the observation: the data of a server that was starting, the position after an
+ * unclean shutdown, and whether an interrupted bootstrap had created the administrator accounts.
  */
 export function untold(before: Seen, step: Step, expected: Seen, observed: Seen): void {
   if (cameWithBoot(before, step, observed)) Object.assign(expected, observed);
@@ -43,10 +43,7 @@ export function untold(before: Seen, step: Step, expected: Seen, observed: Seen)
   }
 }
 
-/**
- * Which version an image has, and whether Debian has upgraded the system tables by itself, in the background of a
- * start.
- */
+/** Copies the image's version, and whether Debian upgraded the system tables in the background during a start. */
 function versioned(step: Step, then: Status, now: Status): void {
   if (!("installed" in then && "installed" in now)) return;
   if (step.do === "install" && !step.note && now.version) then.version = now.version;
@@ -56,7 +53,7 @@ function versioned(step: Step, then: Status, now: Status): void {
   if (now.tables) then.tables = now.tables;
 }
 
-/** What a simulation cannot know: how a history is called, how many writes there were, and who may log in. */
+/** Removes the values that a simulation cannot know: the cluster state UUID, write counts and accounts. */
 export function alike(statuses: Seen): Record<string, unknown> {
   const letters = new Map<string, string>();
   const letter = (uuid: string) =>

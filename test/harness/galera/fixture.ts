@@ -5,7 +5,7 @@ import type { Database } from "../writer";
 import { mariadb, type Vendor } from "../../../provider/datastores/galera/vendors/vendor";
 import { Client } from "./client";
 
-/** What a member says of the cluster, by the names of MariaDB's status variables. */
+/** A member's wsrep status variables, by name. */
 export type Wsrep = Record<string, string | undefined>;
 
 /** The cluster `orders` of the program beside this file. */
@@ -30,7 +30,7 @@ export class GaleraFixture extends Fixture {
     return super.told(name, text, unit);
   }
 
-  /** One word for each start of each member's server. */
+  /** Returns the systemd invocation ID of each member's server, which changes at a restart. */
   async starts(names = this.cluster.names): Promise<Record<string, string>> {
     const started = async (name: string) => [
       name,
@@ -39,12 +39,12 @@ export class GaleraFixture extends Fixture {
     return Object.fromEntries(await Promise.all(names.map(started))) as Record<string, string>;
   }
 
-  /** What a member has for these variables. */
+  /** Returns a member's values of these global variables. */
   settings(name: string, ...variables: string[]): Promise<string> {
     return this.cluster.sql(name, `SELECT ${variables.map((variable) => `@@GLOBAL.${variable}`).join(", ")}`);
   }
 
-  /** The tablespace of each member: a full transfer makes another, and the writes that a member had missed do not. */
+  /** Identifies each member's tablespace file. A full state transfer recreates it; an incremental one does not. */
   async tablespaces(): Promise<Record<string, string>> {
     const stat = async (name: string) => [
       name,
@@ -53,13 +53,13 @@ export class GaleraFixture extends Fixture {
     return Object.fromEntries(await Promise.all(this.cluster.names.map(stat))) as Record<string, string>;
   }
 
-  /** The members that got all data anew since then. */
+  /** Returns the members that have received a full state transfer since `before` was recorded. */
   async gotAllAnew(before: Record<string, string>): Promise<string[]> {
     const now = await this.tablespaces();
     return Object.keys(now).filter((name) => now[name] !== before[name]);
   }
 
-  /** These are the members, each says itself that it is Synced, and all say the same. */
+  /** Asserts that the cluster has exactly these members, all Synced and with the same view. */
   async whole(names: string[]): Promise<void> {
     await this.again();
     deepEqual(this.cluster.names, names);
@@ -81,7 +81,7 @@ export class GaleraFixture extends Fixture {
       ),
     );
 
-  /** Whether a member lets clients in with this password. */
+  /** Returns whether a member accepts this password. */
   async letsIn(name: string, password: string): Promise<boolean> {
     const answer = await this.cluster
       .guest(name)
@@ -93,7 +93,7 @@ export class GaleraFixture extends Fixture {
     return answer.trim() === "1";
   }
 
-  /** The client's next connection has another password. */
+  /** Makes the client use this password from its next connection on. */
   changeOver(password: string): void {
     this.writing!.changeOver(password);
   }
@@ -104,7 +104,7 @@ export class GaleraFixture extends Fixture {
     return this.cluster.names.find((name) => this.cluster.address(name) === address)!;
   }
 
-  /** What verifies the members now, which the client goes by from its next connection on. */
+  /** Makes the client trust the current CAs from its next connection on, and returns them. */
   async trust(): Promise<string> {
     const { caCertificate } = await this.outputs<{ caCertificate: string }>();
     this.writing!.trust(caCertificate);

@@ -9,25 +9,25 @@ const creation = ["install", "mount", "configure", "bootstrap", "secure", "join"
 const three = ["orders-1", "orders-2", "orders-3"];
 const five = [...three, "orders-4", "orders-5"];
 
-/** What the parts of a life share: its cluster, and how its steps are cut. */
+/** The context that the parts of a suite share: the cluster, and how its steps are interrupted. */
 interface Life {
   fixture: GaleraFixture;
   cuts: Cuts;
-  /** The steps of a grow that are cut too, though a create has met them. */
+  /** The steps that are also interrupted during a grow, although the creation has covered them. */
   inGrow: string[];
-  /** Cuts the first of these steps that a run comes to. */
+  /** Interrupts the first of these steps that a run reaches. */
   cutAt(steps: string[], place: number): Promise<string>;
 }
 type Part = (life: Life) => void;
 
 const creationCut: Part = ({ cuts, cutAt }) => {
   for (const [place, step] of creation.entries())
-    it(`while it is created, its ${step} is cut by ${cuts.kind(step, place)}`, () =>
+    it(`is interrupted in ${step} by ${cuts.kind(step, place)} during its creation`, () =>
       cutAt(creation.slice(place), place));
 };
 
 const created: Part = ({ fixture }) => {
-  it("runs then, and was bootstrapped on one member only", async () => {
+  it("finishes its creation, and was bootstrapped on one member only", async () => {
     await fixture.up();
     await fixture.whole(three);
     const bootstraps = await Promise.all(
@@ -37,11 +37,11 @@ const created: Part = ({ fixture }) => {
     deepEqual(bootstraps.slice(1), [0, 0]);
   });
 
-  it("takes rows from a client over TLS, from now on all the time", () => fixture.write());
+  it("accepts continuous writes from a client over TLS", () => fixture.write());
 };
 
 const growth: Part = ({ fixture, cuts, inGrow, cutAt }) => {
-  it("grows from 3 to 5, as the preview says, without a restart, with one SSH connection to each guest and no donor that takes writes", async () => {
+  it("grows from 3 to 5 as previewed, with no restart, one SSH connection per guest, and no donor that takes writes", async () => {
     await fixture.setConfig({ members: 5 });
     deepEqual(await fixture.previewed(), [
       "install orders-4 orders-5",
@@ -59,7 +59,7 @@ const growth: Part = ({ fixture, cuts, inGrow, cutAt }) => {
       for (const place of inGrow.keys()) await cutAt(inGrow.slice(place), 20 + place);
       await fixture.up();
     });
-    // The run's, and ours of the look after it.
+    // One login by the run, and one by this fixture afterwards.
     if (inGrow.length === 0) equal((await logins()) - before[0], 2);
     await fixture.whole(five);
     equal(fixture.written, written);
@@ -74,7 +74,7 @@ const growth: Part = ({ fixture, cuts, inGrow, cutAt }) => {
       );
   });
 
-  it(`takes back a shrink whose leave is cut by ${cuts.kind("leave", 7)}: who had left joins again, and what it holds of another history is put aside, which is cut by ${cuts.kind("clean", 8)}`, async () => {
+  it(`reverts a shrink whose leave is interrupted by ${cuts.kind("leave", 7)}: the members rejoin, and data with a different cluster UUID is moved aside, although clean is interrupted by ${cuts.kind("clean", 8)}`, async () => {
     await fixture.setConfig({ members: 3 });
     deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")}`,
@@ -115,7 +115,7 @@ const growth: Part = ({ fixture, cuts, inGrow, cutAt }) => {
     await fixture.nothingToDo();
   });
 
-  it(`shrinks from 5 to 3, though a leave is cut by ${cuts.kind("leave", 9)}; its servers go last`, async () => {
+  it(`shrinks from 5 to 3 and deletes the servers last, although a leave is interrupted by ${cuts.kind("leave", 9)}`, async () => {
     await fixture.setConfig({ members: 3 });
     await fixture.during("shrink 5 to 3, cut", async () => {
       await cutAt(["leave"], 9);
@@ -128,7 +128,7 @@ const growth: Part = ({ fixture, cuts, inGrow, cutAt }) => {
 };
 
 const settings: Part = ({ fixture, cuts, cutAt }) => {
-  it("changes settings that a running server takes, and no server restarts", async () => {
+  it("changes dynamic settings without a restart", async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ configuration: { max_connections: "333", long_query_time: "2.5" } });
     deepEqual(await fixture.previewed(), [
@@ -142,7 +142,7 @@ const settings: Part = ({ fixture, cuts, cutAt }) => {
     await fixture.nothingToDo();
   });
 
-  it(`changes one that needs a restart, one member at a time, though a restart is cut by ${cuts.kind("restart", 12)}; one that is taken out goes back without it`, async () => {
+  it(`changes a static setting with a rolling restart and resets a removed one, although a restart is interrupted by ${cuts.kind("restart", 12)}`, async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ configuration: { max_connections: "333", performance_schema: "ON" } });
     deepEqual(await fixture.previewed(), [
@@ -168,7 +168,7 @@ const settings: Part = ({ fixture, cuts, cutAt }) => {
     await fixture.nothingToDo();
   });
 
-  it("grows its volumes and their file systems, and no server restarts", async () => {
+  it("grows its volumes and their file systems without a restart", async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ volumeSize: 2 });
     deepEqual(await fixture.previewed(), [`mount ${three.join(" ")} (2 GiB)`, `verify ${three.join(" ")}`]);
@@ -192,7 +192,7 @@ const settings: Part = ({ fixture, cuts, cutAt }) => {
 };
 
 const losses: Part = ({ fixture, cuts, cutAt }) => {
-  it("replaces a server that was deleted behind its back; the volume was whole, so the transfer is incremental", async () => {
+  it("replaces a server that was deleted outside Pulumi, with an incremental transfer to its intact volume", async () => {
     const before = await fixture.tablespaces();
     await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", "orders-2"]);
     await fixture.refresh();
@@ -209,7 +209,7 @@ const losses: Part = ({ fixture, cuts, cutAt }) => {
     await fixture.nothingToDo();
   });
 
-  it(`joins a member anew that the cluster lost and that does not find back, though its stop is cut by ${cuts.kind("stop", 10)}`, async () => {
+  it(`rejoins an isolated member, although its stop is interrupted by ${cuts.kind("stop", 10)}`, async () => {
     await fixture.during("a member outside of the cluster", async () => {
       await fixture.cluster.sql("orders-3", "SET GLOBAL wsrep_provider_options = 'gmcast.isolate=1'");
       await until("orders-3 to be out", async () => (await fixture.wsrep("orders-1")).wsrep_cluster_size === "2");
@@ -222,7 +222,7 @@ const losses: Part = ({ fixture, cuts, cutAt }) => {
     await fixture.nothingToDo();
   });
 
-  it("keeps the rows of a member that the others excluded, which starts by itself no more", async () => {
+  it("keeps the rows of an evicted member, which no longer starts by itself", async () => {
     await fixture.during("an excluded member", async () => {
       await fixture.cluster.sql(
         "orders-2",
@@ -242,7 +242,7 @@ const losses: Part = ({ fixture, cuts, cutAt }) => {
     await fixture.nothingToDo();
   });
 
-  it(`is recovered by a run from the newest data after all were killed, their views lost and their agents stopped, though the recovery is cut by ${cuts.kind("recover", 11)}`, async () => {
+  it(`is recovered from the newest data after all members are killed, their views lost and their agents stopped, although the recovery is interrupted by ${cuts.kind("recover", 11)}`, async () => {
     await fixture.during(
       "recover after a full outage, cut",
       async () => {
@@ -273,7 +273,7 @@ const losses: Part = ({ fixture, cuts, cutAt }) => {
 };
 
 const nothingLost: Part = ({ fixture }) => {
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 };
 
 const destroyed: Part = ({ fixture }) => {
@@ -289,8 +289,8 @@ const lived = (title: string, cuts: Cuts, parts: Part[], inGrow: string[] = []):
   });
 
 /**
- * One life of a Galera cluster, through the real engine, plugin, OpenStack, SSH and MariaDB, in which each kind of step
- * is cut, those of a grow too.
+ * Defines the whole lifecycle of a Galera cluster, with the real engine, plugin, OpenStack, SSH and MariaDB. Each kind
+ * of step is interrupted, including those of a grow.
  */
 export const life = (title: string, cuts: Cuts): Mocha.Suite =>
   lived(

@@ -20,7 +20,7 @@ export class PerconaFixture extends GaleraFixture {
     suite.beforeAll(() => this.wantVersion(version));
   }
 
-  /** The program names this major version and its package source from now on. */
+  /** Configures the program with this major version and its package source. */
   async wantVersion(version: Major): Promise<void> {
     await this.setConfig({ vendor: "percona", version, packages: await servePercona(version) });
   }

@@ -8,13 +8,13 @@ import type { GaleraFixture } from "./fixture";
 
 const quiet = () => undefined;
 
-/** What a cluster of three that was created is, and how it fares when servers fail and nobody changes it. */
+/** Defines tests of a new three-member cluster: its properties, and how it handles server failures without a run. */
 export function qualities(fixture: GaleraFixture): void {
-  it("has one authority on all members, that which the state knows, though a killed run may have taken another with it", async () => {
+  it("has the CA from the state on all members, even if a killed run had created a different one", async () => {
     const { caCertificate } = await fixture.outputs<{ caCertificate: string }>();
     for (const name of fixture.cluster.names) {
       equal((await fixture.cluster.guest(name).probe("cat /etc/mysql/datastore/ca.pem")).trim(), caCertificate.trim());
-      // What the running server shows, not what lies beside it.
+      // Checks the certificate that the running server presents, not the file on disk.
       match(
         await fixture.cluster
           .guest(name)
@@ -48,7 +48,7 @@ export function qualities(fixture: GaleraFixture): void {
     equal(uuids.size, 1);
   });
 
-  it("gives every row to every member", async () => {
+  it("replicates every row to every member", async () => {
     await fixture.cluster.sql(
       "orders-1",
       "CREATE DATABASE shop; CREATE TABLE shop.rows (id INT AUTO_INCREMENT PRIMARY KEY, by_member TEXT)",
@@ -65,7 +65,7 @@ export function qualities(fixture: GaleraFixture): void {
       );
   });
 
-  it("answers its administrator at a command line of ours, and says there what it does not understand", async () => {
+  it("runs the administrator's statements through the `client` command, and reports syntax errors", async () => {
     match(
       (await fixture.cli("client", "orders-2", "SELECT @@hostname AS name")).stdout,
       /^\+-+\+\n\| name +\|\n\+-+\+\n\| orders-2 +\|\n\+-+\+$/,
@@ -75,7 +75,7 @@ export function qualities(fixture: GaleraFixture): void {
     match(all!, /ERROR 1064 \(42000\) at line 1/);
   });
 
-  it("speaks TLS between members and to clients, from the first start", async () => {
+  it("uses TLS between members and to clients, from the first start", async () => {
     match(await fixture.cluster.sql("orders-1", "SHOW VARIABLES LIKE 'wsrep_provider_options'"), /socket\.ssl = YES/);
     const transfers = await fixture.cluster
       .guest("orders-3")
@@ -93,7 +93,7 @@ export function qualities(fixture: GaleraFixture): void {
     match(await login("--skip-ssl"), /Access denied/);
   });
 
-  it("lets those in that an argument names, and nobody else", async () => {
+  it("accepts connections only from the allowed addresses", async () => {
     const script = (port: number) =>
       ["timeout", "3", "bash", "-c", `exec 3<>/dev/tcp/$0/${port}`, fixture.cluster.address("orders-1")] as const;
     const fromHost = async (port: number) =>
@@ -103,7 +103,7 @@ export function qualities(fixture: GaleraFixture): void {
     deepEqual([await fromGateway(22), await fromGateway(3306), await fromGateway(4567)], [0, 124, 124]);
   });
 
-  it("is what was asked for: version, options, zones, flavors, hosts apart", async () => {
+  it("has the requested version, options, zones and flavors, on separate hosts", async () => {
     for (const name of fixture.cluster.names)
       match(await fixture.cluster.sql(name, "SELECT VERSION(), @@max_connections"), /^10\.11\..*\t321$/);
     const { stdout } = await exec([
@@ -147,7 +147,7 @@ export function qualities(fixture: GaleraFixture): void {
     deepEqual(ram, ["m1.small", "m1.medium", "m1.small"]);
   });
 
-  it("takes nothing for live that MariaDB says it takes only when it starts", async () => {
+  it("treats none of MariaDB's read-only variables as dynamic", async () => {
     const rows = await fixture.cluster.sql(
       "orders-1",
       "SELECT LOWER(VARIABLE_NAME) FROM information_schema.SYSTEM_VARIABLES WHERE READ_ONLY = 'YES'",
@@ -167,7 +167,7 @@ export function qualities(fixture: GaleraFixture): void {
     await fixture.nothingToDo();
   });
 
-  it("keeps no password and no key in plain text: not in the state, not on a guest's command lines or journal", async () => {
+  it("keeps no password or key in plain text in the state, on a guest's command lines or in its journal", async () => {
     const { stdout: state } = await fixture.stack.pulumi(["stack", "export"]);
     const { rootPassword } = await fixture.outputs<{ rootPassword: string }>();
     const key = readFileSync(fixture.stack.keyFile, "utf8").split("\n")[2]!;
@@ -198,7 +198,7 @@ export function qualities(fixture: GaleraFixture): void {
     }
   });
 
-  it("refuses a number of members that bears no failure, at preview, and says what would be lost", async () => {
+  it("refuses at preview a member count that tolerates no failure, and explains the risk", async () => {
     await fixture.setConfig({ members: 2 });
     const refusal = await fixture.refused(["preview"]);
     await fixture.setConfig({ members: 3 });
@@ -239,7 +239,7 @@ export function qualities(fixture: GaleraFixture): void {
     await fixture.nothingToDo();
   });
 
-  it("loses no acknowledged row when the member that is written to loses power, and comes back by itself", async () => {
+  it("loses no acknowledged row when the member that takes the writes loses power, and that member rejoins by itself", async () => {
     const written = fixture.written;
     const other = ["orders-1", "orders-2"].find((name) => name !== written)!;
     await fixture.during(
@@ -271,7 +271,7 @@ export function qualities(fixture: GaleraFixture): void {
     await fixture.nothingToDo();
   });
 
-  it("cannot be destroyed while it is protected; to end that needs no guest", async () => {
+  it("cannot be destroyed while it is protected, and turns protection off without connecting to a guest", async () => {
     match(
       await fixture.refused(["destroy", "--yes", "--skip-preview"]),
       /Set deletionProtection to false, run `pulumi up`, then destroy/,

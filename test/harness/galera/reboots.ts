@@ -7,7 +7,7 @@ import type { GaleraFixture } from "./fixture";
 const promisedSeconds = 90;
 const delayUnit = "/etc/systemd/system/boot-delay.service";
 
-/** Reboots the members of a trial's cluster, and watches what their recovery agents do. */
+/** Reboots the members of a fixture's cluster, and watches what their recovery agents do. */
 export class Reboots {
   constructor(private readonly fixture: GaleraFixture) {}
 
@@ -32,7 +32,7 @@ systemctl enable --quiet --no-reload boot-delay`,
     );
   }
 
-  /** Waits until every member that was told to reboot has done so and answers. */
+  /** Waits until every rebooted member is reachable again. */
   untilBack(seconds = 120): Promise<void> {
     const areBack = async () => {
       await this.fixture.again();

@@ -9,7 +9,7 @@ export interface Access {
 export const driverOf = ({ connectionString, caCertificate }: Access): MongoClient =>
   new MongoClient(connectionString, { ca: caCertificate, serverSelectionTimeoutMS: 15_000 });
 
-/** A client that writes with majority concern, in turn to a sharded collection and to one that is not. */
+/** A client that writes with majority concern, alternating between a sharded and an unsharded collection. */
 export class Client implements Database {
   readonly pause = 100;
 
@@ -21,7 +21,7 @@ export class Client implements Database {
     return new Client(driver);
   }
 
-  /** Connects anew, with another password or other authorities. */
+  /** Reconnects with a changed password or changed CAs. */
   async changeOver(access: Access): Promise<void> {
     const former = this.driver;
     this.driver = driverOf(access);
@@ -42,7 +42,7 @@ export class Client implements Database {
     return new Set((await Promise.all(idsIn)).flat());
   }
 
-  /** The driver itself goes to another router. */
+  /** The driver fails over to another router by itself. */
   failed(): void {}
 
   end(): void {

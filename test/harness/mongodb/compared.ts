@@ -8,9 +8,9 @@ import { certifiedAfter } from "../certified";
 
 type Seen = Record<string, Status>;
 
-/** What the simulated guests show once the step is done. */
+/** Returns the statuses that the simulation predicts after the step. */
 export function after(observed: Seen, step: Step, wanted: string[], authorities = defaultAuthorities): Seen {
-  // No look shows the replica set that lies on the volume of a member which is down.
+  // The replica set stored on a member that is down cannot be observed.
   const isBlind = step.do === "start" && step.on.some((name) => !name.includes("router"));
   return certifiedAfter(
     observed,
@@ -21,7 +21,7 @@ export function after(observed: Seen, step: Step, wanted: string[], authorities 
   );
 }
 
-/** What nothing tells before: which version an image has, and what a replica set is like whose members start. */
+/** Copies unpredictable values from the observation: an image's version, and the state of a starting replica set. */
 export function untold(before: Seen, step: Step, expected: Seen, observed: Seen): void {
   if (cameWithBoot(before, step, observed)) Object.assign(expected, observed);
   const started = step.do === "start" ? step.on.filter((name) => observed[name]!.is === "up").map(groupOf) : [];
@@ -32,7 +32,7 @@ export function untold(before: Seen, step: Step, expected: Seen, observed: Seen)
   }
 }
 
-/** What a simulation cannot know is left out: ids, times and sizes, who wins an election, and what outsiders remember. */
+/** Removes what a simulation cannot know: IDs, times, sizes, election results, and the views of removed members. */
 function comparable(status: Status): object {
   const { was: _, ...shown } = status as Status & { was?: unknown };
   if (shown.is !== "up") return shown;

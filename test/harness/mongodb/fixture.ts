@@ -32,13 +32,13 @@ export class MongoDbFixture extends Fixture {
     suite.beforeAll(() => this.wantVersion(version));
   }
 
-  /** The program names this major version and its packages from now on. */
+  /** Configures the program with this major version and its packages. */
   async wantVersion(version: Major): Promise<void> {
     const packagesOf = process.env.MONGODB_PACKAGES === "own" ? ownPackages : madePackages;
     await this.setConfig({ version, packages: await packagesOf(version) });
   }
 
-  /** What the shell prints of an expression on a member. */
+  /** Evaluates an expression in a member's shell, and returns the output. */
   async said(name: string, expression: string): Promise<string> {
     const { exitCode, stdout, all } = await this.cli("client", name, expression);
     equal(exitCode, 0, all);
@@ -51,7 +51,7 @@ export class MongoDbFixture extends Fixture {
     return act(driver).finally(() => driver.close());
   }
 
-  /** The cluster has just these shards, and each of them answers. */
+  /** Asserts that the cluster has exactly these shards, and that each responds. */
   async hasShards(names: string[]): Promise<void> {
     await this.again();
     await this.settled();
@@ -62,7 +62,7 @@ export class MongoDbFixture extends Fixture {
     );
   }
 
-  /** The client takes the password and the authorities that the cluster tells now. */
+  /** Makes the client use the password and CAs in the stack's current outputs. */
   async changeOver(): Promise<void> {
     await this.writing!.changeOver(await this.outputs<Access>());
   }

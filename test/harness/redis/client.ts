@@ -5,11 +5,11 @@ export interface Access {
   endpoints: string[];
   password: string;
   caCertificate: string;
-  /** How the names of keys begin, in turn. */
+  /** Key prefixes, used round-robin. */
   tags?: string[];
 }
 
-/** A client that knows clusters, over TLS: it follows each key to whoever has its slot. */
+/** A cluster-aware TLS client, which sends each key to the owner of its slot. */
 export class Client implements Database {
   readonly cluster: Cluster;
   /** Read by each new connection. */
@@ -26,7 +26,7 @@ export class Client implements Database {
       }),
       {
         redisOptions: { password, tls: this.tls, connectTimeout: 2000, maxRetriesPerRequest: 1 },
-        // What is given up is told to the caller, who counts: nothing waits here for a cluster that is away.
+        // Failures are reported to the caller, which counts them. The client does not wait for a cluster that is down.
         enableOfflineQueue: true,
         clusterRetryStrategy: () => 100,
         slotsRefreshTimeout: 2000,
@@ -35,7 +35,7 @@ export class Client implements Database {
         retryDelayOnTryAgain: 50,
       },
     );
-    // What breaks while idle is told by the next row.
+    // An error on an idle connection is reported by the next write.
     this.cluster.on("error", () => undefined);
   }
 
@@ -51,12 +51,12 @@ export class Client implements Database {
     }
   }
 
-  /** Verifies by these from its next connections on. */
+  /** Uses these CAs for new connections. */
   trust(caCertificate: string): void {
     this.tls.ca = caCertificate;
   }
 
-  /** From its next connections on. */
+  /** Uses this password for new connections. */
   changeOver(password: string): void {
     this.cluster.options.redisOptions!.password = password;
   }
@@ -69,7 +69,7 @@ export class Client implements Database {
     this.cluster.disconnect();
   }
 
-  /** Those of the rows that are not there. */
+  /** Returns the ids of the rows that are missing. */
   async missing(ids: number[]): Promise<number[]> {
     const found = await Promise.all(ids.map((id) => this.cluster.get(this.keyOf(id))));
     return ids.filter((id, index) => !found[index]?.startsWith(String(id)));

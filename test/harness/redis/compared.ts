@@ -5,20 +5,20 @@ import { after as simulated, type Seen } from "../../provider/datastores/redis/m
 import { cameWithBoot } from "../booted";
 import { certifiedAfter } from "../certified";
 
-/** What the simulated guests show once the step is done. */
+/** Returns the statuses that the simulation predicts after the step. */
 export const after = (observed: Seen, step: Step, wanted: string[], authorities = defaultAuthorities): Seen =>
   certifiedAfter(observed, step, simulated(observed, step, wanted), authorities, true);
 
 /**
- * What nothing tells before: who was found dead meanwhile, whose link to its primary came up by itself, and what a
- * server turns out to be that was starting, that starts over its data, or that was silent: what one restart frees may
- * let others answer, too.
+ * Copies unpredictable values from the observation: nodes that were marked as failed meanwhile, replication links that
+ * came up by themselves, and the state of a server that was starting, starts with existing data, or was unresponsive.
+ * One restart may free enough resources for other servers to respond too.
  */
 export function untold(before: Seen, step: Step, expected: Seen, observed: Seen): void {
   if (cameWithBoot(before, step, observed)) Object.assign(expected, observed);
   for (const [name, status] of Object.entries(observed)) {
     const then = expected[name];
-    // Which version an image has.
+    // The image determines the version.
     if (step.do === "install" && !step.note && then && "installed" in then && "installed" in status && status.version)
       then.version = status.version;
     if (status.is === "up" && then?.is === "up")
@@ -33,8 +33,8 @@ export function untold(before: Seen, step: Step, expected: Seen, observed: Seen)
 }
 
 /**
- * What a simulation cannot know: how nodes are called, how much they hold, how far a replication has come, and who was
- * told of a node that is gone.
+ * Removes the values that a simulation cannot know: node IDs, data sizes, replication offsets, and which members still
+ * know a removed node.
  */
 export function alike(statuses: Seen): Record<string, unknown> {
   const names = new Map(
@@ -45,7 +45,7 @@ export function alike(statuses: Seen): Record<string, unknown> {
   const known = (ids: string[]) => ids.flatMap((id) => names.get(id) ?? []).sort();
   const told = (name: string, status: Status): unknown => {
     if (status.is === "down") {
-      // As what the model knows to come back.
+      // The model keeps these fields for the member's next start.
       const { id: _, was: __, ...shown } = status as typeof status & { was?: unknown };
       return shown;
     }

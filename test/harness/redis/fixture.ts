@@ -12,7 +12,7 @@ import { Fixture, until, type Lost } from "../fixture";
 import type { Database } from "../writer";
 import { Client, type Access } from "./client";
 
-/** What is answered for each number, a thousand at a time. */
+/** Calls `ask` for each index, in batches of a thousand, and returns the results. */
 async function inPieces(count: number, ask: (index: number) => Promise<number>): Promise<number[]> {
   const answers: number[] = [];
   while (answers.length < count)
@@ -24,7 +24,7 @@ async function inPieces(count: number, ask: (index: number) => Promise<number>):
   return answers;
 }
 
-/** The names of so many shards, each with so many replicas. */
+/** Returns the member names for these numbers of shards and replicas. */
 export const named = (shards: number, replicas: number): string[] =>
   Array.from({ length: shards }, (_, shard) =>
     Array.from({ length: replicas + 1 }, (__, number) => `sessions-${shard + 1}-${number + 1}`),
@@ -43,7 +43,7 @@ export class RedisFixture extends Fixture {
     super(suite, { program: join(__dirname, "program"), cluster: "sessions", model: join(__dirname, "compared") });
   }
 
-  /** What a member's own server answers a client. */
+  /** Sends a command to a member's server as a client, and returns the reply. */
   async ask(name: string, ...command: string[]): Promise<string> {
     this.password ??= (await this.outputs<Access>()).password;
     return this.askWith(this.password, name, ...command);
@@ -60,14 +60,14 @@ export class RedisFixture extends Fixture {
     ).trim();
   }
 
-  /** Whether a member lets clients in with this password. */
+  /** Returns whether a member accepts this password. */
   async letsIn(name: string, password: string): Promise<boolean> {
     const answer = await this.askWith(password, name, "PING");
     if (answer !== "PONG" && !answer.includes("WRONGPASS")) throw new Error(`${name} says ${answer}`);
     return answer === "PONG";
   }
 
-  /** The next connections, the client's and our own, have another password. */
+  /** Makes the client and this fixture use this password for new connections. */
   changeOver(password: string): void {
     this.writing!.changeOver(password);
     this.password = password;
@@ -75,10 +75,10 @@ export class RedisFixture extends Fixture {
 
   nodes = async (name: string): Promise<Node[]> => parseClusterNodes(await this.ask(name, "CLUSTER", "NODES"));
 
-  /** Seconds in which members come to agree: with much data they read it first, and copy it from each other. */
+  /** Seconds to wait for the members to agree. Loading and replicating much data takes longer. */
   settles = 120;
 
-  /** Waits until all members say the same of whose the slots are, all slots are served, and each replica follows. */
+  /** Waits until all members agree on the slot owners, all slots are served, and each replica is linked. */
   protected override readonly settled = (): Promise<void> =>
     until(
       "all members to agree",
@@ -111,7 +111,7 @@ export class RedisFixture extends Fixture {
       this.settles,
     );
 
-  /** These are the members, they agree, and each shard has one primary. */
+  /** Asserts that the cluster has exactly these members, that they agree, and that each shard has one primary. */
   async whole(names: string[]): Promise<void> {
     await this.again();
     deepEqual(this.cluster.names, names);
@@ -123,11 +123,11 @@ export class RedisFixture extends Fixture {
   /** The primary of each shard, by its number. */
   primaries = (): Promise<Record<string, string>> => this.primariesOf(this.cluster.names);
 
-  /** The same, while one member is away. */
+  /** Returns the primary of each shard, without asking the member `away`. */
   primariesBut = (away: string): Promise<Record<string, string>> =>
     this.primariesOf(this.cluster.names.filter((name) => name !== away));
 
-  /** Which life each member's server is in. */
+  /** Returns the systemd invocation ID of each member's server, which changes at a restart. */
   async starts(): Promise<Record<string, string>> {
     return Object.fromEntries(
       await Promise.all(
@@ -149,7 +149,7 @@ export class RedisFixture extends Fixture {
     );
   }
 
-  /** Keys that stay as they are, so that moves have something to move. */
+  /** Writes keys that never change, so that slot moves have data to move. */
   async fill(keys: number): Promise<void> {
     const { cluster } = this.writing!;
     for (let at = 0; at < keys; at += 2000)
@@ -164,7 +164,7 @@ export class RedisFixture extends Fixture {
     return found.filter(Boolean).length;
   }
 
-  /** So many keys of this many bytes, which no compression makes fewer. */
+  /** Writes incompressible values of this size. */
   async fillWithBlobs(keys: number, bytes: number): Promise<void> {
     const { cluster } = this.writing!;
     const batchSize = 50;
@@ -174,13 +174,13 @@ export class RedisFixture extends Fixture {
       );
   }
 
-  /** How many of them are there, whole. */
+  /** Counts the blobs that exist with their full length. */
   async countBlobs(keys: number, bytes: number): Promise<number> {
     const lengths = await inPieces(keys, (index) => this.writing!.cluster.strlen(`blob:${index}`));
     return lengths.filter((length) => length === bytes).length;
   }
 
-  /** Keys that a server is at for long: so many fields in each. */
+  /** Writes large hashes, which block a server for a long time when they are moved. */
   async fillWithHashes(keys: number, fields: number): Promise<void> {
     const { cluster } = this.writing!;
     const batchSize = 5000;
@@ -199,7 +199,7 @@ export class RedisFixture extends Fixture {
 
   hashLengths = (keys: number): Promise<number[]> => inPieces(keys, (key) => this.writing!.cluster.hlen(`hash:${key}`));
 
-  /** Keys a second of all moves so far that came to their end, as the members' journals tell. */
+  /** Returns the keys per second of all finished moves, from the members' journals. */
   async moved(): Promise<number> {
     const journals = await Promise.all(
       this.cluster.names.map((name) =>
@@ -219,7 +219,7 @@ export class RedisFixture extends Fixture {
     return sum("keys") / sum("seconds");
   }
 
-  /** Keys a second when `redis-cli` moves so many slots from the primary of one shard to that of another. */
+  /** Moves slots between two shards with `redis-cli`, and returns the keys per second. */
   async resharded(from: string, to: string, slots: number): Promise<number> {
     const primaries = await this.primaries();
     const [giver, taker] = [primaries[from]!, primaries[to]!];
@@ -234,7 +234,7 @@ redis-cli --tls --cacert /etc/datastores/redis/ca.pem --user ${user} --cluster r
     return (before - Number(await this.ask(giver, "DBSIZE"))) / seconds;
   }
 
-  /** The cluster's authority with its key, of which members' passwords are made. */
+  /** Returns the cluster's CA with its key, from which the members' passwords are derived. */
   private async authority(): Promise<{ key: string }> {
     const { stdout } = await this.stack.pulumi(["stack", "export", "--show-secrets"]);
     const { deployment } = JSON.parse(stdout) as {
@@ -246,7 +246,7 @@ redis-cli --tls --cacert /etc/datastores/redis/ca.pem --user ${user} --cluster r
     return JSON.parse(sealed.plaintext) as { key: string };
   }
 
-  /** What verifies the members now, which the client goes by from its next connection on. */
+  /** Makes the client trust the current CAs for new connections, and returns them. */
   async trust(): Promise<string> {
     const { caCertificate } = await this.outputs<{ caCertificate: string }>();
     this.writing!.trust(caCertificate);

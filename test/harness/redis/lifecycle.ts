@@ -8,15 +8,15 @@ import { named, RedisFixture } from "./fixture";
 const creation = ["install", "mount", "configure", "start", "bootstrap", "join", "verify"];
 const [three, four, five] = [named(3, 1), named(4, 1), named(5, 1)];
 
-/** What the parts of a life share: its cluster, and how its steps are cut. */
+/** The context that the parts of a suite share: the cluster, and how its steps are interrupted. */
 interface Life {
   fixture: RedisFixture;
   cuts: Cuts;
-  /** Cuts the first of these steps that a run comes to. */
+  /** Interrupts the first of these steps that a run reaches. */
   cutAt(steps: string[], place: number): Promise<string>;
   /**
-   * How many seconds of writes a cut may cost. A guest that loses power loses with it what it had not written to its
-   * disk yet, each second, or not told its replica. No other cut loses anything.
+   * Returns the seconds of writes that an interruption may lose. A power loss drops what the guest has not yet synced
+   * to disk, which it does each second, or sent to its replica. Other interruptions lose nothing.
    */
   lost(step: string, place: number): number;
 }
@@ -24,12 +24,12 @@ type Part = (life: Life) => void;
 
 const creationCut: Part = ({ cuts, cutAt }) => {
   for (const [place, step] of creation.entries())
-    it(`while it is created, its ${step} is cut by ${cuts.kind(step, place)}`, () =>
+    it(`is interrupted in ${step} by ${cuts.kind(step, place)} during its creation`, () =>
       cutAt(creation.slice(place), place));
 };
 
 const created: Part = ({ fixture }) => {
-  it("has three shards then, each a primary and a replica, on different hosts", async () => {
+  it("finishes its creation with three shards, each with a primary and a replica on different hosts", async () => {
     await fixture.up();
     await fixture.whole(three);
     await fixture.nothingToDo();
@@ -51,14 +51,14 @@ const created: Part = ({ fixture }) => {
       equal(new Set([1, 2].map((number) => hosts.get(`sessions-${shard}-${number}`))).size, 2, `shard ${shard}`);
   });
 
-  it("takes keys from a client that knows clusters, over TLS, from now on all the time", async () => {
+  it("accepts continuous writes from a cluster-aware client over TLS", async () => {
     await fixture.write();
     await fixture.fill(60_000);
   });
 };
 
 const growth: Part = ({ fixture, cuts, cutAt, lost }) => {
-  it(`grows to four shards, as the preview says, though a move is cut by ${cuts.kind("move", 10)}; its slots go on from where they are`, async () => {
+  it(`grows to four shards as previewed, and resumes a move that is interrupted by ${cuts.kind("move", 10)}`, async () => {
     await fixture.setConfig({ shards: 4 });
     const steps = await fixture.previewed();
     deepEqual(
@@ -86,13 +86,13 @@ const growth: Part = ({ fixture, cuts, cutAt, lost }) => {
     ok(ours >= theirs);
   });
 
-  it("grows to five, from wherever a person has moved slots to", async () => {
+  it("grows to five shards after slots were moved by hand", async () => {
     await fixture.setConfig({ shards: 5 });
     await fixture.during("grow 4 to 5 shards", () => fixture.up());
     await fixture.whole(five);
   });
 
-  it(`shrinks to three, though a leave is cut by ${cuts.kind("leave", 11)}; its servers go last`, async () => {
+  it(`shrinks to three shards and deletes the servers last, although a leave is interrupted by ${cuts.kind("leave", 11)}`, async () => {
     await fixture.setConfig({ shards: 3 });
     const steps = await fixture.previewed();
     deepEqual(
@@ -115,7 +115,7 @@ const growth: Part = ({ fixture, cuts, cutAt, lost }) => {
 };
 
 const settings: Part = ({ fixture, cuts, cutAt, lost }) => {
-  it("changes a setting that a running server takes, and no server restarts", async () => {
+  it("changes a dynamic setting without a restart", async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ configuration: { "maxmemory-policy": "allkeys-lru" } });
     deepEqual(await fixture.previewed(), [
@@ -127,7 +127,7 @@ const settings: Part = ({ fixture, cuts, cutAt, lost }) => {
     for (const name of three) match(await fixture.ask(name, "INFO", "memory"), /maxmemory_policy:allkeys-lru/);
   });
 
-  it(`changes one that needs a restart, by shard, replicas first, though a restart is cut by ${cuts.kind("restart", 12)} and a promotion by ${cuts.kind("promote", 13)}`, async () => {
+  it(`changes a static setting shard by shard, replicas first, although a restart is interrupted by ${cuts.kind("restart", 12)} and a promotion by ${cuts.kind("promote", 13)}`, async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ configuration: { "maxmemory-policy": "allkeys-lru", "io-threads": "2" } });
     const steps = await fixture.previewed();
@@ -152,7 +152,7 @@ const settings: Part = ({ fixture, cuts, cutAt, lost }) => {
 };
 
 const losses: Part = ({ fixture, cuts, cutAt }) => {
-  it(`brings back a member whose keys are gone, as a new one, though its clean is cut by ${cuts.kind("clean", 14)}`, async () => {
+  it(`rejoins a member that lost its keys as a new node, although its clean is interrupted by ${cuts.kind("clean", 14)}`, async () => {
     const guest = fixture.cluster.guest("sessions-1-2");
     await fixture.during(
       "a member without its keys, cut",
@@ -174,7 +174,7 @@ const losses: Part = ({ fixture, cuts, cutAt }) => {
     await fixture.nothingToDo();
   });
 
-  it("replaces a server that was deleted behind its back: its replica had taken over, and it follows now", async () => {
+  it("replaces a primary's server that was deleted outside Pulumi, and the member returns as a replica", async () => {
     const old = (await fixture.primaries())["2"]!;
     await fixture.during(
       "replace a lost primary",
@@ -196,7 +196,7 @@ const losses: Part = ({ fixture, cuts, cutAt }) => {
 };
 
 const nothingLost: Part = ({ fixture }) => {
-  it("has all that was acknowledged, but for what a failover had not replicated", () => fixture.nothingLost());
+  it("has all acknowledged writes, except those not yet replicated at a failover", () => fixture.nothingLost());
 };
 
 const destroyed: Part = ({ fixture }) => {
@@ -216,8 +216,8 @@ const lived = (title: string, cuts: Cuts, parts: Part[]): Mocha.Suite =>
   });
 
 /**
- * One life of a Redis cluster, through the real engine, plugin, OpenStack, SSH and servers, in which each kind of step
- * is cut.
+ * Defines the whole lifecycle of a Redis cluster, with the real engine, plugin, OpenStack, SSH and servers. Each kind
+ * of step is interrupted.
  */
 export const life = (title: string, cuts: Cuts): Mocha.Suite =>
   lived(title, cuts, [creationCut, created, growth, settings, losses, nothingLost, destroyed]);

@@ -6,9 +6,9 @@ import { named, type RedisFixture } from "./fixture";
 
 const three = named(3, 1);
 
-/** What a cluster of three shards that was created is, and how it fares when servers fail and nobody changes it. */
+/** Defines tests of a new three-shard cluster: its properties, and how it handles server failures without a run. */
 export function qualities(fixture: RedisFixture): void {
-  it("speaks TLS alone, between members and to clients, and knows no client without the password", async () => {
+  it("uses only TLS between members and to clients, and rejects clients without the password", async () => {
     const { password, caCertificate } = await fixture.outputs<{ password: string; caCertificate: string }>();
     for (const name of fixture.cluster.names) {
       const guest = fixture.cluster.guest(name);
@@ -30,7 +30,7 @@ export function qualities(fixture: RedisFixture): void {
     ok(password.length >= 16);
   });
 
-  it("lets clients do all with their keys, and nothing to the cluster", async () => {
+  it("denies administrative commands to clients", async () => {
     for (const command of [
       ["FLUSHALL"],
       ["CONFIG", "GET", "dir"],
@@ -46,7 +46,7 @@ export function qualities(fixture: RedisFixture): void {
       match(await fixture.ask("sessions-1-1", ...command, "2>&1 || true"), /NOPERM|not allowed/, command.join(" "));
   });
 
-  it("keeps what it was told on its disks: keys appended to each second, and who is in the cluster written through", async () => {
+  it("persists keys in the append-only file, and writes the cluster configuration synchronously", async () => {
     for (const name of three) {
       match(await fixture.ask(name, "INFO", "persistence"), /aof_enabled:1/);
       match(
@@ -56,7 +56,7 @@ export function qualities(fixture: RedisFixture): void {
     }
   });
 
-  it("keeps no password and no key in plain text: not in the state, not on a guest's command lines or journal", async () => {
+  it("keeps no password or key in plain text in the state, on a guest's command lines or in its journal", async () => {
     const { stdout: state } = await fixture.stack.pulumi(["stack", "export"]);
     const { password } = await fixture.outputs<{ password: string }>();
     const key = readFileSync(fixture.stack.keyFile, "utf8").split("\n")[2]!;
@@ -92,7 +92,7 @@ export function qualities(fixture: RedisFixture): void {
     }
   });
 
-  it("is told by `status` to be well, and what is wrong when a member stops", async () => {
+  it("is reported as healthy by `status`, which names the problem when a member stops", async () => {
     const well = await fixture.cli("status");
     match(well.all!, /all healthy/);
     await fixture.cluster.guest("sessions-3-2").probe("systemctl stop redis-server");
@@ -103,14 +103,14 @@ export function qualities(fixture: RedisFixture): void {
     await fixture.whole(three);
   });
 
-  it("answers its administrator at a command line of ours, and says there what it does not do", async () => {
+  it("runs the administrator's commands through the `client` command, and reports errors", async () => {
     match((await fixture.cli("client", "sessions-1-1", "CLUSTER", "INFO")).stdout, /^cluster_state:ok/);
     const { exitCode, all } = await fixture.cli("client", "sessions-1-1", "CLUSTER", "FORGET", "0".repeat(40));
     equal(exitCode, 2);
     match(all!, /CLUSTER FORGET on sessions-1-1: ERR Unknown node/);
   });
 
-  it("comes back by itself with all that was acknowledged when a primary is killed", async () => {
+  it("recovers by itself with all acknowledged writes when a primary is killed", async () => {
     const old = (await fixture.primaries())["1"]!;
     await fixture.during(
       "kill a primary",
@@ -147,7 +147,7 @@ export function qualities(fixture: RedisFixture): void {
     await fixture.nothingToDo();
   });
 
-  it("comes back by itself with all that was acknowledged, but for the last second or two, when all lose power at once", async () => {
+  it("recovers by itself when all members lose power, and loses at most two seconds of writes", async () => {
     await fixture.during(
       "power cut of all",
       async () => {

@@ -2,7 +2,7 @@ import { createRequire } from "node:module";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Database } from "../writer";
 
-/** What is used of Vertica's own client, which brings no types. */
+/** The parts of Vertica's client that the tests use. The package has no types. */
 interface Connection {
   connect(): Promise<void>;
   query(text: string): Promise<{ rows: Record<string, unknown>[] }>;

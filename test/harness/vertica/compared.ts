@@ -2,10 +2,10 @@ import type { Step } from "../../../provider/planning/step";
 import { after as simulated, type Seen } from "../../provider/datastores/vertica/model";
 import { cameWithBoot } from "../booted";
 
-/** What the simulated guests show once the step is done. */
+/** Returns the statuses that the simulation predicts after the step. */
 export const after = (observed: Seen, step: Step, wanted: string[]): Seen => simulated(observed, step, wanted);
 
-/** What nothing tells before: the catalog of a database that was down, and what became of what was under way. */
+/** Copies unpredictable values: the catalog of a database that was down, and the outcome of running operations. */
 export function untold(before: Seen, step: Step, expected: Seen, observed: Seen): void {
   const startsAll = step.argument === "all" || step.do === "recover";
   const isUp = (name: string) => observed[name]!.is === "up";
@@ -13,7 +13,7 @@ export function untold(before: Seen, step: Step, expected: Seen, observed: Seen)
     Object.assign(expected, observed);
 }
 
-/** What is compared. Versions, certificates and notes are left to the tests themselves. */
+/** Returns the fields to compare. The tests themselves check versions, certificates and notes. */
 function comparable(status: Seen[string]): object {
   if (!("installed" in status)) return status;
   const { is, installed, mounted, configured, hasHadData, left, held, enrolled, hosts = [], listed = [] } = status;

@@ -29,19 +29,19 @@ export class VerticaFixture extends Fixture {
     suite.beforeAll(() => this.wantRelease("24.4.0-0"));
   }
 
-  /** The program names this release from now on, and the package of `packaged`. */
+  /** Configures the program with this release, and with the package of `packaged`. */
   async wantRelease(version: Release, packaged: Release = version): Promise<void> {
     await this.setConfig({ version, deb: await serveVertica(packaged) });
   }
 
-  /** The program has the licence for 16 nodes from now on. Returns its file. */
+  /** Configures the program with the license for 16 nodes, and returns its file. */
   async wantLicense(): Promise<string> {
     const { licence } = await verticaPackages(quiet);
     await this.setConfig({ licenseFile: licence });
     return licence;
   }
 
-  /** How a client gets in, as the stack's outputs say now. */
+  /** Returns a client's connection settings, from the stack's current outputs. */
   async access(): Promise<Access> {
     const outputs = await this.outputs<{ addresses: string[]; dbadminPassword: string; caCertificate: string }>();
     const authorities = join(this.stack.program, `authorities-${Date.now()}.pem`);
@@ -49,7 +49,7 @@ export class VerticaFixture extends Fixture {
     return { addresses: outputs.addresses, password: outputs.dbadminPassword, authorities };
   }
 
-  /** The client takes the members, the password and the authorities that the cluster tells now. */
+  /** Makes the client use the members, password and CAs in the stack's current outputs. */
   async changeOver(): Promise<void> {
     this.writing!.access = await this.access();
   }
@@ -59,7 +59,7 @@ export class VerticaFixture extends Fixture {
     return (await rowsOf(await this.access(), ...statements)).map((row) => String(Object.values(row)[0]));
   }
 
-  /** The database has so many nodes, each with rows, and this K-safety; each member is well, and nothing is to do. */
+  /** Asserts that the database is healthy and has this K-safety and this number of nodes, each with rows. */
   async isWell(count: number, kSafety: number): Promise<void> {
     await this.changeOver();
     const holders = await this.column("SELECT DISTINCT node_name FROM projection_storage WHERE row_count > 0");
@@ -82,7 +82,7 @@ COPY ballast FROM STDIN ABORT ON ERROR;\n${rows}\\.\n`;
     deepEqual((await Promise.all(counts)).flat().map(Number), [mib * rowsPerMib, mib * rowsPerMib]);
   }
 
-  /** Cuts the power of all members. Returns what the next run says, and the decision that it prints. */
+  /** Power-cycles all members. Returns the next run's refusal, and the `recovery` argument that it prints. */
   async loseAllPower(): Promise<{ said: string; recovery: { from: string; evidence: string } }> {
     await powerCut(this.cluster.names);
     await powerOn(this.cluster.names);

@@ -1,5 +1,5 @@
-// Redirects a provider to the simulated world: SSH, Nova, and each datastore's `observe` and `steps`. The rest of the
-// provider is the compiled product.
+// Redirects a provider to the simulated world: SSH, Nova, and each datastore's `observe` and action handlers. The rest
+// of the provider is the compiled product.
 const { Agent, request } = require("http");
 const { text } = require("stream/consumers");
 
