@@ -35,7 +35,7 @@ export const logins: Record<string, Login> = {
   "a cloud that is not there": {
     files: clouds(),
     environment: { OS_CLOUD: "other" },
-    refused: 'there is no cloud "other"',
+    refused: 'cannot find the cloud "other"',
   },
   "OS_CLIENT_CONFIG_FILE before the folder": {
     files: { ...clouds(), "mine.yaml": `clouds: {shop: ${entry("", auth.replace("anna", "berta"))}}` },
@@ -68,7 +68,7 @@ export const logins: Record<string, Login> = {
       "mine.yaml": "clouds: {shop: {auth: {password: quiet}}}",
     },
     environment: { ...shop, OS_CLIENT_SECURE_FILE: "mine.yaml" },
-    refused: "give password",
+    refused: "set password",
   },
   "a profile": {
     files: {
@@ -109,9 +109,13 @@ export const logins: Record<string, Login> = {
   "an anchor that contains itself": {
     files: { "clouds.yaml": "clouds: {shop: &shop {auth: {<<: *shop}}}\n" },
     environment: shop,
-    refused: "contains itself",
+    refused: "must not contain an alias to itself",
   },
-  "a file that is not YAML": { files: { "clouds.yaml": "clouds: {shop: [" }, environment: shop, refused: "not YAML" },
+  "a file that is not YAML": {
+    files: { "clouds.yaml": "clouds: {shop: [" },
+    environment: shop,
+    refused: "invalid YAML",
+  },
 
   // What the environment adds to a cloud.
   "OS_REGION_NAME beside OS_CLOUD": {
@@ -183,7 +187,7 @@ export const logins: Record<string, Login> = {
   "a domain for both": { environment: { ...anna, OS_DOMAIN_NAME: "staff" } },
   "a domain's id and name": {
     environment: { ...anna, OS_USER_DOMAIN_ID: "1", OS_USER_DOMAIN_NAME: "staff" },
-    refused: "an id and a name",
+    refused: "both user_domain_id and user_domain_name",
   },
   "a domain as scope": { environment: { ...anna, OS_PROJECT_NAME: "", OS_DOMAIN_ID: "1", OS_USER_DOMAIN_ID: "1" } },
   "the system as scope": {
@@ -199,14 +203,18 @@ export const logins: Record<string, Login> = {
     files: clouds("", "auth_url: KEYSTONE/v3, user_id: '1', password: hush, project_id: '2'"),
     environment: shop,
   },
-  "no password": { environment: { ...anna, OS_PASSWORD: "" }, refused: "give password" },
+  "no password": { environment: { ...anna, OS_PASSWORD: "" }, refused: "set password" },
   nothing: { refused: "nothing is given" },
 
   // Other ways in.
   "a token": { environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one", OS_AUTH_TOKEN: "two", OS_PROJECT_ID: "1" } },
   "a token for nothing": { environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one" }, refused: "project_name" },
   "a token as it is": { environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one", OS_ALLOW_REAUTH: "false" } },
-  "auth_type token without one": { files: clouds("auth_type: v3token"), environment: shop, refused: "give token" },
+  "auth_type token without one": {
+    files: clouds("auth_type: v3token"),
+    environment: shop,
+    refused: "token must be set",
+  },
   "an application credential": {
     files: clouds(
       "auth_type: v3applicationcredential",
@@ -274,7 +282,7 @@ export const logins: Record<string, Login> = {
   "a password in the settings beside a cloud is not looked at": {
     files: clouds("", auth.replace("password: hush, ", "")),
     settings: { cloud: "shop", password: "quiet" },
-    refused: "give password",
+    refused: "set password",
   },
   "another default domain": { settings: { defaultDomain: "staff" }, environment: anna },
   "the system as scope in the settings": {
@@ -294,7 +302,7 @@ export const logins: Record<string, Login> = {
   insecure: { settings: { insecure: true }, environment: { ...secured, OS_INSECURE: "false" } },
 
   // Certificates.
-  "a certificate of an unknown authority": { files: pems, environment: secured, refused: "cannot be asked" },
+  "a certificate of an unknown authority": { files: pems, environment: secured, refused: "cannot reach the cloud" },
   OS_CACERT: { files: pems, environment: { ...secured, OS_CACERT: "ca.pem" } },
   "OS_CACERT in the home": { files: pems, environment: { ...secured, HOME: "home", OS_CACERT: "~/ca.pem" } },
   "OS_CACERT that is the certificate itself": { files: pems, environment: { ...secured, OS_CACERT: "AUTHORITY" } },
@@ -302,7 +310,7 @@ export const logins: Record<string, Login> = {
   "OS_CACERT that is not there": {
     files: pems,
     environment: { ...secured, OS_CACERT: "none.pem" },
-    refused: "cacert (OS_CACERT) is no file that is there",
+    refused: "cacert (OS_CACERT) must be a PEM CERTIFICATE, or the path of a file",
   },
   "OS_CACERT beside OS_CLOUD": {
     files: securedClouds("cacert: none.pem"),
@@ -314,7 +322,7 @@ export const logins: Record<string, Login> = {
   "OS_CACERT before what the system trusts": {
     files: pems,
     environment: { ...secured, SSL_CERT_FILE: "ca.pem", OS_CACERT: "anna.pem" },
-    refused: "cannot be asked",
+    refused: "cannot reach the cloud",
   },
   OS_INSECURE: { environment: { ...secured, OS_INSECURE: "true" } },
   "OS_INSECURE in another word": {
@@ -326,7 +334,7 @@ export const logins: Record<string, Login> = {
   "verify: false with OS_INSECURE=false": {
     files: securedClouds("verify: false"),
     environment: { ...shop, OS_INSECURE: "false" },
-    refused: "cannot be asked",
+    refused: "cannot reach the cloud",
   },
   "verify: false of a profile that has true": {
     files: {
@@ -334,12 +342,12 @@ export const logins: Record<string, Login> = {
       "clouds-public.yaml": "public-clouds: {big: {verify: true}}",
     },
     environment: shop,
-    refused: "cannot be asked",
+    refused: "cannot reach the cloud",
   },
   "verify: false of a region": {
     files: securedClouds("regions: [{name: two, values: {verify: false}}]"),
     environment: { ...shop, OS_REGION_NAME: "two" },
-    refused: "cannot be asked",
+    refused: "cannot reach the cloud",
   },
   "OS_CERT and OS_KEY": {
     files: pems,
@@ -349,7 +357,7 @@ export const logins: Record<string, Login> = {
   "OS_KEY that is not there": {
     files: pems,
     environment: { ...secured, OS_CACERT: "ca.pem", OS_CERT: "anna.pem", OS_KEY: "none.key" },
-    refused: "key (OS_KEY) is no file that is there",
+    refused: "key (OS_KEY) must be a PEM PRIVATE KEY, or the path of a file",
   },
   "cert and key": { files: securedClouds("cacert: ca.pem, cert: anna.pem, key: anna.key"), environment: shop },
 };

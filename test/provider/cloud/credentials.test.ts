@@ -18,7 +18,7 @@ describe("a setting that is withheld", () => {
   it("may come from the environment where it is the secret of a login", async () => {
     await rejects(resolveCredentials(undefined, { ...anna, withheld: ["password"] }, elsewhere), {
       message:
-        "password of the OpenStack provider is a secret, which is not handed over: set OS_PASSWORD where `pulumi` runs, or name an entry of clouds.yaml with the argument `cloud`",
+        "cannot use the OpenStack provider's password, because it is a secret: set OS_PASSWORD where `pulumi` runs, or name a clouds.yaml entry in the `cloud` argument",
     });
     deepEqual(
       (await resolveCredentials(undefined, { ...anna, withheld: ["password"] }, { ...elsewhere, OS_PASSWORD: "hush" }))!
@@ -34,15 +34,15 @@ describe("a setting that is withheld", () => {
         { ...anna, withheld: ["tenantName"] },
         { OS_PROJECT_NAME: "other", OS_PASSWORD: "hush" },
       ),
-      /^Error: tenantName of the OpenStack provider is a secret.*give it as plain text/,
+      /^Error: cannot use the OpenStack provider's tenantName, because it is a secret: set it as plain text/,
     );
     await rejects(
       resolveCredentials("shop", { withheld: ["region"] }, elsewhere),
-      /^Error: region of the OpenStack provider/,
+      /^Error: cannot use the OpenStack provider's region/,
     );
     await rejects(
       resolveCredentials(undefined, { withheld: ["provider"] }, { OS_CLOUD: "other" }),
-      /the explicit OpenStack provider cannot be read: name its cloud with the argument `cloud`/,
+      /cannot read the settings of the explicit OpenStack provider: name its clouds\.yaml entry in the `cloud` argument/,
     );
   });
 

@@ -63,10 +63,10 @@ describe("the cloud", () => {
   it("says what it refuses in its own words, and nothing of a password", async () => {
     await rejects(cloud.server("b"), {
       name: "CloudFailed",
-      message: "the cloud answers 404 to GET compute /servers/b: Instance b could not be found.",
+      message: "the cloud returned HTTP 404 for GET compute /servers/b: Instance b could not be found.",
     });
     await rejects(createNovaClient(login("hush-hush")).server("a"), ({ message }: Error) => {
-      match(message, /^the cloud answers 401 to a login at http.*requires authentication/);
+      match(message, /^the cloud returned HTTP 401 for a login at http.*requires authentication/);
       ok(!message.includes("hush"));
       return true;
     });
@@ -104,7 +104,7 @@ describe("the cloud", () => {
       }))
         it(`but not the password ${secret} in ${where}`, async () => {
           const message = await said(secret, quoting);
-          match(message, /^the cloud answers 400 to a login at .*\[secret\]/);
+          match(message, /^the cloud returned HTTP 400 for a login at .*\[secret\]/);
           ok(!message.includes(secret) && !message.includes("hush"), message);
         });
 
@@ -119,10 +119,7 @@ describe("the cloud", () => {
       secrets: [],
       identity: {},
     });
-    await rejects(
-      nowhere.get("compute", "/flavors"),
-      /the cloud cannot be asked at http:\/\/127.0.0.1:1: .*ECONNREFUSED/,
-    );
+    await rejects(nowhere.get("compute", "/flavors"), /cannot reach the cloud at http:\/\/127.0.0.1:1: .*ECONNREFUSED/);
   });
 
   it("resizes a server, and confirms it", async () => {
@@ -139,7 +136,7 @@ describe("the cloud", () => {
     nova.busy = 5;
     await rejects(cloud.server("a"), {
       name: "CloudFailed",
-      message: "the cloud answers 503 to GET compute /servers/a: busy",
+      message: "the cloud returned HTTP 503 for GET compute /servers/a: busy",
     });
   }).timeout(60_000);
 
@@ -179,10 +176,10 @@ describe("the cloud", () => {
 
   it("says that no host has room, and that there is no such flavor, and that a server is in ERROR", async () => {
     nova.full = true;
-    await rejects(resize(), /Nova gave up to resize the server to large: mostly there is no host with room for it/);
+    await rejects(resize(), /Nova failed to resize the server to large, probably because no host has enough capacity/);
     await rejects(resize("huge"), /the cloud has no flavor "huge" that this project may use/);
     nova.servers.a!.status = "ERROR";
-    await rejects(resize(), /Nova says that the server is in ERROR: and nothing of why/);
+    await rejects(resize(), /Nova reports that the server is in ERROR: no reason given/);
   });
 
   const rebuild = (image = "debian-13") => cloud.rebuild("a", image, (line) => said.push(line));
@@ -239,11 +236,11 @@ describe("the cloud", () => {
 
   it("says that there is no such image, or that there are several, and no host keys where a console tells none", async () => {
     await rejects(rebuild("debian-9"), {
-      message: 'the cloud has no image "debian-9"; `openstack image list` shows what it has',
+      message: 'the cloud has no image named "debian-9"; list the available images with `openstack image list`',
     });
     nova.images["image-14"] = "debian-13";
     await rejects(rebuild(), {
-      message: 'the cloud has several images with the name "debian-13"; `openstack image list` shows what it has',
+      message: 'the cloud has several images named "debian-13"; list the available images with `openstack image list`',
     });
     delete nova.images["image-14"];
     deepEqual(await cloud.hostKeys("a"), []);

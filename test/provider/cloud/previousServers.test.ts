@@ -27,18 +27,18 @@ describe("a cluster all of whose servers and volumes are new", () => {
   it("is refused while one of the former servers is there", () =>
     rejects(
       refuseIfPreviousServersExist({ members, known }, nova("server-orders-2-before")),
-      /the server of orders-2, server-orders-2-before, is there, and ACTIVE.*name the resource as it was/,
+      /the server server-orders-2-before of orders-2 still exists \(ACTIVE\).*restore the resource's previous name/,
     ));
 
   it("is refused where nobody tells whether they are", async () => {
     await rejects(
       refuseIfPreviousServersExist({ members, known }, () => Promise.resolve(undefined)),
-      /Nova cannot be asked for the server of orders-1.*OS_CLOUD/,
+      /cannot look up the server server-orders-1-before of orders-1: provide OpenStack credentials.*OS_CLOUD/,
     );
     const broken = { server: () => Promise.reject(new Error("a gateway timed out")) } as unknown as Cloud;
     await rejects(
       refuseIfPreviousServersExist({ members, known }, () => Promise.resolve(broken)),
-      /Nova says: a gateway timed out/,
+      /cannot look up the server server-orders-1-before of orders-1: a gateway timed out/,
     );
   });
 
@@ -50,7 +50,7 @@ describe("a cluster all of whose servers and volumes are new", () => {
         { members: without(members), known: without(known) },
         nova("server-orders-2-before"),
       ),
-      /the server of orders-2/,
+      /the server server-orders-2-before of orders-2 still exists/,
     );
   });
   it("is begun where there never was one", () => doesNotReject(refuseIfPreviousServersExist({ members }, nova())));

@@ -139,7 +139,7 @@ describe("a member's certificates", () => {
       await rejects(shows(...Array.from({ length: 100 }, () => wrong)), (error: Error) => {
         match(
           error.message,
-          /^waited 60 s for db-1 to show its new certificate \(-connect 198\.18\.0\.11:1\); last seen: verify error:num=19/,
+          /^waited 60 s for db-1 to present its new certificate \(-connect 198\.18\.0\.11:1\); last seen: verify error:num=19/,
         );
         return true;
       });

@@ -43,7 +43,7 @@ describe("connect", () => {
     const call = at.reach(fingerprintOf(other));
     ok((await seconds(call)) < 2);
     await rejects(call, {
-      message: `db-1 (${host}) shows the host key ${mine}, expected ${fingerprintOf(other)}: another machine answers there, or its keys were made anew. If that is known, give the new key in access.hostKeys`,
+      message: `db-1 (${host}) shows the host key ${mine}, expected ${fingerprintOf(other)}: either another machine has this address, or the host keys were regenerated. If the change is expected, set the new key in access.hostKeys`,
     });
     equal(at.sshd.commands.length, 0);
   });
@@ -58,7 +58,7 @@ describe("connect", () => {
     ok((await seconds(call)) < 1);
     await rejects(call, {
       message:
-        "access.privateKey must be an unencrypted private key in OpenSSH or PEM form: give what is in the key's file, whole",
+        "access.privateKey must be an unencrypted private key in OpenSSH or PEM form: pass the full contents of the private key file, not its path or the public key. If the key has a passphrase, remove the passphrase from a copy of the key with `ssh-keygen -p -N '' -f COPY`, and pass the copy",
     });
   });
 
@@ -86,7 +86,7 @@ describe("connect", () => {
       name: "TimedOut",
       message:
         "waited 1 s for SSH to db-9 (127.198.18.99); last seen: connect ECONNREFUSED 127.198.18.99:22. " +
-        "May this machine reach port 22 there (access.allowedCidrs, routes), or is access.bastion needed? `openstack console log show` tells whether it booted",
+        "Check that this machine can reach port 22 of the server (access.allowedCidrs, routes), or set access.bastion. Run `openstack console log show` to see whether the server booted",
     });
   });
 
@@ -95,7 +95,7 @@ describe("connect", () => {
       name: "TimedOut",
       message:
         `waited 1 s for SSH to db-1 (${host}); last seen: All configured authentication methods failed. ` +
-        "Is access.user the user that the image makes, and was the server made with the public half of access.privateKey?",
+        "Check that access.user is the image's default user, and that the server was created with the public key of access.privateKey",
     });
     deepEqual(at.said, [], "a host that did not let us in is not yet trusted");
   });
@@ -104,15 +104,12 @@ describe("connect", () => {
     equal(fingerprintOf(`${host} ${other} comment`), fingerprintOf(other));
     notEqual(fingerprintOf(other), mine);
     match(mine, /^SHA256:[A-Za-z0-9+/]{43}$/);
-    throws(
-      () => fingerprintOf("ssh-ed25519"),
-      /access\.hostKeys: not a public host key; give it as ssh-keyscan prints it/,
-    );
+    throws(() => fingerprintOf("ssh-ed25519"), /access\.hostKeys must be a public host key, as printed by ssh-keyscan/);
   });
 
   it("what is no public key is not shown: it may be a private one", () => {
     throws(() => fingerprintsOf(at.key, "access.hostKeys.db-1"), {
-      message: "access.hostKeys.db-1: not a public host key; give it as ssh-keyscan prints it",
+      message: "access.hostKeys.db-1 must be a public host key, as printed by ssh-keyscan",
     });
   });
 
@@ -233,7 +230,7 @@ describe("connect", () => {
           for (const message of refusals)
             match(
               message,
-              /^bastion \(127\.198\.18\.1\) shows the host key SHA256:.*, expected SHA256:.*another machine answers.*give the new key in access\.bastion\.hostKey$/,
+              /^bastion \(127\.198\.18\.1\) shows the host key SHA256:.*, expected SHA256:.*another machine has this address.*set the new key in access\.bastion\.hostKey$/,
             );
         }
         deepEqual([bastion.forwarded, at.said], [[], []]);
@@ -268,18 +265,18 @@ describe("connect", () => {
         const silent = through({}, publicHalf(bastion.hostKey).line);
         await at.sshd.end();
         for (const message of await reached(silent))
-          match(message, /^waited 1 s for SSH to db-\d .* May the bastion reach port 22 there/);
+          match(message, /^waited 1 s for SSH to db-\d .* Check that the bastion can reach port 22 of the server/);
         const keptOut = guests({}, { privateKey: stranger, bastion: { host: jump, user: "jump", port } }, both);
         for (const message of await reached(keptOut))
           match(
             message,
-            /^waited 1 s for SSH to bastion .* Is access\.bastion\.user right, and does that user let the public half of access\.privateKey in\?$/,
+            /^waited 1 s for SSH to bastion .* Check that access\.bastion\.user is correct, and that the public key of access\.privateKey is authorized for that user$/,
           );
         await bastion.end();
         for (const message of await reached(through()))
           match(
             message,
-            /^waited 1 s for SSH to bastion .* May this machine reach it, at access\.bastion\.host and access\.bastion\.port\?$/,
+            /^waited 1 s for SSH to bastion .* Check that this machine can reach the bastion at access\.bastion\.host and access\.bastion\.port$/,
           );
       });
 
@@ -298,7 +295,7 @@ describe("connect", () => {
 
       it("are checked by their own pins behind it", async () => {
         const [refusal, well] = await reached(through({ "server-1": fingerprintOf(other) }));
-        match(refusal!, /^db-1 .* shows the host key .*give the new key in access\.hostKeys$/);
+        match(refusal!, /^db-1 .* shows the host key .*set the new key in access\.hostKeys$/);
         equal(well, "in\n");
       });
     });

@@ -56,7 +56,7 @@ describe("keys on a guest", () => {
   });
 
   it("stay where the present one is not among them", async () => {
-    await rejects(revokeKeys(guest, "root", [first], second), /the former key is kept/);
+    await rejects(revokeKeys(guest, "root", [first], second), /cannot remove the previous SSH key/);
     equal(existsSync(file()), false);
   });
 });

@@ -84,12 +84,12 @@ describe("lease", () => {
     await rejects(taken, {
       name: "Refused",
       message:
-        /one run at a time changes a cluster.*db-1 is held by: shop\/test: create 3 members, on laptop.*Way forward: wait until that run ends/,
+        /cannot change a cluster while another run holds its lease.*db-1 is held by: shop\/test: create 3 members, on laptop.*Way forward: wait for that run to finish/,
     }).finally(() => clearInterval(untilTold));
     equal(said.length, 1);
     match(
       said[0]!,
-      /held by another run \(shop\/test: create 3 members, on laptop\); its lease ends in (30|29) s unless it is alive/,
+      /held by another run \(shop\/test: create 3 members, on laptop\); its lease expires in (30|29) s unless renewed/,
     );
     equal(box.held[0], "run-1");
   });

@@ -165,7 +165,7 @@ describe("packages that unattended-upgrades is to leave alone", () => {
       needs: hostRequirements({ vendor: "mariadb", configuration: {} }),
       sight: { upgrades: true, reboots: false, spared: "" },
     } as unknown as PreflightHost;
-    const { wayForward } = allHostChecks.find(({ name }) => name === "restarts")!(machine, []) as {
+    const { wayForward } = allHostChecks.find(({ name }) => name === "checkUnattendedUpgrades")!(machine, []) as {
       wayForward: string;
     };
     const [path, content] = await written(mariadb.families);

@@ -37,7 +37,7 @@ describe("shell", () => {
     equal(sh`cat ${"/etc/mysql/my.cnf"} ${["a=b", "10%"]}`, "cat /etc/mysql/my.cnf a=b 10%"));
 
   it("an escape that JavaScript does not know makes no command", () =>
-    throws(() => sh`sed 's/\(a\)/\1/' ${"file"}`, /a backslash in a command is written twice: sed 's/));
+    throws(() => sh`sed 's/\(a\)/\1/' ${"file"}`, /a backslash in a shell command must be doubled: sed 's/));
 
   it("assignments are read up to the first equals sign, other lines are left out", () => {
     deepEqual(parseKeyValues("a=1\n  b=x=y \nnoise\nc=\n"), { a: "1", b: "x=y", c: "" });

@@ -56,7 +56,7 @@ describe("ssh", () => {
       const slow = `while read -r line; do [ "$line" != slow ] || sleep 2; echo "$line"; done`;
       await rejects(
         fast(() => it.probe(slow, "slow\n", keep)),
-        /it did not end within 60 s$/,
+        /the command did not finish within 60 s$/,
       );
       equal(await it.probe(slow, "a\n", keep), "a\n");
     });
@@ -110,7 +110,7 @@ describe("ssh", () => {
             input: arrived,
             reject: false,
           });
-          deepEqual([exitCode, stderr], [1, "the input did not arrive whole"]);
+          deepEqual([exitCode, stderr], [1, "received incomplete input"]);
         }
       deepEqual(whole(), ["new content", "DROP USER one, two;\n\n"]);
       equal(readdirSync(at.box.folder).filter((name) => name.includes("file.")).length, 0);
@@ -189,7 +189,7 @@ describe("ssh", () => {
         rejects(it.probe("trap '' TERM; sleep 20"), {
           name: "CommandFailed",
           code: null,
-          message: /\(the connection was lost\): .*it did not end within 60 s$/,
+          message: /\(the connection was lost\): .*the command did not finish within 60 s$/,
         }),
       );
       ok(performance.now() - began < 5000);

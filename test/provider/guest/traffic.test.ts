@@ -9,8 +9,8 @@ describe("what goes over a data volume", () => {
   it("is counted in steps, of reads and writes together", async () => {
     const answers = async (sectorsRead: number, sectorsWritten: number) =>
       measureVolumeIo(guest(async () => `  214 0 ${sectorsRead} 60 99 3 ${sectorsWritten} 12 0 80 72\n`));
-    deepEqual(await answers(2048 * 100, 2048 * 27), { "MiB read and written there": 64 });
-    deepEqual(await answers(2048 * 100, 2048 * 28), { "MiB read and written there": 128 });
+    deepEqual(await answers(2048 * 100, 2048 * 27), { "MiB of disk I/O": 64 });
+    deepEqual(await answers(2048 * 100, 2048 * 28), { "MiB of disk I/O": 128 });
   });
 
   it("is nothing where the kernel does not tell", async () => {

@@ -16,12 +16,15 @@ describe("settings of a server that was to answer nobody", () => {
   it("count where it was told them, and else from its restart on: also where it answered before it was told, and no more when it was", async () => {
     deepEqual(await took(Promise.resolve(true)), [
       true,
-      "it answers again, and took its settings: it is not restarted",
+      "the server responds again and has applied its settings; skipping the restart",
     ]);
-    deepEqual(await took(Promise.resolve(false)), [false, "it answered for a moment alone, and was told nothing"]);
+    deepEqual(await took(Promise.resolve(false)), [
+      false,
+      "the server responded only briefly, so its settings were not applied",
+    ]);
     deepEqual(await took(Promise.reject(new Error("too many connections"))), [
       false,
-      "it answers now and then, and did not take its settings: too many connections",
+      "the server responds only intermittently and did not apply its settings: too many connections",
     ]);
   });
 });

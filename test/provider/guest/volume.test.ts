@@ -20,7 +20,7 @@ describe("a mount", () => {
     await rejects(mountVolume(guest, cluster([], {}, async () => guest).spec.owner, member("db-1")), {
       name: "Refused",
       message:
-        /Seen: the volume volume-of-db-1\S* of db-1: its marker, \.datastore\.json at its root, does not name its .*\. Way forward: mend its marker if that is what is wrong; else empty the volume/,
+        /Seen: the volume volume-of-db-1\S* of db-1: its marker, \.datastore\.json at its root, does not name its .*\. Way forward: if the volume's marker is wrong, fix it\. If the data is not needed, wipe the volume/,
     });
     deepEqual(done, []);
   });
@@ -89,7 +89,7 @@ describe("a mount", () => {
       await rejects(mountVolume(guest, owner, member("db-1"), 20), {
         name: "TimedOut",
         message:
-          /waited 60 s for the volume of db-1 to have 20 GiB; last seen: db-1 sees 10\.0 GiB; `openstack volume show volume-of-db-1\S*` tells what it is/,
+          /waited 60 s for the volume of db-1 to have 20 GiB; last seen: db-1 sees 10\.0 GiB; check the actual size with `openstack volume show volume-of-db-1\S*`/,
       });
     }));
 

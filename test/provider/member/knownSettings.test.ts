@@ -12,8 +12,7 @@ const refused = (datastore: string, settings: string[], wanted?: object) =>
   doubts(datastore, settings, wanted)
     .filter((each) => each.isMisspelt)
     .map(({ setting }) => setting);
-const ifImageHasIt =
-  "that this package knows: if neither a later release nor a plugin in the image has it, `pulumi up` will refuse it";
+const ifImageHasIt = "`pulumi up` will refuse it unless a later release or a plugin in the image provides it";
 
 describe("the names of settings", function () {
   this.timeout(60_000);
@@ -49,14 +48,14 @@ describe("the names of settings", function () {
         {
           setting,
           isMisspelt: true,
-          why: `is no setting of MariaDB: did you mean ${meant}? Write that, or leave it out`,
+          why: `is not a MariaDB setting. Did you mean ${meant}? Correct the name or remove the setting`,
         },
       ]);
     deepEqual(doubts("redis", ["maxmemory_policy"]), [
       {
         setting: "maxmemory_policy",
         isMisspelt: true,
-        why: "is no setting of Redis or Valkey: did you mean maxmemory-policy? Write that, or leave it out",
+        why: "is not a Redis or Valkey setting. Did you mean maxmemory-policy? Correct the name or remove the setting",
       },
     ]);
     deepEqual(refused("redis", ["maxclient", "max-clients", "Time-Out", "tiemout"]), [
@@ -103,17 +102,25 @@ describe("the names of settings", function () {
 
   it("that no server knows are only warned of, for a plugin or a later release may have them", () => {
     deepEqual(doubts("galera", ["rocksdb_block_cache_size"], { version: "11.8" }), [
-      { setting: "rocksdb_block_cache_size", isMisspelt: false, why: `is no setting of MariaDB 11.8 ${ifImageHasIt}` },
+      {
+        setting: "rocksdb_block_cache_size",
+        isMisspelt: false,
+        why: `is not a known MariaDB 11.8 setting. ${ifImageHasIt}`,
+      },
     ]);
     deepEqual(doubts("redis", ["search-timeout"]), [
-      { setting: "search-timeout", isMisspelt: false, why: `is no setting of Redis or Valkey ${ifImageHasIt}` },
+      { setting: "search-timeout", isMisspelt: false, why: `is not a known Redis or Valkey setting. ${ifImageHasIt}` },
     ]);
   });
 
   it("that only other versions know are warned of where the version is known", () => {
     const setting = "max_tmp_total_space_usage";
     deepEqual(doubts("galera", [setting], { version: "10.11" }), [
-      { setting, isMisspelt: false, why: `is a setting of MariaDB 11.8, and none of MariaDB 10.11 ${ifImageHasIt}` },
+      {
+        setting,
+        isMisspelt: false,
+        why: `exists in MariaDB 11.8, but is not a known MariaDB 10.11 setting. ${ifImageHasIt}`,
+      },
     ]);
     for (const version of ["11.4", "11.8", undefined]) deepEqual(doubts("galera", [setting], { version }), [], version);
     equal(doubts("redis", ["import-mode"], { version: "8.0" }).length, 1);

@@ -45,8 +45,8 @@ describe("what members of a step share", () => {
     );
     await Promise.all([
       rejects(turns[0]!, /it does not start/),
-      rejects(turns[1]!, /^Error: b waits in vain/),
-      rejects(turns[2]!, /^Error: c waits in vain/),
+      rejects(turns[1]!, /^Error: cannot continue with b, because a member before it failed/),
+      rejects(turns[2]!, /^Error: cannot continue with c, because a member before it failed/),
     ]);
     equal(begun, 1);
   });

@@ -38,7 +38,7 @@ describe("template", () => {
   it("a plain word is itself, anything else is refused", () => {
     equal(requirePlainWord("198.18.0.11"), "198.18.0.11");
     for (const text of ["", "two words", "a\nb", 'a"b', "a'b", "a\\b", "a&b", "a;b", "$(a)", "a#b", "a\n"])
-      throws(() => requirePlainWord(text), /not a plain word/, text);
+      throws(() => requirePlainWord(text), /cannot write .* to a configuration file/, text);
   });
 
   it("a member's options file", () =>
@@ -77,7 +77,7 @@ describe("template", () => {
   it("a hosts file holds no name that is more than a name", () => {
     throws(
       () => renderHostsFile({ ...spec(), members: [{ ...member("db-1"), name: "db-1 localhost\n1.2.3.4 evil" }] }),
-      /not a plain word/,
+      /cannot write .* to a configuration file/,
     );
   });
 

@@ -76,13 +76,13 @@ describe("an upgrade of a member's packages", () => {
   it("fails before a server is stopped where the packages cannot be had", () =>
     rejects(
       fetchUpgrade(clusterOf({ upgradeTrigger: "today", fails: "fetch" }).cluster, member, own),
-      /could not upgrade cassandra, cassandra-tools: E: Failed to fetch it\. Way forward: let db-1 reach a package source/,
+      /could not upgrade cassandra, cassandra-tools: E: Failed to fetch it\. Way forward: make sure that db-1 can reach a package source/,
     ));
 
   it("never brings another major version", () =>
     rejects(
       fetchUpgrade(clusterOf({ upgradeTrigger: "today", offered: "5.1.0" }).cluster, member, own),
-      /members run one major version.*db-1 is offered Cassandra 5\.1\.0, wanted 5\.0/,
+      /must run the same major version.*db-1 is offered Cassandra 5\.1\.0, but 5\.0 is required/,
     ));
 
   it("says that it failed, and has the server start all the same", async () => {

@@ -90,7 +90,9 @@ describe("the host key of a member after an interrupted rebuild", () => {
     it("is rejected while Nova refuses to answer", async () => {
       rebuild();
       nova.closed = true;
-      await isRejected(unsettled, /shows the host key .* the cloud answers 403/).finally(() => (nova.closed = false));
+      await isRejected(unsettled, /shows the host key .* the cloud returned HTTP 403/).finally(
+        () => (nova.closed = false),
+      );
     });
 
     it("needs no call to Nova if it matches its pin", async () => {
@@ -181,7 +183,10 @@ describe("the host key of a member after an interrupted rebuild", () => {
       delete process.env.OS_AUTH_URL;
       const refused = await terminal.run("logs orders-1").finally(() => (process.env.OS_AUTH_URL = OS_AUTH_URL));
       equal(refused.code, 2);
-      match(refused.error, /shows the host key .* may have rebuilt the server\. .*give access to Nova .*OS_AUTH_URL/);
+      match(
+        refused.error,
+        /shows the host key .* may have rebuilt the server\. .*provide OpenStack credentials .*OS_AUTH_URL/,
+      );
       const { code, out } = await terminal.run("logs orders-1");
       deepEqual([code, out], [0, "orders-1 told this\n"]);
     });

@@ -70,7 +70,7 @@ const now = Date.UTC(2026, 0, 1);
 const ahead = (seconds: number): Told => ({ began: String(now / 1000 + seconds), ended: String(now / 1000 + seconds) });
 
 const upgraded = (who: string) =>
-  `members restart one after another, when somebody says so. Seen: ${who}: unattended-upgrades upgrades MariaDB by itself. Way forward: \`echo 'Unattended-Upgrade::Package-Blacklist { "mariadb"; "galera"; };' | sudo tee /etc/apt/apt.conf.d/99-datastore\`.`;
+  `members should restart only on request, one at a time. Seen: ${who}: unattended-upgrades automatically upgrades MariaDB. Way forward: run \`echo 'Unattended-Upgrade::Package-Blacklist { "mariadb"; "galera"; };' | sudo tee /etc/apt/apt.conf.d/99-datastore\`.`;
 
 const cases: Record<string, [Membership, ...string[]]> = {
   "machines that are well": [{ told: {} }],
@@ -79,17 +79,17 @@ const cases: Record<string, [Membership, ...string[]]> = {
   ],
   "a system without apt": [
     second({ apt: "", title: "Rocky Linux 9.4", release: "rocky 9.4" }),
-    "error: a member's system has apt and systemd. Seen: db-2: Rocky Linux 9.4, without apt. Way forward: give `image` one of Debian 12, in a cluster made anew.",
+    "error: cannot use a host that lacks apt or systemd. Seen: db-2: Rocky Linux 9.4, without apt. Way forward: recreate the cluster with `image` set to a Debian 12 image.",
   ],
   "a system without systemd": [
     second({ init: "init", title: "Devuan GNU/Linux 5 (daedalus)", release: "devuan 5" }),
-    "error: a member's system has apt and systemd. Seen: db-2: Devuan GNU/Linux 5 (daedalus), whose process 1 is init. Way forward: give `image` one of Debian 12, in a cluster made anew.",
-    "error: members run one release of the system, whose packages are one version of the database. Seen: db-2: Devuan GNU/Linux 5 (daedalus), where db-1 runs Debian GNU/Linux 12 (bookworm). Way forward: let the image's name stand for what the others were made of, delete the server with `openstack server delete`, then `pulumi refresh` and `pulumi up`.",
-    "warning: MariaDB was tested on Debian 12 on amd64. Seen: db-2: Devuan GNU/Linux 5 (daedalus) on amd64. Way forward: take an image of Debian 12 on amd64, or try a cluster that nobody needs first.",
+    "error: cannot use a host that lacks apt or systemd. Seen: db-2: Devuan GNU/Linux 5 (daedalus), with init as process 1. Way forward: recreate the cluster with `image` set to a Debian 12 image.",
+    "error: must run the same OS release on all members, because the release determines the database version. Seen: db-2: Devuan GNU/Linux 5 (daedalus), but db-1 runs Debian GNU/Linux 12 (bookworm). Way forward: make the image name refer to the image that the other members use. Then delete this server with `openstack server delete`, and run `pulumi refresh` and `pulumi up`.",
+    "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-2: Devuan GNU/Linux 5 (daedalus) on amd64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
   "another release of Debian": [
     all({ release: "debian 13", title: "Debian GNU/Linux 13 (trixie)" }),
-    "warning: MariaDB was tested on Debian 12 on amd64. Seen: db-1, db-2, db-3: Debian GNU/Linux 13 (trixie) on amd64. Way forward: take an image of Debian 12 on amd64, or try a cluster that nobody needs first.",
+    "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-1, db-2, db-3: Debian GNU/Linux 13 (trixie) on amd64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
   "Ubuntu, which has AppArmor and unattended-upgrades, and whose user is its own": [
     all({
@@ -103,40 +103,40 @@ const cases: Record<string, [Membership, ...string[]]> = {
       state: "degraded",
       failed: "motd-news.service",
     }),
-    "warning: MariaDB was tested on Debian 12 on amd64. Seen: db-1, db-2, db-3: Ubuntu 24.04.3 LTS on amd64. Way forward: take an image of Debian 12 on amd64, or try a cluster that nobody needs first.",
+    "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-1, db-2, db-3: Ubuntu 24.04.3 LTS on amd64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
   "a first boot that failed under the names that newer versions of cloud-init have": [
     second({ state: "degraded", failed: "cloud-init-main.service cloud-init-network.service" }),
-    "warning: a member's machine has booted without failures of its disks, network or first boot. Seen: db-2: cloud-init-main.service, cloud-init-network.service failed. Way forward: see why: `systemctl status cloud-init-main.service cloud-init-network.service`.",
+    "warning: a host should boot without failures in its disk, network or cloud-init units. Seen: db-2: cloud-init-main.service, cloud-init-network.service failed. Way forward: find the cause with `systemctl status cloud-init-main.service cloud-init-network.service`.",
   ],
   "another architecture": [
     all({ architecture: "arm64" }),
-    "warning: MariaDB was tested on Debian 12 on amd64. Seen: db-1, db-2, db-3: Debian GNU/Linux 12 (bookworm) on arm64. Way forward: take an image of Debian 12 on amd64, or try a cluster that nobody needs first.",
+    "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-1, db-2, db-3: Debian GNU/Linux 12 (bookworm) on arm64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
   "a newcomer of another release than those that run": [
     grown({ release: "debian 13", title: "Debian GNU/Linux 13 (trixie)" }),
-    "error: members run one release of the system, whose packages are one version of the database. Seen: db-3: Debian GNU/Linux 13 (trixie), where db-1 runs Debian GNU/Linux 12 (bookworm). Way forward: let the image's name stand for what the others were made of, delete the server with `openstack server delete`, then `pulumi refresh` and `pulumi up`.",
-    "warning: MariaDB was tested on Debian 12 on amd64. Seen: db-3: Debian GNU/Linux 13 (trixie) on amd64. Way forward: take an image of Debian 12 on amd64, or try a cluster that nobody needs first.",
+    "error: must run the same OS release on all members, because the release determines the database version. Seen: db-3: Debian GNU/Linux 13 (trixie), but db-1 runs Debian GNU/Linux 12 (bookworm). Way forward: make the image name refer to the image that the other members use. Then delete this server with `openstack server delete`, and run `pulumi refresh` and `pulumi up`.",
+    "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-3: Debian GNU/Linux 13 (trixie) on amd64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
   "a machine that is going down": [
     second({ state: "stopping" }),
-    "error: a member's machine is up to stay. Seen: db-2: systemd says stopping. Way forward: wait until it has booted, then run `pulumi up` again.",
+    "error: cannot use a host that is shutting down or in maintenance mode. Seen: db-2: systemd reports the state stopping. Way forward: wait until it has booted, then run `pulumi up` again.",
   ],
   "units that failed, of which some matter": [
     second({ state: "degraded", failed: "apt-daily.service cloud-final.service srv.mount" }),
-    "warning: a member's machine has booted without failures of its disks, network or first boot. Seen: db-2: cloud-final.service, srv.mount failed. Way forward: see why: `systemctl status cloud-final.service srv.mount`.",
+    "warning: a host should boot without failures in its disk, network or cloud-init units. Seen: db-2: cloud-final.service, srv.mount failed. Way forward: find the cause with `systemctl status cloud-final.service srv.mount`.",
   ],
   "units that failed, of which none matters": [
     second({ state: "degraded", failed: "apt-daily.service man-db.service" }),
   ],
   "another host name": [
     second({ hostname: "debian" }),
-    "warning: a member's host name is its own. Seen: db-2: its host name is debian. Way forward: `sudo hostnamectl set-hostname db-2`.",
+    "warning: a member's host name should match its member name. Seen: db-2: its host name is debian. Way forward: run `sudo hostnamectl set-hostname db-2`.",
   ],
   "a host name with its domain": [second({ hostname: "db-2.novalocal" })],
   "ports that are held": [
     second({ "listener.3306": "mysqld (pid 812)", "listener.4567": "nc (pid 77)" }),
-    "error: the ports of MariaDB are free on a new member. Seen: db-2: 3306 is held by mysqld (pid 812); 4567 is held by nc (pid 77). Way forward: stop that program and keep it from starting, or give the member a server of its own.",
+    "error: cannot use a host on which the ports of MariaDB are already in use. Seen: db-2: port 3306 is used by mysqld (pid 812); port 4567 is used by nc (pid 77). Way forward: stop and disable that program, or give the member a dedicated server.",
   ],
   "a port that a socket unit holds": [second({ "listener.3306": "systemd (pid 1)" })],
   "ports of a member that runs": [
@@ -147,52 +147,52 @@ const cases: Record<string, [Membership, ...string[]]> = {
   ],
   "another vendor's packages": [
     second({ rivals: "mysql-server 8.0.36-1,mysql-server-8.0 8.0.36-1" }),
-    "error: a member's machine has no other database server than its MariaDB. Seen: db-2: apt would remove mysql-server 8.0.36-1, mysql-server-8.0 8.0.36-1. Way forward: save its data, then `sudo apt-get remove mysql-server mysql-server-8.0`.",
+    "error: must not have another database server on a host that runs MariaDB. Seen: db-2: apt would remove mysql-server 8.0.36-1, mysql-server-8.0 8.0.36-1. Way forward: back up its data, then run `sudo apt-get remove mysql-server mysql-server-8.0`.",
   ],
   "a server from elsewhere that runs": [
     second({ process: "mysqld (pid 812)" }),
-    "warning: a member's machine has no other database server than its MariaDB. Seen: db-2: mysqld (pid 812) runs. Way forward: move it to another machine.",
+    "warning: must not have another database server on a host that runs MariaDB. Seen: db-2: mysqld (pid 812) is running. Way forward: move it to another machine.",
   ],
   "a foreign profile of AppArmor": [
     second({ profile: "/usr/sbin/mysqld (enforce)" }),
-    "warning: nothing confines MariaDB that was not made for it. Seen: db-2: AppArmor enforces /usr/sbin/mysqld. Way forward: `sudo aa-disable /usr/sbin/mysqld`, or let it read and write /var/lib/datastore.",
+    "warning: MariaDB should not be confined by a security policy that was not written for it. Seen: db-2: AppArmor enforces /usr/sbin/mysqld. Way forward: run `sudo aa-disable /usr/sbin/mysqld`, or make the profile allow reading and writing /var/lib/datastore.",
   ],
   SELinux: [
     second({ selinux: "1" }),
-    "warning: nothing confines MariaDB that was not made for it. Seen: db-2: SELinux is enforcing. Way forward: `sudo setenforce 0`, or bring a policy that knows /var/lib/datastore.",
+    "warning: MariaDB should not be confined by a security policy that was not written for it. Seen: db-2: SELinux is enforcing. Way forward: run `sudo setenforce 0`, or install a policy that allows access to /var/lib/datastore.",
   ],
   "a buffer pool larger than the memory": [
     second({}, { configuration: { "innodb-buffer-pool-size": "4G" } }),
-    "error: a member's memory holds MariaDB. Seen: db-1, db-2, db-3: innodb_buffer_pool_size = 4G and 256 MiB beside it are 4352 MiB, of 1967 MiB 1739 are free. Way forward: ask for less in `configuration`, end what else takes memory, or make the cluster anew with a larger flavor.",
+    "error: must have enough memory for MariaDB. Seen: db-1, db-2, db-3: 1739 of 1967 MiB are free, but 4352 MiB are needed (innodb_buffer_pool_size = 4G and 256 MiB of overhead). Way forward: lower the memory settings in `configuration`, stop other processes that use memory, or recreate the cluster with a larger flavor.",
   ],
   "a buffer pool larger than what is free": [
     second({ MemAvailable: "900000" }, { configuration: { innodb_buffer_pool_size: "1G" } }),
-    "warning: a member's memory holds MariaDB. Seen: db-2: innodb_buffer_pool_size = 1G and 256 MiB beside it are 1280 MiB, of 1967 MiB 878 are free. Way forward: ask for less in `configuration`, end what else takes memory, or make the cluster anew with a larger flavor.",
+    "warning: must have enough memory for MariaDB. Seen: db-2: 878 of 1967 MiB are free, but 1280 MiB are needed (innodb_buffer_pool_size = 1G and 256 MiB of overhead). Way forward: lower the memory settings in `configuration`, stop other processes that use memory, or recreate the cluster with a larger flavor.",
   ],
   "more files than the packaged unit lets open": [
     second({}, { configuration: { open_files_limit: "1048577" } }),
-    "warning: a server may open the files that it asks for. Seen: db-1, db-2, db-3: max_connections, table_open_cache and open_files_limit ask for 1048577 files, and mariadb.service may open 1048576. Way forward: ask for less in `configuration`, or `sudo systemctl edit mariadb.service` with LimitNOFILE=1048577 and fs.nr_open no lower.",
+    "warning: the open file limit should be as high as the database needs. Seen: db-1, db-2, db-3: mariadb.service may open 1048576 files, but needs 1048577 (max_connections, table_open_cache and open_files_limit). Way forward: lower the settings in `configuration`, or run `sudo systemctl edit mariadb.service` and set LimitNOFILE=1048577. Also raise fs.nr_open to at least that value.",
   ],
   "more files than a unit on the image lets open": [
     second({ LoadState: "loaded", LimitNOFILE: "4096" }),
-    "warning: a server may open the files that it asks for. Seen: db-2: max_connections, table_open_cache and open_files_limit ask for 4161 files, and mariadb.service may open 4096. Way forward: ask for less in `configuration`, or `sudo systemctl edit mariadb.service` with LimitNOFILE=4161.",
+    "warning: the open file limit should be as high as the database needs. Seen: db-2: mariadb.service may open 4096 files, but needs 4161 (max_connections, table_open_cache and open_files_limit). Way forward: lower the settings in `configuration`, or run `sudo systemctl edit mariadb.service` and set LimitNOFILE=4161.",
   ],
   "fewer files than systemd itself may give": [
     second({ files: "4096" }),
-    "warning: a server may open the files that it asks for. Seen: db-2: max_connections, table_open_cache and open_files_limit ask for 4161 files, and mariadb.service may open 4096. Way forward: ask for less in `configuration`, or `sudo systemctl edit mariadb.service` with LimitNOFILE=4161 and fs.nr_open no lower.",
+    "warning: the open file limit should be as high as the database needs. Seen: db-2: mariadb.service may open 4096 files, but needs 4161 (max_connections, table_open_cache and open_files_limit). Way forward: lower the settings in `configuration`, or run `sudo systemctl edit mariadb.service` and set LimitNOFILE=4161. Also raise fs.nr_open to at least that value.",
   ],
   "a volume that is read-only": [
     second({ volume: "10737418240 1" }),
-    "error: a member's volume takes writes. Seen: db-2: its volume is read-only. Way forward: `openstack volume set --read-write volume-of-db-2-0123456789`, then `openstack server reboot --hard`.",
+    "error: cannot use a read-only data volume. Seen: db-2: its volume is read-only. Way forward: run `openstack volume set --read-write volume-of-db-2-0123456789`, then `openstack server reboot --hard`.",
   ],
   "a volume smaller than asked for": [
     second({ volume: "5368709120 0" }),
-    "error: a member's volume is as large as `volume.size` asked for. Seen: db-2: 5120 MiB of 10240. Way forward: compare `openstack volume show volume-of-db-2-0123456789` with `lsblk` on the guest.",
+    "error: cannot use a data volume that is smaller than `volume.size`. Seen: db-2: 5120 MiB instead of 10240 MiB. Way forward: compare `openstack volume show volume-of-db-2-0123456789` with `lsblk` on the guest.",
   ],
   "an encrypted volume, which is smaller by its header": [second({ volume: "10720641024 0" })],
   "a kernel without xfs": [
     second({ xfs: "no" }),
-    "error: a member's kernel knows xfs. Seen: db-2: neither built in nor a module. Way forward: make the cluster anew with an image that has the distribution's common kernel, not one that was cut down.",
+    "error: cannot use a host whose kernel does not support XFS. Seen: db-2: XFS is neither built in nor available as a module. Way forward: recreate the cluster with an image that has the distribution's standard kernel, not a minimal one.",
   ],
   "a newcomer whom the others do not reach": [
     {
@@ -202,45 +202,45 @@ const cases: Record<string, [Membership, ...string[]]> = {
       },
       run: ["db-1", "db-2"],
     },
-    "error: members reach each other's ports. Seen: db-3: db-1 does not reach its 4444 (no answer), 4567 (no answer); db-2 does not reach its 4444 (No route to host). Way forward: let members reach each other: see the security groups of the ports (`openstack port show`), and a firewall on the guest (`sudo nft list ruleset`, `sudo ufw status`).",
+    "error: cannot use a host whose ports the other members cannot reach. Seen: db-3: db-1 cannot reach port 4444 (no answer), 4567 (no answer); db-2 cannot reach port 4444 (No route to host). Way forward: allow traffic between the members. Check the security groups of their ports (`openstack port show`) and the guest's firewall (`sudo nft list ruleset`, `sudo ufw status`).",
   ],
   "a call whose outcome tells nothing of the way": [second({ "call.db-1.4567": "Too many open files" })],
   "one that holds apt for long": [
     second({ apter: "431 unattended-upgr (pid 812)" }),
-    "warning: nobody holds apt for long. Seen: db-2: unattended-upgr (pid 812) holds it, and has run for 7 min. Way forward: the installation waits for it, ten minutes at most: see whether it asks somebody a question, and answer or end it.",
+    "warning: no process should hold the apt lock for long. Seen: db-2: unattended-upgr (pid 812) holds the lock and has been running for 7 min. Way forward: check whether the process is waiting for input, and answer or stop it. The installation waits up to ten minutes for the lock.",
   ],
   "one that holds apt for a moment": [second({ apter: "20 apt-get (pid 812)" })],
   "a full root file system": [
     second({ space: "204800 /var" }),
-    "error: a member's root file system has 700 MiB free. Seen: db-2: 200 MiB on /var. Way forward: make room: `sudo apt-get clean`, `sudo journalctl --vacuum-size=100M`; or make the cluster anew with a flavor that has a larger root disk.",
+    "error: must have 700 MiB free on the root file system. Seen: db-2: 200 MiB free on /var. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
   "a full root file system of a member that runs": [
     { told: { "db-1": { space: "204800 /" } }, run: ["db-1", "db-2"] },
-    "warning: a member's root file system has 500 MiB free. Seen: db-1: 200 MiB on /. Way forward: make room: `sudo apt-get clean`, `sudo journalctl --vacuum-size=100M`; or make the cluster anew with a flavor that has a larger root disk.",
+    "warning: must have 500 MiB free on the root file system. Seen: db-1: 200 MiB free on /. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
   "a root file system that is read-only": [
     second({ readonly: "/etc /usr" }),
-    "error: a member's root file system takes writes. Seen: db-2: /etc /usr is read-only. Way forward: see why: `findmnt /`, `sudo dmesg`; an image that is meant to be so cannot be used.",
+    "error: cannot use a host whose root file system is read-only. Seen: db-2: /etc /usr is read-only. Way forward: find the cause with `findmnt /` and `sudo dmesg`. Images with a read-only root are not supported.",
   ],
   "a clock before the certificates": [
     second(ahead(-3 * 24 * 3600)),
-    "error: a member's clock is not before the day on which its certificate begins. Seen: db-2: 3 days behind ours. Way forward: `sudo timedatectl set-ntp true`, or mend the time service that is there.",
+    "error: cannot use a host whose clock is a day or more behind, because its certificate would not be valid yet. Seen: db-2: 3 days behind the local clock. Way forward: run `sudo timedatectl set-ntp true`, or fix the installed time service.",
   ],
   "clocks that are not ours": [
     all(ahead(45.5)),
-    "warning: clocks are within 30 s of ours. Seen: db-1, db-2, db-3: 45.5 s ahead of ours. Way forward: `sudo timedatectl set-ntp true`, or mend the time service that is there; if all members say so, mend the clock where `pulumi` runs.",
+    "warning: members' clocks should be within 30 s of the local clock. Seen: db-1, db-2, db-3: 45.5 s ahead of the local clock. Way forward: run `sudo timedatectl set-ntp true`, or fix the installed time service. If all members are affected, fix the clock of the machine that runs `pulumi`.",
   ],
   "clocks that differ": [
     second(ahead(4.2)),
-    "warning: members' clocks are within 1 s of each other. Seen: db-2: 4.2 s ahead of db-1. Way forward: `sudo timedatectl set-ntp true`, or mend the time service that is there.",
+    "warning: members' clocks should be within 1 s of each other. Seen: db-2: 4.2 s ahead of db-1. Way forward: run `sudo timedatectl set-ntp true`, or fix the installed time service.",
   ],
   "no time service": [
     second({ NTP: "no", NTPSynchronized: "no" }),
-    "warning: a time service keeps a member's clock. Seen: db-2: none runs. Way forward: `sudo apt-get install systemd-timesyncd`, or chrony.",
+    "warning: a time service should synchronize each member's clock. Seen: db-2: no time service is running. Way forward: run `sudo apt-get install systemd-timesyncd`, or install chrony.",
   ],
   "a time service that reaches no server": [
     second({ NTPSynchronized: "no", uptime: "600" }),
-    "warning: a time service keeps a member's clock. Seen: db-2: it runs, and has reached no server in 10 min. Way forward: let it reach its servers (UDP 123), or name others that it can reach.",
+    "warning: a time service should synchronize each member's clock. Seen: db-2: the service is running, but has not reached a time server in 10 min. Way forward: allow traffic to its time servers (UDP port 123), or configure servers that it can reach.",
   ],
   "a time service that was just started": [second({ NTPSynchronized: "no" })],
   "a container, whose host keeps the time and swaps": [
@@ -248,28 +248,28 @@ const cases: Record<string, [Membership, ...string[]]> = {
   ],
   "another time zone": [
     second({ zone: "CEST +0200" }),
-    "warning: members have one time zone. Seen: db-2: CEST +0200, where db-1 has UTC +0000. Way forward: `sudo timedatectl set-timezone Etc/UTC` on all; a server that runs takes it with its next start.",
+    "warning: all members should have the same time zone. Seen: db-2: CEST +0200, but db-1 has UTC +0000. Way forward: run `sudo timedatectl set-timezone Etc/UTC` on all members. A running database picks up the change when it restarts.",
   ],
   "names that stand for others": [
     second({ "name.db-1": "203.0.113.7", "name.db-3": "203.0.113.9 198.18.0.13" }),
-    "warning: members' names stand for the members' addresses, or for none. Seen: db-2: db-1 stands for 203.0.113.7, and is 198.18.0.11. Way forward: mend the records of the name server, or give the cluster another name.",
+    "warning: member names should resolve to the members' addresses, or not at all. Seen: db-2: db-1 resolves to 203.0.113.7, but its address is 198.18.0.11. Way forward: fix the DNS records, or give the cluster a different name.",
   ],
   "a name that stands for nobody": [second({ "name.db-1": "" })],
   "a resolver that hangs": [
     all({ resolver: "hangs" }),
-    "warning: a name server answers at once, be it that it knows nothing. Seen: db-1, db-2, db-3: a look-up took longer than 2 s. Way forward: see which of those that `resolvectl dns` or /etc/resolv.conf names does not answer, and mend it or take it out.",
+    "warning: DNS should respond promptly, even for unknown names. Seen: db-1, db-2, db-3: a lookup took longer than 2 s. Way forward: find the unresponsive name server in `resolvectl dns` or /etc/resolv.conf, and fix or remove it.",
   ],
   "another MTU": [
     second({ mtu: "1500" }),
-    "warning: members send packets of one size. Seen: db-2: MTU 1500, where db-1 has 1450. Way forward: put the members on networks of one MTU, or set one on the guests: `sudo ip link set dev … mtu …`.",
+    "warning: all members should have the same MTU. Seen: db-2: MTU 1500, but db-1 has 1450. Way forward: put the members on networks with the same MTU, or set the MTU on the guests with `sudo ip link set dev … mtu …`.",
   ],
   "a network narrower than its members send": [
     second({ mtu: "1500", "cut.db-1": "yes", "cut.db-3": "yes" }),
-    "warning: the network carries packets as large as members send. Seen: db-2: packets of 1500 bytes do not reach db-1, db-3. Way forward: set the guest to what `openstack network show -c mtu …` says, as DHCP would: `sudo ip link set dev … mtu …`.",
+    "warning: the network should carry packets as large as the members' MTU. Seen: db-2: packets of 1500 bytes do not reach db-1, db-3. Way forward: read the network's MTU with `openstack network show -c mtu …`, and set it on the guest with `sudo ip link set dev … mtu …`.",
   ],
   swap: [
     second({ SwapTotal: "2097152" }),
-    "warning: a database's memory is not swapped out while there is other. Seen: db-2: 2048 MiB of swap, vm.swappiness = 60. Way forward: `echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf`, then `sudo sysctl --system`.",
+    "warning: the kernel should not swap out database memory while other memory is available. Seen: db-2: 2048 MiB of swap, vm.swappiness = 60. Way forward: run `echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf`, then `sudo sysctl --system`.",
   ],
   "swap that is used last": [second({ SwapTotal: "2097152", swappiness: "1" })],
   "unattended upgrades, which new members will be told to leave": [all({ upgrader: "/usr/bin/unattended-upgrade" })],
@@ -300,21 +300,21 @@ const cases: Record<string, [Membership, ...string[]]> = {
   ],
   "unattended reboots": [
     second({ upgrader: "/usr/bin/unattended-upgrade", reboots: "true" }),
-    "warning: members restart one after another, when somebody says so. Seen: db-2: unattended-upgrades reboots the machine by itself. Way forward: `echo 'Unattended-Upgrade::Automatic-Reboot \"false\";' | sudo tee /etc/apt/apt.conf.d/99-no-reboot`.",
+    "warning: members should restart only on request, one at a time. Seen: db-2: unattended-upgrades automatically reboots the machine. Way forward: run `echo 'Unattended-Upgrade::Automatic-Reboot \"false\";' | sudo tee /etc/apt/apt.conf.d/99-no-reboot`.",
   ],
   "unattended upgrades and reboots": [
     { told: { "db-1": { upgrader: "/usr/bin/unattended-upgrade", reboots: "true" } }, run: ["db-1"] },
-    `warning: ${upgraded("db-1").replace("MariaDB by", "MariaDB and reboots the machine by").replace(/\.$/, "")}; \`echo 'Unattended-Upgrade::Automatic-Reboot "false";' | sudo tee /etc/apt/apt.conf.d/99-no-reboot\`.`,
+    `warning: ${upgraded("db-1").replace("MariaDB.", "MariaDB and reboots the machine.").replace(/\.$/, "")} and \`echo 'Unattended-Upgrade::Automatic-Reboot "false";' | sudo tee /etc/apt/apt.conf.d/99-no-reboot\`.`,
   ],
   "one that a run began to change may go on": [
     second({ begun: "/usr/local/lib/datastores/may-start", space: "204800 /", xfs: "no" }),
-    "warning: a member's kernel knows xfs. Seen: db-2: neither built in nor a module. Way forward: make the cluster anew with an image that has the distribution's common kernel, not one that was cut down.",
-    "warning: a member's root file system has 700 MiB free. Seen: db-2: 200 MiB on /. Way forward: make room: `sudo apt-get clean`, `sudo journalctl --vacuum-size=100M`; or make the cluster anew with a flavor that has a larger root disk.",
+    "warning: cannot use a host whose kernel does not support XFS. Seen: db-2: XFS is neither built in nor available as a module. Way forward: recreate the cluster with an image that has the distribution's standard kernel, not a minimal one.",
+    "warning: must have 700 MiB free on the root file system. Seen: db-2: 200 MiB free on /. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
   "a new server over data that are wanted back": [
     second({ space: "204800 /", xfs: "no" }, { newcomer: "warning", run: ["db-1", "db-3"] }),
-    "warning: a member's kernel knows xfs. Seen: db-2: neither built in nor a module. Way forward: make the cluster anew with an image that has the distribution's common kernel, not one that was cut down.",
-    "warning: a member's root file system has 700 MiB free. Seen: db-2: 200 MiB on /. Way forward: make room: `sudo apt-get clean`, `sudo journalctl --vacuum-size=100M`; or make the cluster anew with a flavor that has a larger root disk.",
+    "warning: cannot use a host whose kernel does not support XFS. Seen: db-2: XFS is neither built in nor available as a module. Way forward: recreate the cluster with an image that has the distribution's standard kernel, not a minimal one.",
+    "warning: must have 700 MiB free on the root file system. Seen: db-2: 200 MiB free on /. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
 };
 

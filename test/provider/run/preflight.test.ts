@@ -9,7 +9,7 @@ const everyone = five.members.map(({ name }) => name);
 /** An error of a machine that is new, and warnings of any. */
 const full = { space: "204800 /", swappiness: "60", SwapTotal: "2097152" };
 const swaps = (...names: string[]) =>
-  `warning: a database's memory is not swapped out while there is other. Seen: ${names.join(", ")}: 2048 MiB of swap, vm.swappiness = 60. Way forward: \`echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf\`, then \`sudo sysctl --system\`.`;
+  `warning: the kernel should not swap out database memory while other memory is available. Seen: ${names.join(", ")}: 2048 MiB of swap, vm.swappiness = 60. Way forward: run \`echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf\`, then \`sudo sysctl --system\`.`;
 
 describe("a preflight", () => {
   let stack: Stack;
@@ -38,8 +38,8 @@ describe("a preflight", () => {
     deepEqual(
       reasons.map((reason) => reason.replace(/ Way forward.*/, "")),
       [
-        "refused: a member's kernel knows xfs. Seen: orders-3: neither built in nor a module.",
-        "refused: a member's root file system has 700 MiB free. Seen: orders-1, orders-3: 200 MiB on /.",
+        "refused: cannot use a host whose kernel does not support XFS. Seen: orders-3: XFS is neither built in nor available as a module.",
+        "refused: must have 700 MiB free on the root file system. Seen: orders-1, orders-3: 200 MiB free on /.",
       ],
     );
     deepEqual([warnings(), stack.fleet.done, stack.outs.status], [[swaps("orders-1", "orders-3")], [], "failed"]);
@@ -72,7 +72,9 @@ describe("a preflight", () => {
     stack.fleet.machines["orders-2"] = { volume: "5368709120 0" };
     deepEqual(
       (await failure(three)).map((reason) => reason.replace(/ Way forward.*/, "")),
-      ["refused: a member's volume is as large as `volume.size` asked for. Seen: orders-2: 5120 MiB of 10240."],
+      [
+        "refused: cannot use a data volume that is smaller than `volume.size`. Seen: orders-2: 5120 MiB instead of 10240 MiB.",
+      ],
     );
   });
 
@@ -88,7 +90,7 @@ describe("a preflight", () => {
     await stack.up(three);
     deepEqual(
       [warnings(), stack.outs.status],
-      [["warning: the machine of orders-2 could not be looked at: no route"], "ready"],
+      [["warning: cannot run the preflight checks on orders-2: no route"], "ready"],
     );
   });
 
@@ -114,12 +116,12 @@ describe("a preflight", () => {
       for (const name of everyone) stack.fleet.machines[name] = full;
       deepEqual(
         (await failure(five)).map((reason) => reason.replace(/ Way forward.*/, "")),
-        ["refused: a member's root file system has 700 MiB free. Seen: orders-4, orders-5: 200 MiB on /."],
+        ["refused: must have 700 MiB free on the root file system. Seen: orders-4, orders-5: 200 MiB free on /."],
       );
       deepEqual(
         warnings().map((line) => line.replace(/ Way forward.*/, "")),
         [
-          "warning: a member's root file system has 500 MiB free. Seen: orders-1, orders-2, orders-3: 200 MiB on /.",
+          "warning: must have 500 MiB free on the root file system. Seen: orders-1, orders-2, orders-3: 200 MiB free on /.",
           swaps(...everyone).replace(/ Way forward.*/, ""),
         ],
       );

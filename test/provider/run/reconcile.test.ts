@@ -267,7 +267,7 @@ describe("reconcile", () => {
         [
           "plan: join db-1",
           "plan: join db-2",
-          ...members.map((name) => `warning: the machine of ${name} could not be looked at: no guest`),
+          ...members.map((name) => `warning: cannot run the preflight checks on ${name}: no guest`),
           "plan: join db-3",
         ],
       );
@@ -295,7 +295,7 @@ describe("reconcile", () => {
       };
       await rejects(
         run(it),
-        /^Error: after 3 plans there is still to do: join db-1; join db-2; join db-3\. Run `pulumi up` again$/,
+        /^Error: the cluster did not converge after 3 plans\. Remaining steps: join db-1; join db-2; join db-3\. Run `pulumi up` again$/,
       );
       equal(log.filter((line) => line === "join").length, 9);
     });

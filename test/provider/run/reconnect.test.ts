@@ -147,7 +147,7 @@ describe("a run whose SSH connection drops", () => {
       new RegExp(
         [
           "lost the SSH connection to orders-2; reconnecting \\(1 of 5\\)",
-          "a command from before the connection dropped is still running; waiting for it to end",
+          "a command from before the connection dropped is still running; waiting for it to finish",
           "reconnected; continuing from the current state of the members",
           "plan: restart orders-2; restart orders-3; verify",
         ].join("\n.*"),
@@ -229,7 +229,7 @@ describe("a run whose SSH connection drops", () => {
 
   for (const [what, happen, refusal] of [
     ["another run holds the lease", (box) => box.hold("run-2", 2), /lost its lease.*orders-2 is held by: shop\/test/],
-    ["another run has come and gone", (box) => box.letGo(), /lost its lease.*the lease of orders-2 is gone/],
+    ["another run has come and gone", (box) => box.letGo(), /lost its lease.*the lease of orders-2 was removed/],
     [
       "the member has rebooted",
       (box) => rmSync(join(box.folder, "run/datastores"), { recursive: true }),
@@ -410,7 +410,7 @@ describe("a run whose SSH connection drops around a change in the cloud", () => 
     nova.full = true;
     fleet.beforeStep = (_, name) => fleet.drop(name);
     const { reasons } = await failureOf(update("orders", stateOf(known), large));
-    match(reasons.join(), /^resize orders-1: Nova gave up/);
+    match(reasons.join(), /^resize orders-1: Nova failed to resize/);
     deepEqual([reconnections(), nova.asked.filter((act) => act === "resize")], [0, ["resize"]]);
   });
 

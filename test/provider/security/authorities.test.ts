@@ -268,7 +268,7 @@ describe("authorities", () => {
 
   it("come in three steps, each of which says what happens", () => {
     deepEqual(told(["1", "2"], all(["1"])), ["configure db-1 db-2 (trusts authorities 1, 2)"]);
-    deepEqual(told(["2", "1"], all(["1", "2"])), ["configure db-1 db-2 (certificates by authority 2)"]);
+    deepEqual(told(["2", "1"], all(["1", "2"])), ["configure db-1 db-2 (certificates signed by authority 2)"]);
     deepEqual(told(["2"], all(["2", "1"])), ["configure db-1 db-2 (drops authority 1)"]);
     deepEqual(told(["2"], all(["2"])), []);
   });
@@ -276,15 +276,15 @@ describe("authorities", () => {
   it("of members that are behind come with the earlier steps first", () => {
     deepEqual(told(["2", "1"], [all(["1", "2"])[0]!, all(["1"])[1]!]), [
       "configure db-2 (trusts authorities 2, 1)",
-      "configure db-1 db-2 (certificates by authority 2)",
+      "configure db-1 db-2 (certificates signed by authority 2)",
     ]);
     deepEqual(told(["2"], [all(["2", "1"])[0]!, all(["1", "2"])[1]!]), [
-      "configure db-2 (certificates by authority 2)",
+      "configure db-2 (certificates signed by authority 2)",
       "configure db-1 db-2 (drops authority 1)",
     ]);
     deepEqual(told(["2"], all(["1"])), [
       "configure db-1 db-2 (trusts authority 2)",
-      "configure db-1 db-2 (certificates by authority 2)",
+      "configure db-1 db-2 (certificates signed by authority 2)",
       "configure db-1 db-2 (drops authority 1)",
     ]);
   });
@@ -292,10 +292,10 @@ describe("authorities", () => {
   it("that a cut left between files and server are read again before anybody relies on them", () => {
     deepEqual(told(["2", "1"], [all(["1", "2"])[0]!, all(["2", "1"], { unloaded: true })[1]!]), [
       "configure db-2 (trusts authorities 2, 1)",
-      "configure db-1 db-2 (certificates by authority 2)",
+      "configure db-1 db-2 (certificates signed by authority 2)",
     ]);
     deepEqual(told(["2"], [all(["2", "1"])[0]!, all(["2"], { unloaded: true })[1]!]), [
-      "configure db-2 (certificates by authority 2)",
+      "configure db-2 (certificates signed by authority 2)",
       "configure db-1 db-2 (drops authority 1)",
     ]);
   });
@@ -307,7 +307,7 @@ describe("authorities", () => {
     for (const is of ["silent", "starting"])
       throws(
         () => told(["1", "2"], [all(["1"])[0]!, all(["1"], { is })[1]!]),
-        /^Refused: refused: certificates change only while every server that runs answers\. Seen: db-1 is up; db-2 is up\. Way forward: .{20,}/,
+        /^Refused: refused: cannot change certificates while a member is starting or unresponsive\. Seen: db-1 is up; db-2 is up\. Way forward: .{20,}/,
       );
     deepEqual(told(["1"], [all(["1"])[0]!, all(["1"], { is: "silent" })[1]!]), []);
   });
@@ -381,10 +381,13 @@ describe("authorities", () => {
     equal(checkAuthorityChange(["1", "2"], ["2", "1"]), undefined);
     equal(checkAuthorityChange(["2", "1"], ["2"]), undefined);
     equal(checkAuthorityChange(["2", "1"], ["1", "2"]), undefined);
-    match(checkAuthorityChange(["1"], ["2"])!, /^cannot begin with "2", which nobody trusts yet.*\["1","2"\]/);
+    match(
+      checkAuthorityChange(["1"], ["2"])!,
+      /^cannot list "2" first, because members and clients do not trust it yet.*\["1","2"\]/,
+    );
     match(
       checkAuthorityChange(["1", "2"], ["2"])!,
-      /^cannot drop "1", which signs until now, in the same change.*\["2","1"\]/,
+      /^cannot remove "1" yet, because it signed the current certificates.*\["2","1"\]/,
     );
   });
 });

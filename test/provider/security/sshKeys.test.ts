@@ -45,7 +45,10 @@ describe("authorized keys", () => {
   it("never lose the present one, be it called former too, and lose none while it is not let in", () => {
     equal(withoutPreviousKeys(`${first}\n${second}\n`, [first, second], second), `${second}\n`);
     for (const text of ["", `${first}\n`, `# ${second}\n${first}\n`, `command="no" ${second}\n${first}\n`])
-      throws(() => withoutPreviousKeys(text, [first], second), /the former key is kept, for the new one is not let in/);
+      throws(
+        () => withoutPreviousKeys(text, [first], second),
+        /cannot remove the previous SSH key, because the new key is missing/,
+      );
   });
 
   it("let somebody in whom the next run comes with, wherever a change is cut, cut again or taken back", () => {
@@ -154,7 +157,7 @@ describe("a change of the key pair", function () {
     await diff("orders", stored(wants(0)) as never, wants(1) as never);
     deepEqual(printed(), [
       "admit orders-1 orders-2 orders-3 (new key)",
-      "dismiss orders-1 orders-2 orders-3 (former key)",
+      "dismiss orders-1 orders-2 orders-3 (previous key)",
     ]);
     const { outs } = await run(stored(wants(0)), wants(1));
     deepEqual(
@@ -193,7 +196,7 @@ describe("a change of the key pair", function () {
         await diff("orders", properties as never, wants(key) as never);
         deepEqual(printed().slice(1), [
           "admit orders-1 orders-2 orders-3 (new key)",
-          "dismiss orders-1 orders-2 orders-3 (former key)",
+          "dismiss orders-1 orders-2 orders-3 (previous key)",
         ]);
         const { outs } = await run(properties, wants(key));
         deepEqual(
@@ -216,7 +219,7 @@ describe("a change of the key pair", function () {
     const { reasons } = await failure(run(stored(wants(0)), wants(1)));
     match(
       reasons.join(),
-      /^orders-2 was given the new key and does not let it in, so the former stays: .*authentication methods failed/,
+      /^cannot log in to orders-2 with the new SSH key, so the previous key is kept: .*authentication methods failed/,
     );
     ok(isSameKey(nova.keyPairs.shop!, publics[0]!), "nor is it given to Nova");
     ok(names.every((name) => letsIn(name).includes(0)));
@@ -230,7 +233,7 @@ describe("a change of the key pair", function () {
     const { reasons } = await failure(run(stored(wants(0, access(0))), wants(1, access(1))));
     match(
       reasons.join(),
-      /a former key goes only when the present one is let in everywhere. Seen: jump at gate, the bastion, lets in the former alone. Way forward: let the public half of access.privateKey in there/,
+      /cannot rotate the SSH key until the bastion accepts the new key. Seen: the bastion gate accepts only the previous key for jump. Way forward: authorize the public key of access.privateKey on the bastion/,
     );
     deepEqual(names.map(letsIn), [[0], [0], [0]]);
   });
