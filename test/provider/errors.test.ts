@@ -24,7 +24,7 @@ describe("errors", () => {
         1,
         "install: cannot create directory '/data': No space left on device\n",
       ).message,
-      "db-1: `install -d /data` failed (exit code 1): install: cannot create directory '/data': No space left on device. Way forward: make room on db-1, where `df -h` shows which disk is full, then run `pulumi up` again",
+      "db-1: `install -d /data` failed (exit code 1): install: cannot create directory '/data': No space left on device. Way forward: free up disk space on db-1 (`df -h` shows which disk is full), then run `pulumi up` again",
     ));
 
   it("a long command is shortened", () => ok(new CommandFailed("db-1", "x".repeat(9_999), 1, "").message.length < 200));
@@ -32,7 +32,7 @@ describe("errors", () => {
   it("a failed command without an error or an exit code says so", () => {
     equal(
       new CommandFailed("db-1", "true", null, " \n").message,
-      "db-1: `true` failed (the connection was lost): it printed no error",
+      "db-1: `true` failed (the connection was lost): no error output",
     );
   });
 

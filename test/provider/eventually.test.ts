@@ -68,7 +68,10 @@ describe("eventually", () => {
         { seconds: 60, every: 1, progress: async () => ({ "MiB received": course.shift() ?? 5 }) },
         check,
       ),
-      { name: "TimedOut", message: /^waited \d{3} s for peace; last seen: no, 5 MiB received, and no more for 60 s$/ },
+      {
+        name: "TimedOut",
+        message: /^waited \d{3} s for peace; last seen: no, 5 MiB received, with no progress for 60 s$/,
+      },
     );
   });
 
@@ -77,7 +80,7 @@ describe("eventually", () => {
     let looks = 0;
     await rejects(
       eventually("peace", { seconds: 100, every: 1, progress: async () => ({ "MiB received": looks++ % 4 }) }, check),
-      { name: "TimedOut", message: /3 MiB received, and no more for 100 s$/ },
+      { name: "TimedOut", message: /3 MiB received, with no progress for 100 s$/ },
     );
   });
 

@@ -43,7 +43,7 @@ describe("a run that is asked to end", () => {
       await call("Cancel");
       await rejects(waiting, {
         name: "Interrupted",
-        message: /^ended as asked, while it waited for peace; last seen: war\. .*run `pulumi up` again/,
+        message: /^cancelled while waiting for peace; last seen: war\. .*Run `pulumi up` again/,
       });
       engine.close();
       server.close();

@@ -182,9 +182,9 @@ describe("lifecycle", () => {
     equal(id, "orders");
     equal(reasons.length, 1);
     for (const part of [
-      "refused: every member and its volume must be seen",
-      "orders-1 cannot be seen",
-      "orders-3 cannot be seen",
+      "refused: cannot change the cluster while the state of a member or its volume is unknown",
+      "orders-1 is unreachable",
+      "orders-3 is unreachable",
       "Way forward: ",
     ])
       ok(reasons[0]!.includes(part), reasons[0]);
@@ -278,7 +278,7 @@ describe("lifecycle", () => {
       const { changes } = await lifecycle.diff("orders", olds as never, next as never);
       return { changes, printed: [...fleet.printed] };
     };
-    const ended = `[orders] the last run did not end: ${members.map((name) => `configure ${name}: no such option`).join("; ")}; this one goes on from what it then sees`;
+    const ended = `[orders] the last run failed: ${members.map((name) => `configure ${name}: no such option`).join("; ")}; this run continues from the observed state`;
     let refused: Record<string, unknown>;
     beforeEach(async () => {
       fleet.seen = seenAs("synced");
@@ -351,7 +351,7 @@ describe("lifecycle", () => {
   it("a protected cluster is not deleted, and the error says the way", async () => {
     await rejects(
       lifecycle.remove("orders", ready),
-      /orders is protected from deletion: set deletionProtection to false, run `pulumi up`, then destroy/,
+      /cannot delete orders, because it is protected from deletion\. Set deletionProtection to false, run `pulumi up`, then destroy/,
     );
     await rejects(lifecycle.remove("orders", failed), /protected/);
   });
@@ -377,11 +377,11 @@ describe("lifecycle", () => {
     );
     const told = () => fleet.printed.splice(0).filter((line) => line.includes("volume"));
     deepEqual(told(), [
-      "[orders] the data of orders-4 stay on their volumes, unless `volume.keep` is false; this deletes them for good: openstack volume delete volume-of-orders-4",
+      "[orders] the data volumes of orders-4 are kept, unless `volume.keep` is false. To delete them permanently, run: openstack volume delete volume-of-orders-4",
     ]);
     await lifecycle.remove("orders", { ...ready, deletionProtection: false });
     deepEqual(told(), [
-      `[orders] the data of ${members.join(", ")} stay on their volumes, unless \`volume.keep\` is false; this deletes them for good: openstack volume delete ${ready.known.map(({ volume }) => volume).join(" ")}`,
+      `[orders] the data volumes of ${members.join(", ")} are kept, unless \`volume.keep\` is false. To delete them permanently, run: openstack volume delete ${ready.known.map(({ volume }) => volume).join(" ")}`,
     ]);
   });
 
@@ -394,7 +394,7 @@ describe("lifecycle", () => {
         fleet.printed.some((line) => line.startsWith("[orders] refused: ")),
         fleet.printed.join(),
       );
-      await rejects(lifecycle.diff("orders", props as never, news), /vanished.*run `pulumi refresh`/s);
+      await rejects(lifecycle.diff("orders", props as never, news), /data has disappeared.*run `pulumi refresh`/s);
     });
 
     it("stores the observed state, and reports a cluster with a member down as degraded", async () => {

@@ -112,9 +112,9 @@ describe("the provider that goes into the state", () => {
     it("deletes through it what it is told to protect, never", async () => {
       equal(
         await evaluate(
-          `await provider.delete("orders", { owner: { cluster: "orders" }, deletionProtection: true }).then(() => "deleted", (error) => error.message.split(":")[0])`,
+          `await provider.delete("orders", { owner: { cluster: "orders" }, deletionProtection: true }).then(() => "deleted", (error) => error.message.split(".")[0])`,
         ),
-        "orders is protected from deletion",
+        "cannot delete orders, because it is protected from deletion",
       );
     });
   });

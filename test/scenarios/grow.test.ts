@@ -4,7 +4,7 @@ import { of } from "../support/document";
 import { acts, Stack } from "../support/stack";
 
 const [three, five] = [of(1, 2, 3), of(1, 2, 3, 4, 5)];
-const goesOn = (step: string) => `the last run did not end: ${step}: no donor; this one goes on from what it then sees`;
+const goesOn = (step: string) => `the last run failed: ${step}: no donor; this run continues from the observed state`;
 const everyone = five.members.map(({ name }) => name);
 
 describe("a grow", () => {
@@ -30,7 +30,7 @@ describe("a grow", () => {
     deepEqual(await stack.preview(program), preview);
     deepEqual(
       await stack.up(program),
-      acts(preview.slice(1).filter((line) => !line.startsWith("the last run did not end"))),
+      acts(preview.slice(1).filter((line) => !line.startsWith("the last run failed"))),
     );
     equal(stack.outs.status, "ready");
     deepEqual(stack.outs.known, program.members);
@@ -88,9 +88,9 @@ describe("a grow", () => {
       await stack.refresh();
       await rejects(
         stack.preview(three),
-        /a cluster has no members but those that are known.*set the arguments to what that run wanted, run `pulumi up` to its end, and change them then/,
+        /cannot change a cluster that includes unknown members.*restore the arguments of that run and let `pulumi up` finish before you change them again/,
       );
-      await rejects(stack.up(three), /a cluster has no members but those that are known/);
+      await rejects(stack.up(three), /cannot change a cluster that includes unknown members/);
       await stack.up(five);
       await doesAsItSaid(three, [
         "members 5 to 3",
@@ -177,7 +177,7 @@ describe("a grow", () => {
 
     it("which failed before it saw anybody is no new cluster in the next preview", async () => {
       everyone.forEach((name) => stack.fleet.unreachable.add(name));
-      await rejects(stack.up(five), /every member and its volume must be seen/);
+      await rejects(stack.up(five), /cannot change the cluster while the state of a member or its volume is unknown/);
       const preview = await stack.preview(five);
       ok(!preview.includes("bootstrap orders-1"), preview.join("; "));
     });

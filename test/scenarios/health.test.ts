@@ -24,7 +24,7 @@ describe("the status after a refresh", () => {
   it("is unreachable if no member was reached, and `pulumi up` then fails until they are back", async () => {
     disconnect();
     deepEqual(await refresh(), ["unreachable", true]);
-    await rejects(stack.up(news), /must be seen/);
+    await rejects(stack.up(news), /cannot change the cluster while the state of a member or its volume is unknown/);
     stack.fleet.unreachable.clear();
     await stack.up(news);
     equal(stack.outs!.status, "ready");

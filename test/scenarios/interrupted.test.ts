@@ -133,7 +133,7 @@ describe("a killed run", () => {
     await stack.up(three);
     await stack.killBefore("hold orders-3", { ...three, state: "stopped" });
     stack.fleet.unreachable.add("orders-3");
-    await rejects(stack.up(three), /must be seen/);
+    await rejects(stack.up(three), /cannot change the cluster while the state of a member or its volume is unknown/);
     stack.fleet.unreachable.clear();
     await stack.killBefore("join orders-2", three);
     match((await stack.preview(three))[1]!, /^the last run was interrupted/);

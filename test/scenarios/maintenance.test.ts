@@ -30,8 +30,8 @@ describe("a cluster in maintenance", () => {
   it("performs no step when maintenance begins, and says what is left", async () => {
     deepEqual(await diff("orders", stored(sick) as never, maintained as never), {});
     deepEqual(fleet.printed, [
-      "[orders] left for the next run: join orders-3",
-      "[orders] left for the next run: verify orders-1 orders-2 orders-3",
+      "[orders] deferred to the next run: join orders-3",
+      "[orders] deferred to the next run: verify orders-1 orders-2 orders-3",
     ]);
     const { outs } = await update("orders", stored(sick) as never, maintained as never);
     deepEqual([fleet.done, outs!.maintenance], [[], true]);
@@ -83,7 +83,7 @@ describe("a cluster in maintenance", () => {
       [{ replace: ["orders-2"] }, "replace"],
     ] as const)
       await rejects(diff("orders", stored(all(members, "synced")) as never, { ...maintained, ...change } as never), {
-        message: `orders is in maintenance, so no guest is touched, and ${says} cannot change: set maintenance to false with that change, or take it back`,
+        message: `orders: cannot change ${says} while the cluster is in maintenance. Set maintenance to false together with this change, or revert the change`,
       });
     deepEqual(
       await diff(
@@ -108,6 +108,6 @@ describe("a cluster in maintenance", () => {
 
   it("is none that is still to be made", async () => {
     const { failures } = await check(undefined, { ...news, maintenance: true });
-    match(failures![0]!.reason, /is of a cluster that is there: leave it out until it is made/);
+    match(failures![0]!.reason, /cannot be set on a new cluster\. Omit it until the cluster exists/);
   });
 });

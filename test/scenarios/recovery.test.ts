@@ -15,7 +15,7 @@ describe("a Galera cluster from whose histories a person chooses", () => {
   const recovery = (evidence: string, from = "orders-2") => ({ ...news, recovery: { from, evidence } }) as typeof news;
   const steps = [
     "recover orders-2",
-    "clean orders-1 orders-3 (what is there is kept aside)",
+    "clean orders-1 orders-3 (moves its abandoned data aside)",
     "join orders-1",
     "join orders-3",
     `verify ${names.join(" ")}`,
@@ -57,13 +57,13 @@ describe("a Galera cluster from whose histories a person chooses", () => {
     const evidence = await printed();
     await rejects(
       stack.preview(recovery("000000000000")),
-      new RegExp(`a decision counts only for what was seen when it was made.*in short ${evidence}`),
+      new RegExp(`does not match the current state of the members.*the current evidence is ${evidence}`),
     );
     stack.fleet.seen["orders-1"] = sight("whole@A:96", 3);
     const begun = stack.fleet.done.length;
     await rejects(
       stack.up(recovery(evidence)),
-      /a decision counts only for what was seen when it was made.*orders-1 is down with whole data A:96/,
+      /`recovery\.evidence` does not match the current state of the members.*orders-1 is down with whole data A:96/,
     );
     deepEqual(stack.fleet.done.slice(begun), []);
     await stack.refresh();

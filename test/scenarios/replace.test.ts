@@ -60,7 +60,7 @@ describe("a replacement", () => {
     deepEqual((await stack.preview({ ...anew, replace: undefined }))[4], "bootstrap orders-1");
     await rejects(
       stack.preview(anew),
-      /a volume is made again only while another member has its data. Seen: orders-1 is the only one/,
+      /cannot replace a volume unless another member has its data. Seen: orders-1 is the only member/,
     );
     stack.fleet.seen["orders-1"] = sight("whole:9,uninstalled,unmounted,unconfigured", 1);
     deepEqual(await stack.up(again), acts(said.slice(1)));
@@ -91,7 +91,7 @@ describe("a replacement", () => {
     await stack.refresh();
     await rejects(
       stack.preview(replaced),
-      /orders: refused: a member's server is taken away only while all others run.*bring orders-3 back first/,
+      /orders: refused: cannot replace a member's server unless all other members are running.*bring orders-3 back first/,
     );
   });
 
@@ -100,12 +100,12 @@ describe("a replacement", () => {
     await stack.refresh();
     ok(
       stack.fleet.printed.includes(
-        "[orders] orders-3 cannot be seen (waited 20 s for SSH to orders-3 (198.18.0.13); last seen: connect ECONNREFUSED); what was seen of it before is kept",
+        "[orders] cannot observe orders-3 (waited 20 s for SSH to orders-3 (198.18.0.13); last seen: connect ECONNREFUSED); keeping its last known status",
       ),
     );
     await rejects(
       stack.preview(replaced),
-      /every member and its volume must be seen.*orders-3 cannot be seen.*deleted with `openstack server delete`; after `pulumi refresh`/,
+      /cannot change the cluster while the state of a member or its volume is unknown.*orders-3 is unreachable.*delete it with `openstack server delete`, then run `pulumi refresh`/,
     );
     stack.fleet.unreachable.clear();
     stack.fleet.seen = {
@@ -129,11 +129,11 @@ describe("a replacement", () => {
 
   it("is refused while the server that was made again was never seen: what was seen of the old one says nothing", async () => {
     stack.fleet.unreachable.add("orders-2");
-    await rejects(stack.up(madeAgain), /orders-2 cannot be seen/);
+    await rejects(stack.up(madeAgain), /orders-2 is unreachable/);
     equal((stack.outs.seen["orders-2"] as { is: string }).is, "unreachable");
     deepEqual((await stack.preview(madeAgain)).slice(2), preview.slice(1));
     const third = madeAgain.members.map((each) => (each.name === "orders-3" ? { ...each, server: "third" } : each));
-    await rejects(stack.preview({ ...madeAgain, members: third, replace: ["orders-3"] }), /orders-2 cannot be seen/);
+    await rejects(stack.preview({ ...madeAgain, members: third, replace: ["orders-3"] }), /orders-2 is unreachable/);
   });
 
   it("also mends a member that went down after the preview: by then the server is gone", async () => {

@@ -80,7 +80,7 @@ describe("flavors", () => {
       {
         name: "Refused",
         message:
-          /a server gets another flavor, image or key through Nova. Seen: there is no access to it, and orders-3 would get one. Way forward: give access/,
+          /cannot change a server's flavor, image or key without access to Nova. Seen: no OpenStack credentials were found, and such a change is pending for orders-3. Way forward: provide OpenStack credentials/,
       },
     );
   });
@@ -131,7 +131,7 @@ describe("a resize", function () {
       () => undefined,
       (error: { reasons: string[]; properties: object }) => error,
     );
-    match(failed!.reasons[0]!, /^resize orders-1: Nova gave up to resize the server to large/);
+    match(failed!.reasons[0]!, /^resize orders-1: Nova failed to resize the server to large/);
     deepEqual(
       (failed!.properties as { flavors: object }).flavors,
       Object.fromEntries(names.map((name) => [name, "m1.small"])),
@@ -149,7 +149,7 @@ describe("a resize", function () {
     try {
       await rejects(update("orders", stored() as never, large as never), {
         message:
-          /the disk of a server never becomes smaller. Seen: with m1\.small a server has 10 GiB, and with large it would have 5 GiB/,
+          /cannot resize a server to a flavor with a smaller disk. Seen: the current flavor m1\.small has 10 GiB, and large has 5 GiB/,
       });
       deepEqual([fleet.done, flavors()], [[], ["m1.small", "m1.small", "m1.small"]]);
     } finally {
@@ -204,10 +204,10 @@ describe("a resize", function () {
         } as never,
       );
       const told = fleet.printed.flatMap(
-        (line) => /waits \d+ s|(?:rebuild|resize|join) orders-\d(?=.*done in)/.exec(line)?.[0] ?? [],
+        (line) => /pausing for \d+ s|(?:rebuild|resize|join) orders-\d(?=.*done in)/.exec(line)?.[0] ?? [],
       );
       const [first, ...others] = names.map((name) => [`rebuild ${name}`, `resize ${name}`, `join ${name}`]);
-      deepEqual(told, [first, ...others.map((acts) => ["waits 3600 s", ...acts])].flat());
+      deepEqual(told, [first, ...others.map((acts) => ["pausing for 3600 s", ...acts])].flat());
     }));
 
   describe("or a rebuild", () => {

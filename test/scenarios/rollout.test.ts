@@ -77,7 +77,7 @@ describe("a rollout with a canary", () => {
     );
     ok(
       fleet.printed.some((line) =>
-        line.endsWith("the canary is well; the next `pulumi up` changes orders-1, orders-2"),
+        line.endsWith("the canary is healthy; the next `pulumi up` updates orders-1, orders-2"),
       ),
       fleet.printed.join("\n"),
     );
@@ -119,7 +119,12 @@ describe("a rollout with a canary", () => {
     const { printed } = await said(sick, { ...canary, options: known.options });
     deepEqual(
       printed.filter((line) => /^(join|restart|canary)/.test(line)),
-      ["join orders-1", "restart orders-2", "restart orders-3", "canary: none, for members come, go or are not well"],
+      [
+        "join orders-1",
+        "restart orders-2",
+        "restart orders-3",
+        "canary: skipped, because members are joining, leaving or unhealthy",
+      ],
     );
   });
 
@@ -170,7 +175,7 @@ describe("a rollout with a canary", () => {
         { ...canary, rollout: { pauseSeconds: 60 } } as never,
       );
       ok(Date.now() - began >= 120_000);
-      equal(fleet.printed.filter((line) => line.includes("waits 60 s, as rollout.pauseSeconds says")).length, 2);
+      equal(fleet.printed.filter((line) => line.includes("pausing for 60 s (rollout.pauseSeconds)")).length, 2);
     }));
 
   it("waits before no restart of one that answers nobody: it is away already", () =>
@@ -182,7 +187,7 @@ describe("a rollout with a canary", () => {
         { ...known, rollout: { pauseSeconds: 3600 } } as never,
       );
       ok(
-        fleet.done.includes("restart orders-2") && !fleet.printed.some((line) => line.includes("waits")),
+        fleet.done.includes("restart orders-2") && !fleet.printed.some((line) => line.includes("pausing for")),
         fleet.printed.join("\n"),
       );
     }));
@@ -280,9 +285,9 @@ describe("a rollout with maxUnavailable", () => {
   it("is refused where those that are away and one more that fails would leave no majority, with the number that may be", async () => {
     deepEqual(await failuresOf(7, 2), []);
     deepEqual(await failuresOf(5, 2), [
-      "rollout: may have a maxUnavailable of 1 at most, and has 2: of 5 members those that are away and one more that fails must leave a majority; 2 may be away of 7",
+      "rollout: maxUnavailable must be at most 1, but is 2: a majority of the 5 members must remain even if one more fails. A limit of 2 needs at least 7 members",
     ]);
-    match((await failuresOf(7, 3))[0]!, /of 2 at most, and has 3: .*; 3 may be away of 9$/);
+    match((await failuresOf(7, 3))[0]!, /at most 2, but is 3: .*\. A limit of 3 needs at least 9 members$/);
     const redis = async (shards: number, replicas: number, maxUnavailable: number) =>
       (
         await check(undefined, {
@@ -295,10 +300,10 @@ describe("a rollout with maxUnavailable", () => {
       ).failures!.map(({ reason }) => reason);
     deepEqual(await redis(3, 1, 3), []);
     deepEqual(await redis(3, 1, 4), [
-      "rollout: may have a maxUnavailable of 3 at most, and has 4: one of each shard may be away",
+      "rollout: maxUnavailable must be at most 3, but is 4: only one member of each shard may be unavailable",
     ]);
     deepEqual(await redis(6, 0, 2), [
-      "rollout: may have a maxUnavailable of 1 at most, and has 2: of 6 primaries without replicas those that are away and one more that fails must leave a majority; 2 may be away of 7",
+      "rollout: maxUnavailable must be at most 1, but is 2: a majority of the 6 primaries without replicas must remain even if one more fails. A limit of 2 needs at least 7 primaries without replicas",
     ]);
   });
 

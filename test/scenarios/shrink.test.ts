@@ -6,7 +6,7 @@ import { acts, Stack } from "../support/stack";
 const [three, five] = [of(1, 2, 3), of(1, 2, 3, 4, 5)];
 const named = (program: typeof three) => program.members.map(({ name }) => name);
 const goesOn = (step: string) =>
-  `the last run did not end: ${step}: connection lost; this one goes on from what it then sees`;
+  `the last run failed: ${step}: connection lost; this run continues from the observed state`;
 
 describe("a shrink", () => {
   let stack: Stack;
@@ -28,7 +28,7 @@ describe("a shrink", () => {
     deepEqual(await stack.preview(program), preview);
     deepEqual(
       await stack.up(program),
-      acts(preview.slice(1).filter((line) => !line.startsWith("the last run did not end"))),
+      acts(preview.slice(1).filter((line) => !line.startsWith("the last run failed"))),
     );
     deepEqual([stack.outs.status, stack.outs.known], ["ready", program.members]);
     deepEqual((await stack.preview(program)).slice(1), []);
@@ -144,7 +144,10 @@ describe("a shrink", () => {
     it("is refused in the preview when a refresh saw orders-4 with another history", async () => {
       stack.fleet.seen["orders-4"] = sight("whole@B:9", 5);
       await stack.refresh();
-      await rejects(stack.preview(three), /orders: refused: a member with another history.*run `pulumi refresh`/);
+      await rejects(
+        stack.preview(three),
+        /orders: refused: cannot join a member with a different cluster state UUID.*run `pulumi refresh`/,
+      );
     });
   });
 
@@ -159,7 +162,7 @@ describe("a shrink", () => {
     it("is refused, and says how it is forgotten", async () => {
       await rejects(
         stack.up(four),
-        /every member and its volume must be seen.*orders-5 cannot be seen.*A leaving member that is gone for ever is named in forget: \["orders-5"\]/s,
+        /cannot change the cluster while the state of a member or its volume is unknown.*orders-5 is unreachable.*If a leaving member is permanently lost, list it in forget: \["orders-5"\]/s,
       );
       deepEqual(stack.fleet.done, []);
       deepEqual(stack.outs.known, five.members);
@@ -190,7 +193,7 @@ describe("a shrink", () => {
       };
       await rejects(
         stack.up(forget("orders-5")),
-        /the cluster still counts a member that cannot be seen: power off orders-5/,
+        /the cluster still counts an unreachable member\. Power off orders-5/,
       );
       deepEqual(stack.fleet.done, []);
     });
@@ -198,10 +201,10 @@ describe("a shrink", () => {
     it("can be forgotten also when what was last seen of it is what was refused", async () => {
       stack.fleet.seen["orders-5"] = sight("whole@B:9", 5);
       stack.fleet.unreachable.clear();
-      await rejects(stack.up(four), /a member with another history/);
+      await rejects(stack.up(four), /cannot join a member with a different cluster state UUID/);
       stack.fleet.unreachable.add("orders-5");
       await stack.refresh();
-      await rejects(stack.preview(four), /a member with another history/);
+      await rejects(stack.preview(four), /cannot join a member with a different cluster state UUID/);
       deepEqual(
         (await stack.preview(forget("orders-5"))).filter((line) => line.startsWith("leave")),
         [],
@@ -220,7 +223,7 @@ describe("a shrink", () => {
   it("is refused while the cluster has a member that no state knows", async () => {
     const four = stack.outs.known.slice(0, 4);
     stack.outs = { ...stack.outs, members: four, known: four };
-    await rejects(stack.up(three), /a cluster has no members but those that are known/);
+    await rejects(stack.up(three), /cannot change a cluster that includes unknown members/);
     deepEqual(stack.fleet.done, []);
   });
 });

@@ -31,7 +31,7 @@ describe("a member that was unresponsive at the last refresh", () => {
     answerAgain();
     const program = { ...of(1, 2, 3), rootPassword: "another-password" };
     const [, warning, ...plan] = await stack.preview(program);
-    match(warning!, /^warning: orders-2 did not answer when last observed/);
+    match(warning!, /^warning: orders-2 did not respond when last observed/);
     match(plan[0]!, /^secure orders-1/);
     await stack.up(program);
     deepEqual(await stack.preview(program), []);
@@ -39,7 +39,7 @@ describe("a member that was unresponsive at the last refresh", () => {
 
   it("is refused by the run while it does not answer, and the same command works once it does", async () => {
     const done = stack.fleet.done.length;
-    await rejects(stack.up(of(1, 2, 3)), /orders-2 runs and does not answer/);
+    await rejects(stack.up(of(1, 2, 3)), /orders-2 is running but not responding/);
     equal(stack.fleet.done.length, done);
     answerAgain();
     await stack.up(of(1, 2, 3));
@@ -48,7 +48,7 @@ describe("a member that was unresponsive at the last refresh", () => {
 
   it("still blocks the preview of a replacement, which deletes a server before any member is observed", async () => {
     const members = [...of(1, 2).members, { ...member("orders-3"), server: "another" }];
-    await rejects(stack.preview({ ...of(), members, replace: ["orders-3"] }), /orders-2 runs and does not answer/);
+    await rejects(stack.preview({ ...of(), members, replace: ["orders-3"] }), /orders-2 is running but not responding/);
   });
 });
 
@@ -77,7 +77,7 @@ describe("the preview of a cluster with unresponsive members", () => {
         };
         const { refused, lines } = previewPlan(stored, document);
         equal(refused?.message, undefined, affected.join());
-        match(lines[0]!, /^warning: .* did not answer/);
+        match(lines[0]!, /^warning: .* did not respond/);
       }
     });
 });

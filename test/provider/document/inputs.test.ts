@@ -98,9 +98,9 @@ describe("inputs", () => {
   it("a datastore is one that we know", () => {
     throws(
       () => datastoreByName("oracle"),
-      /"oracle" is not known; known are cassandra, galera, mongodb, redis, vertica/,
+      /unknown datastore "oracle": must be one of cassandra, galera, mongodb, redis, vertica/,
     );
-    throws(() => datastoreByName("constructor"), /not known/);
+    throws(() => datastoreByName("constructor"), /unknown datastore/);
     doesNotThrow(() => datastoreByName(news.datastore));
   });
 });

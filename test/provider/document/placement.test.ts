@@ -78,8 +78,8 @@ describe("other zones", () => {
 
   it("are refused while nobody is made again with them, and say who would be; with the first it is said who is left", async () => {
     deepEqual(await reasons(known, { ...known, servers, places: places("orders-3") }), [
-      "availabilityZones: moves no member by itself, for none may be away while another is: orders-1 (zone az1 to az2), orders-2 (zone az1 to az2) would be made again. " +
-        "With this change, name one of them in `replace` with each `pulumi up`; or set it back",
+      "availabilityZones: cannot move members automatically, because they must be replaced one at a time: orders-1 (zone az1 to az2), orders-2 (zone az1 to az2). " +
+        "Keep this change and add one member to `replace` per `pulumi up`, or revert the change",
     ]);
     deepEqual(fleet.printed, []);
     deepEqual(
@@ -92,7 +92,7 @@ describe("other zones", () => {
       [],
     );
     deepEqual(fleet.printed, [
-      "[orders] orders-2 is still to move (zone az1 to az2): name one of them in `replace` with each `pulumi up`",
+      "[orders] orders-2 still has to move (zone az1 to az2): add one member to `replace` per `pulumi up`",
     ]);
   });
 
@@ -104,7 +104,7 @@ describe("other zones", () => {
           { ...known, servers, replace: ["orders-1"], places: places() },
         )
       )[0]!,
-      /^availabilityZones: moves no member by itself/,
+      /^availabilityZones: cannot move members automatically/,
     ));
 
   it("are no change once asked for: who is left is said with each preview, and may be made again in any order", async () => {
@@ -181,7 +181,7 @@ describe("a volume of another type", () => {
     for (const replace of [undefined, ["orders-2"]])
       await rejects(
         stack.up({ ...other({ volume: "fast" }), replace }),
-        /a member's volume is made again only together with its server. Seen: orders-2 would get another volume under a server that stays/,
+        /cannot replace a member's volume without replacing its server. Seen: orders-2 would get a new volume on the existing server/,
       );
     delete stack.fleet.seen["orders-2"];
     await stack.up({ ...other({ server: "another", volume: "fast" }), replace: ["orders-2"] });
@@ -232,7 +232,7 @@ describe("a Redis member whose volume is made again, too", () => {
     const behind = { ...ran, "sessions-1-2": { ...ran["sessions-1-2"], linked: false } } as typeof ran;
     match(
       planned("sessions-1-1", behind).refused!.message,
-      /a primary's server is taken away only after another of its shard took over\. .*Way forward: none of the others has all of its writes: wait until sessions-1-2 has a link to it again, and `pulumi refresh`/,
+      /cannot replace a primary's server before one of its replicas has taken over\. .*Way forward: no replica is in sync\. Wait until sessions-1-2 has reconnected, then run `pulumi refresh`/,
     );
     deepEqual(planned("sessions-1-2", behind).refused, undefined);
   });
@@ -241,11 +241,11 @@ describe("a Redis member whose volume is made again, too", () => {
     const { message } = planned("sessions-1-1").refused!;
     match(
       message,
-      /a primary's server is taken away only after another of its shard took over. Seen: sessions-1-1 is primary of slots 0-5461.*sessions-1-2 is replica/,
+      /cannot replace a primary's server before one of its replicas has taken over. Seen: sessions-1-1 is up as primary \(.*sessions-1-2 is up as replica/,
     );
     match(
       message,
-      /name sessions-1-2 in `replace`, if that is to go too; then take `replace` out and change `restartTrigger`.*`openstack server stop sessions-1-1`/,
+      /remove `replace` and change `restartTrigger`.*If sessions-1-2 must be replaced too, do that first.*`openstack server stop sessions-1-1`/,
     );
     const swapped = { ...ran, "sessions-1-1": ran["sessions-1-2"], "sessions-1-2": ran["sessions-1-1"] } as typeof ran;
     deepEqual(planned("sessions-1-1", swapped).refused, undefined);

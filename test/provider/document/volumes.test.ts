@@ -32,7 +32,7 @@ describe("volumes that differ by role", () => {
 
   it("do not shrink", () =>
     deepEqual(unsupportedServerChanges(was, servers({ size: 4 }), members), [
-      { argument: "volumes", was: 5, why: "makes volumes smaller, which no cloud does" },
+      { argument: "volumes", was: 5, why: "would shrink volumes, which OpenStack does not support" },
     ]));
 
   it("get another type as those of all do, and only one that the cloud has", () => {
@@ -50,6 +50,6 @@ describe("volumes that differ by role", () => {
   it("count for the quota as they are, and routers not at all", () => {
     const quotas = { volumes: { limit: 1, used: 0 }, "GiB of volumes": { limit: 100, used: 0 } };
     const [wrong] = checkQuotas({ cluster: "db", members, servers: was }, members, { ...facts, quotas }, undefined);
-    match(wrong!.reason, /2 volumes, where 1 of 1 are left; 105 GiB of volumes/);
+    match(wrong!.reason, /2 volumes \(1 of 1 left\), 105 GiB of volumes/);
   });
 });

@@ -88,10 +88,10 @@ describe("a cluster that is stopped", () => {
       [{ rootPassword: "another-passw0rd" }, "rootPassword"],
     ] as const) {
       await rejects(diff("orders", stored(held, stopped) as never, { ...stopped, ...change } as never), {
-        message: `orders is stopped, and ${says} cannot change with that: set state to running with that change, or take it back`,
+        message: `orders: cannot change ${says} while the cluster is stopped. Set state to running together with this change, or revert the change`,
       });
       await rejects(diff("orders", stored(all(members, "synced")) as never, { ...stopped, ...change } as never), {
-        message: `orders is to be stopped, and ${says} cannot change with that: change it first, in a run of its own, or take it back`,
+        message: `orders: cannot change ${says} while the cluster is being stopped. Apply this change first in a separate run, or revert the change`,
       });
     }
     deepEqual(
@@ -121,7 +121,7 @@ describe("a cluster that is stopped", () => {
         stored({ ...all(members, "synced/2"), "orders-3": sight("whole:9", 3) }) as never,
         stopped as never,
       ),
-      /refused: a cluster that runs is stopped only while all its members are in\. Seen: .*orders-3 is down/,
+      /refused: cannot stop a running cluster unless all members have joined it\. Seen: .*orders-3 is down/,
     );
   });
 
@@ -136,7 +136,7 @@ describe("a cluster that is stopped", () => {
 
   it("is none that is still to be made, and one that says that it runs is one that says nothing", async () => {
     const { failures } = await check(undefined, { ...news, state: "stopped" });
-    match(failures![0]!.reason, /is of a cluster that is there: leave it out until it is made/);
+    match(failures![0]!.reason, /cannot be set on a new cluster\. Omit it until the cluster exists/);
     equal((await check(undefined, { ...news, state: "running" })).failures!.length, 0);
   });
 });

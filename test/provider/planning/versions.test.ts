@@ -77,32 +77,33 @@ describe("what becomes of members' major version", () => {
     throws(() => planned("1.0", is("2.0"), is("1.0")), {
       name: "Refused",
       message:
-        /data that a later version has opened are opened by no older one\. Seen: a has 2\.0 installed and data of 2\.0; wanted 1\.0\. Way forward: set `version` to "2\.0"/,
+        /cannot downgrade a member whose data were opened by a newer version\. Seen: a has 2\.0 installed and data written by 2\.0; the desired version is 1\.0\. Way forward: set `version` to "2\.0"/,
     });
   });
 
   it("is no leap over what the vendor names, and the way there is told", () =>
     throws(() => planned("3.0", is("1.0")), {
       message:
-        /a major version is changed only as its vendor has tried\..*https:\/\/example\.com.*set `version` to "2\.0", from where it goes on, or back/,
+        /cannot upgrade between these major versions, because the vendor does not support that path\..*https:\/\/example\.com.*upgrade to "2\.0" first, or revert `version`/,
     }));
 
   it("comes with an image, for whom it is still to come", () => {
     for (const wanted of ["1.0", "2.0"])
       throws(() => planned(wanted, is("1.0"), { version: "2.0", writtenBy: "1.0" }, noServerChanges), {
-        message: /another `version` comes with another `image`.*Seen: [ab] has/,
+        message: /cannot change `version` without changing `image`.*Seen: (?:[ab] has|a, b have)/,
       });
   });
 
   it("is not guessed while members are of several, and none that is older than the data comes with an image", () => {
     throws(() => planned(undefined, is("1.0"), is("2.0")), {
-      message: /where they are on their way to another `version` names it.*set `version` to "2\.0"/,
+      message: /must set `version` while the members have different major versions.*set `version` to "2\.0"/,
     });
     throws(() => planned(undefined, { version: "1.0", writtenBy: "2.0" }, is("2.0"), noServerChanges), {
-      message: /are opened by no older one\. Seen: a has 1\.0 installed and data of 2\.0/,
+      message:
+        /cannot downgrade a member whose data were opened by a newer version\. Seen: a has 1\.0 installed and data written by 2\.0/,
     });
     throws(() => planned(undefined, { version: "2.0", writtenBy: "1.0" }, is("1.0"), noServerChanges), {
-      message: /another `version` comes with another `image`/,
+      message: /cannot change `version` without changing `image`/,
     });
   });
 

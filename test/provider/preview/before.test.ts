@@ -43,7 +43,7 @@ describe("a change, before the first resource of its cluster changes", () => {
   it("is refused in the cluster's own words", async () => {
     equal(
       await refused({ maintenance: true, forget: ["invoices-9"] }),
-      "invoices is in maintenance, so no guest is touched, and forget cannot change: set maintenance to false with that change, or take it back",
+      "invoices: cannot change forget while the cluster is in maintenance. Set maintenance to false together with this change, or revert the change",
     );
     match((await refused({ authorities: ["2"] }))!, /^authorities: /);
   });
@@ -55,7 +55,7 @@ describe("a change, before the first resource of its cluster changes", () => {
         { restartTrigger: "", replace: ["invoices-2"] },
         { before: { cluster: { ...cluster, seen: observed } }, asked: { replace: ["invoices-2"] } },
       ))!,
-      /invoices-3.*This is what the last look saw/s,
+      /invoices-3.*This is based on the last observed state/s,
     );
   });
 
@@ -77,16 +77,19 @@ describe("a change, before the first resource of its cluster changes", () => {
       cluster: { ...cluster, seen: observed },
       servers: Object.fromEntries(Object.entries(servers).filter(([id]) => id !== server)),
     };
-    match((await refused({}, { before }))!, /a member whose data vanished .*delete the member's server and volume/);
+    match(
+      (await refused({}, { before }))!,
+      /cannot bootstrap or join a cluster with a member whose data has disappeared.*delete the member's server and volume/,
+    );
     equal(await refused({}, { before: { ...before, volumes: volumes.filter((id) => id !== volume) } }), undefined);
   });
 
   it("is refused where it would give the cluster another name, with the way to keep it", async () => {
     match(
       (await refused({}, { before: { resource: "shop-db" }, asked: { cluster: "shop-db" } }))!,
-      /give it `aliases: \[\{ name: "invoices" \}\]`/,
+      /Set `aliases: \[\{ name: "invoices" \}\]`/,
     );
-    match((await refused({}, { asked: { cluster: "shop-db" } }))!, /take `aliases` out/);
+    match((await refused({}, { asked: { cluster: "shop-db" } }))!, /Remove `aliases`/);
   });
 
   describe("after a rename that was cut", () => {

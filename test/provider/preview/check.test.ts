@@ -116,13 +116,13 @@ describe("check", () => {
     it("of a new cluster may be any; of one that is there they come in steps, which the change says", async () => {
       deepEqual(await reasons({}, changed({ authorities: ["b", "a"] })), []);
       deepEqual(await reasons(known, changed({ authorities: ["2"] })), [
-        'authorities: cannot begin with "2", which nobody trusts yet: members and clients would refuse its certificates. Trust it first, ["1","2"], and let it sign with the next change',
+        'authorities: cannot list "2" first, because members and clients do not trust it yet and would reject its certificates. Apply ["1","2"] first, then move it to the front in the next change',
       ]);
       deepEqual(await reasons({ ...known, authorities: ["1", "2"] }, changed({ authorities: ["2"] })), [
-        'authorities: cannot drop "1", which signs until now, in the same change: let "2" sign first, ["2","1"], and drop it with the next change',
+        'authorities: cannot remove "1" yet, because it signed the current certificates. Apply ["2","1"] first so that "2" signs, then remove "1" in the next change',
       ]);
       deepEqual(await reasons({ ...known, authorities: ["2"] }, news), [
-        'authorities: cannot begin with "1", which nobody trusts yet: members and clients would refuse its certificates. Trust it first, ["2","1"], and let it sign with the next change',
+        'authorities: cannot list "1" first, because members and clients do not trust it yet and would reject its certificates. Apply ["2","1"] first, then move it to the front in the next change',
       ]);
       deepEqual((await next(known, ["1", "2"])).plan, {
         "change authorities": [
@@ -140,18 +140,18 @@ describe("check", () => {
 
   it("refuses by name what this version cannot change", async () => {
     const changing = (what: string) =>
-      `${what}: changing ${what} of a cluster that exists cannot be done by this version; set it back`;
+      `${what}: changing ${what} on an existing cluster is not supported. Revert the change`;
     for (const [change, text] of [
       [
         { owner: { ...news.owner, cluster: "sales" } },
-        'name: giving a cluster another name cannot be done by this version; give the resource `aliases: [{ name: "orders" }]`',
+        'name: cannot rename a cluster. Give the resource `aliases: [{ name: "orders" }]`',
       ],
       ...["network", "locality"].map(
         (key) => [{ servers: { ...news.servers, [key]: "another" } }, changing(key)] as const,
       ),
       [
         { servers: { ...news.servers, volumeSize: 1 } },
-        "volume.size: changing volume.size of a cluster that exists makes volumes smaller, which no cloud does; set it back",
+        "volume.size: changing volume.size on an existing cluster would shrink volumes, which OpenStack does not support. Revert the change",
       ],
     ] as const)
       deepEqual(await reasons(known, changed(change)), [text]);
@@ -166,53 +166,54 @@ describe("check", () => {
 
   it("names no property to the engine, which would print its value: a password", async () => {
     deepEqual((await check({}, changed({ rootPassword: "short" }) as never)).failures, [
-      { property: "", reason: "rootPassword: must have 8 to 200 characters, and no NUL among them" },
+      { property: "", reason: "rootPassword: must have 8 to 200 characters and contain no NUL" },
     ]);
   });
 
   it("refuses wrong arguments by name, in a new cluster and in a change", async () => {
-    const hostKey = "not a public host key; give it as ssh-keyscan prints it";
+    const hostKey = "must be a public host key, as printed by ssh-keyscan";
     for (const [change, text] of [
       [{ options: { vendor: "oracle" } }, 'vendor: must be "mariadb" or "percona"'],
       [
         { options: { ...news.options, configuration: { "loose-wsrep_on": 0 } } },
-        "configuration.loose-wsrep_on: is set by the package itself: leave it out; without it a member keeps its writes to itself",
+        "configuration.loose-wsrep_on: cannot be set, because a member does not replicate its writes without it. Remove it",
       ],
       [
         { access: { ...news.access, privateKey: "none" } },
-        "access.privateKey: not a private key in PEM or OpenSSH form",
+        "access.privateKey: must be a private key in PEM or OpenSSH format",
       ],
       [{ access: { ...news.access, hostKeys: { "orders-1": "no key" } } }, `access.hostKeys.orders-1: ${hostKey}`],
       [
         { access: { ...news.access, bastion: { host: "bastion", user: "jump", hostKey: "no key" } } },
         `access.bastion.hostKey: ${hostKey}`,
       ],
-      [{ rootPassword: "short" }, "rootPassword: must have 8 to 200 characters, and no NUL among them"],
-      [{ rootPassword: "x".repeat(201) }, "rootPassword: must have 8 to 200 characters, and no NUL among them"],
-      [{ rootPassword: "with\0 a NUL" }, "rootPassword: must have 8 to 200 characters, and no NUL among them"],
+      [{ rootPassword: "short" }, "rootPassword: must have 8 to 200 characters and contain no NUL"],
+      [{ rootPassword: "x".repeat(201) }, "rootPassword: must have 8 to 200 characters and contain no NUL"],
+      [{ rootPassword: "with\0 a NUL" }, "rootPassword: must have 8 to 200 characters and contain no NUL"],
       [
         { formerPasswords: ["former-password", "short"] },
-        "formerPasswords.1: must have 8 to 200 characters, and no NUL among them",
+        "formerPasswords.1: must have 8 to 200 characters and contain no NUL",
       ],
       [{ formerPasswords: "former-password" }, "formerPasswords: must be a list of passwords"],
       [
         { formerPasswords: ["password-1", "password-2", "password-3", "password-4"] },
-        "formerPasswords: must be 3 passwords at most: end those that no client needs any more",
+        "formerPasswords: must have at most 3 passwords. Remove those that clients no longer use",
       ],
       [
         { rootPassword: "given-password", formerPasswords: ["given-password"] },
-        "formerPasswords: must name each password once, and not the present one, rootPassword: take it out",
+        "formerPasswords: must not repeat a password or include the current rootPassword. Remove the duplicate",
       ],
       [
         { formerPasswords: ["former-password", "former-password"] },
-        "formerPasswords: must name each password once, and not the present one, rootPassword: take it out",
+        "formerPasswords: must not repeat a password or include the current rootPassword. Remove the duplicate",
       ],
     ] as const)
       for (const olds of [{}, known]) equal((await reasons(olds, changed(change)))[0], text);
   });
 
   it("refuses a former password that is the present one, also where that was kept, or is set back", async () => {
-    const text = "formerPasswords: must name each password once, and not the present one, rootPassword: take it out";
+    const text =
+      "formerPasswords: must not repeat a password or include the current rootPassword. Remove the duplicate";
     deepEqual(await reasons(known, changed({ formerPasswords: [known.rootPassword] })), [text]);
     deepEqual(
       await reasons(
@@ -242,7 +243,7 @@ describe("check", () => {
         options: { vendor: "mariadb", configuration: Object.fromEntries(settings.map((setting) => [setting, 500])) },
       });
     const refusal =
-      "configuration.max_conections: is no setting of MariaDB: did you mean max_connections? Write that, or leave it out";
+      "configuration.max_conections: is not a MariaDB setting. Did you mean max_connections? Correct the name or remove the setting";
 
     it("with a typing error is refused of a new cluster, and of one that is there and has it not", async () => {
       for (const olds of [{}, known]) deepEqual(await reasons(olds, set("max_conections")), [refusal]);
@@ -265,7 +266,7 @@ describe("check", () => {
     it("that the package does not know is warned of before the steps of a new cluster", async () => {
       deepEqual(await reasons({}, set("no_such_option")), []);
       deepEqual(fleet.printed.slice(0, 2), [
-        "[orders] warning: configuration.no_such_option is no setting of MariaDB that this package knows: if neither a later release nor a plugin in the image has it, `pulumi up` will refuse it",
+        "[orders] warning: configuration.no_such_option is not a known MariaDB setting. `pulumi up` will refuse it unless a later release or a plugin in the image provides it",
         "[orders] install orders-1 orders-2 orders-3",
       ]);
     });
@@ -336,31 +337,31 @@ describe("check", () => {
 
     const [old, first, second] = [known.rootPassword, "first-password", "second-password"];
     for (const [title, olds, change, step] of [
-      ["change rootPassword", {}, { rootPassword: first }, "new password, 1 former ends"],
+      ["change rootPassword", {}, { rootPassword: first }, "new password, 1 former password revoked"],
       [
         "change rootPassword, formerPasswords",
         {},
         { rootPassword: first, formerPasswords: [old] },
-        "new password, 1 former works on",
+        "new password, 1 former password still valid",
       ],
       [
         "change formerPasswords",
         { rootPassword: first, formerPasswords: [old] },
         { rootPassword: first },
-        "1 former ends",
+        "1 former password revoked",
       ],
-      ["change formerPasswords", {}, { formerPasswords: [first] }, "1 former works on"],
+      ["change formerPasswords", {}, { formerPasswords: [first] }, "1 former password still valid"],
       [
         "change rootPassword, formerPasswords",
         { rootPassword: first, formerPasswords: [old] },
         { rootPassword: second, formerPasswords: [first] },
-        "new password, 1 former ends, 1 former works on",
+        "new password, 1 former password revoked, 1 former password still valid",
       ],
       [
         "change rootPassword",
         { formerPasswords: [first, second] },
         { rootPassword: "third-password", formerPasswords: [first, second] },
-        "new password, 1 former ends, 2 former work on",
+        "new password, 1 former password revoked, 2 former passwords still valid",
       ],
     ] as const)
       it(`${title}: ${step}`, async () => {
@@ -390,7 +391,7 @@ describe("check", () => {
           "change maxMemory, password, formerPasswords",
           [
             `configure ${six.join(" ")} (maxmemory live)`,
-            `secure ${six.join(" ")} (new password, 1 former works on)`,
+            `secure ${six.join(" ")} (new password, 1 former password still valid)`,
             `verify ${six.join(" ")}`,
           ],
         ],
@@ -400,7 +401,7 @@ describe("check", () => {
     it("a password that is not known yet may be another", async () => {
       const { inputs } = await check(known, changed({ rootPassword: runtime.unknownValue }));
       deepEqual(inputs.plan, {
-        "change rootPassword": ["secure orders-1 (password)", "verify orders-1 orders-2 orders-3"],
+        "change rootPassword": ["secure orders-1 (password may change)", "verify orders-1 orders-2 orders-3"],
       });
     });
 
@@ -467,7 +468,7 @@ describe("check", () => {
     });
     it("is refused, with what gives access", async () =>
       deepEqual(await reasons(known, changed({ servers: { ...news.servers, flavor: "m1.large" } })), [
-        "flavor: another one for orders-1, orders-2, orders-3 needs Nova: give access to Nova from where `pulumi` runs: OS_CLOUD and a clouds.yaml, or OS_AUTH_URL and its like, or the argument `cloud`; or set it back",
+        "flavor: cannot be changed for orders-1, orders-2, orders-3 without access to Nova: provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument. Otherwise, revert the change",
       ]));
   });
 
@@ -505,7 +506,7 @@ describe("check", () => {
     ] as const)
       it(`of members that stay ${what}, whoever comes or goes`, async () =>
         deepEqual(await reasons(olds, wanted), [
-          "memberOverrides: changing memberOverrides of a cluster that exists cannot be done by this version; set it back",
+          "memberOverrides: changing memberOverrides on an existing cluster is not supported. Revert the change",
         ]));
   });
 

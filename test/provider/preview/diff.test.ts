@@ -60,7 +60,7 @@ describe("diff", () => {
 
   it("while the last run did not end it is a change, also when a refresh cleared the engine's memory of it", async () => {
     deepEqual(await diff("orders", stored({}, "failed"), known), { changes: true });
-    ok(fleet.printed[0]!.startsWith("[orders] the last run did not end"));
+    ok(fleet.printed[0]!.startsWith("[orders] the last run failed"));
   });
 
   it("of a rotation says what becomes of passwords and shows none, and knows one that is taken out", async () => {
@@ -70,7 +70,7 @@ describe("diff", () => {
     deepEqual(await diff("orders", { ...healthy, ...rotated }, dropped), {});
     deepEqual(
       fleet.printed,
-      ["new password, 1 former works on", "1 former ends"].flatMap((step) => [
+      ["new password, 1 former password still valid", "1 former password revoked"].flatMap((step) => [
         `[orders] secure orders-1 (${step})`,
         `[orders] verify ${members.join(" ")}`,
       ]),
@@ -87,7 +87,7 @@ describe("diff", () => {
       }),
       {
         message:
-          "orders is in maintenance, so no guest is touched, and rootPassword, formerPasswords cannot change: set maintenance to false with that change, or take it back",
+          "orders: cannot change rootPassword, formerPasswords while the cluster is in maintenance. Set maintenance to false together with this change, or revert the change",
       },
     ));
 
@@ -105,8 +105,8 @@ describe("diff", () => {
       {},
     );
     deepEqual(fleet.printed, [
-      "[orders] left for the next run: join orders-3",
-      `[orders] left for the next run: verify ${members.join(" ")}`,
+      "[orders] deferred to the next run: join orders-3",
+      `[orders] deferred to the next run: verify ${members.join(" ")}`,
     ]);
   });
 
@@ -178,7 +178,9 @@ describe("diff", () => {
     };
     deepEqual(await said(healthy, ["1", "2"]), ["configure orders-1 orders-2 orders-3 (trusts authorities 1, 2)"]);
     const both = { ...stored(seenAs("synced,by=1+2", "synced,by=1+2", "synced,by=1+2")), authorities: ["1", "2"] };
-    deepEqual(await said(both, ["2", "1"]), ["configure orders-1 orders-2 orders-3 (certificates by authority 2)"]);
+    deepEqual(await said(both, ["2", "1"]), [
+      "configure orders-1 orders-2 orders-3 (certificates signed by authority 2)",
+    ]);
     const signed = {
       ...both,
       seen: seenAs("synced,by=2+1", "synced,by=2+1", "synced,by=2+1"),
@@ -198,7 +200,7 @@ describe("diff", () => {
     };
     deepEqual(await said(cut, ["2", "1"]), [
       "configure orders-3 (trusts authorities 2, 1)",
-      "configure orders-1 orders-3 (certificates by authority 2)",
+      "configure orders-1 orders-3 (certificates signed by authority 2)",
     ]);
   });
 
@@ -210,7 +212,7 @@ describe("diff", () => {
       fails(
         emptied,
         {},
-        /^Error: orders: refused: a member whose data vanished.*This is what the last look saw: once it is mended, run `pulumi refresh`\.$/,
+        /^Error: orders: refused: cannot bootstrap or join a cluster with a member whose data has disappeared.*This is based on the last observed state\. After you fix the problem, run `pulumi refresh`\.$/,
       ));
 
     it("has no stack, which Pulumi would print beside it", () =>
@@ -218,7 +220,7 @@ describe("diff", () => {
 
     it("fails it whatever changes beside", async () => {
       for (const change of [of(1, 2, 3, 4, 5), { deletionProtection: false, forget: [] }, { forget: ["orders-4"] }])
-        await fails(emptied, change, /vanished/);
+        await fails(emptied, change, /data has disappeared/);
     });
 
     it("is only printed of a change that needs no guest", async () => {
@@ -234,7 +236,11 @@ describe("diff", () => {
       deepEqual(await diff("orders", { ...emptied, status: "failed" }, { ...known, deletionProtection: false }), {
         changes: true,
       });
-      await fails({ ...emptied, status: "failed" }, { access: { ...known.access, user: "admin" } }, /vanished/);
+      await fails(
+        { ...emptied, status: "failed" },
+        { access: { ...known.access, user: "admin" } },
+        /data has disappeared/,
+      );
     });
   });
 
@@ -300,9 +306,9 @@ describe("diff", () => {
     await diff("orders", olds, { ...known, ...ring, forget: ["orders-4"] });
     deepEqual(fleet.printed.map((line) => line.replace("[orders] ", "")).slice(1), [
       ...["repair orders-1", "repair orders-2", "repair orders-3"],
-      "remove orders-1 (orders-4 is gone for good)",
+      "remove orders-1 (orders-4 is permanently gone)",
       "verify orders-1 orders-2 orders-3",
-      "leave orders-4 (only if orders-4 answers again)",
+      "leave orders-4 (only if orders-4 can be reached again)",
     ]);
   });
 
@@ -326,7 +332,7 @@ describe("diff", () => {
     it("is refused while another member is down, and when two servers would be made again", async () => {
       const refusal = (missing: string) =>
         new RegExp(
-          `orders: refused: a member's server is taken away only while all others run.*bring ${missing} back first, without \`replace\``,
+          `orders: refused: cannot replace a member's server unless all other members are running.*bring ${missing} back first, in a run without \`replace\``,
         );
       await rejects(diff("orders", stored(seenAs("synced/2", "synced/2", "whole:9")), again), refusal("orders-3"));
       await rejects(
@@ -362,7 +368,7 @@ describe("diff", () => {
     for (const [name, change] of Object.entries(changes))
       await rejects(
         diff("orders", { ...stored({}), ...ring }, { ...known, ...ring, options: { ...ring.options, ...change } }),
-        new RegExp(`changing ${name} of a cluster that runs cannot be done`),
+        new RegExp(`cannot change ${name} on an existing cluster`),
       );
   });
 
@@ -370,7 +376,7 @@ describe("diff", () => {
     const news = { ...known, options: { ...known.options, configuration: { max_connections: 501 } } };
     await rejects(
       diff("orders", healthy, { ...news, options: { ...news.options, vendor: "percona" } }),
-      /changing vendor of a cluster that runs cannot be done by this version; set it back/,
+      /cannot change vendor on an existing cluster\. Revert the change/,
     );
     deepEqual(await diff("orders", stored({}, "failed"), news), { changes: true });
   });
@@ -382,7 +388,7 @@ describe("diff", () => {
     };
     await rejects(
       diff("orders", healthy, news),
-      /^Error: orders: configuration\.innodb_page_size counts when data are first made.*16384: set it back/,
+      /^Error: orders: configuration\.innodb_page_size cannot change, because the data was initialized with the value 16384\. Revert it/,
     );
     deepEqual(await diff("orders", stored({}, "failed"), news), { changes: true });
   });
@@ -421,15 +427,15 @@ describe("diff", () => {
       const now = stored(all(members, "synced,is=10.11"));
       await rejects(
         diff("orders", now, versioned("11.8", known.servers.image)),
-        /orders: refused: another `version` comes with another `image`/,
+        /orders: refused: cannot change `version` without changing `image`/,
       );
       await rejects(
         diff("orders", now, versioned("12.3")),
-        /orders: refused: a major version is changed only as its vendor has tried/,
+        /orders: refused: cannot upgrade between these major versions, because the vendor does not support that path/,
       );
       await rejects(
         diff("orders", now, versioned("10.6")),
-        /orders: refused: data that a later version has opened are opened by no older one/,
+        /orders: refused: cannot downgrade a member whose data were opened by a newer version/,
       );
     });
 
@@ -501,8 +507,8 @@ describe("diff", () => {
     };
     const wanted = wanting("max_connections", "max_tmp_total_space_usage");
     deepEqual(await of("10.11", {}, wanted), [
-      "[orders] warning: configuration.max_tmp_total_space_usage is a setting of MariaDB 11.8, and none of MariaDB 10.11 that this package knows: " +
-        "if neither a later release nor a plugin in the image has it, `pulumi up` will refuse it",
+      "[orders] warning: configuration.max_tmp_total_space_usage exists in MariaDB 11.8, but is not a known MariaDB 10.11 setting. " +
+        "`pulumi up` will refuse it unless a later release or a plugin in the image provides it",
     ]);
     deepEqual(
       [await of("11.8", {}, wanted), await of("10.11", wanted, { ...wanted, deletionProtection: false })],
@@ -523,7 +529,7 @@ describe("diff", () => {
     };
     await diff("orders", healthy, later as never);
     deepEqual(fleet.printed, [
-      "[orders] configuration, flavor, volume.size: not known before the resources that tell it are made; what follows from it, a restart of members among it, is not shown here",
+      "[orders] configuration, flavor, volume.size: unknown until other resources are created, so this preview omits the resulting steps, which may include restarts",
     ]);
   });
 

@@ -43,7 +43,7 @@ const reasons = async (asked: object, told: unknown, olds: object = {}) =>
 
 describe("what a cluster needs of its cloud", () => {
   const noFlavor = (at: string) =>
-    `${at}: the cloud has no flavor "m1.huge" that this project may use; \`openstack flavor list\` shows what it has`;
+    `${at}: cannot find the flavor "m1.huge" in this project. Run \`openstack flavor list\` to see the available ones`;
   const huge = with_({ flavors: { ...facts.flavors, "m1.huge": "none" } });
   for (const [name, asked, told, ...texts] of [
     ["all of it is there", {}, facts],
@@ -65,37 +65,37 @@ describe("what a cluster needs of its cloud", () => {
       "name",
       {},
       with_({ keyPair: "shop-test-orders" }),
-      "name: the keypair shop-test-orders, which is this cluster's to make, is there already, so another cluster orders may be, of a stack and a project of the same names: give this one another name, or, where nothing uses it any more, `openstack keypair delete shop-test-orders`",
+      "name: cannot create the keypair shop-test-orders, because it already exists. It may belong to another cluster orders with the same project and stack names. Choose a different name. If nothing uses the keypair, delete it with `openstack keypair delete shop-test-orders`",
     ],
     [
       "image",
       {},
       with_({ images: { "debian-12": "none" } }),
-      'image: the cloud has no image "debian-12" that this project may use; `openstack image list` shows what it has',
+      'image: cannot find the image "debian-12" in this project. Run `openstack image list` to see the available ones',
     ],
     [
       "image that is two",
       {},
       with_({ images: { "debian-12": "several" } }),
-      'image: the cloud has several images with the name "debian-12": it must be one; `openstack image list` shows them',
+      'image: must match exactly one image, but several are named "debian-12". Run `openstack image list` to see them',
     ],
     [
       "flavor too small for the image",
       {},
       with_({ images: { "debian-12": { minRam: 4096, minDisk: 2 } } }),
-      "flavor: m1.small has 2048 MiB of memory and 10 GiB of disk, but the image debian-12 needs 4096 MiB and 2 GiB: take a larger flavor",
+      "flavor: cannot use m1.small, because it has 2048 MiB of memory and 10 GiB of disk, and the image debian-12 needs 4096 MiB and 2 GiB. Choose a larger flavor",
     ],
     [
       "flavor with too small a disk",
       {},
       with_({ images: { "debian-12": { minRam: 0, minDisk: 20 } } }),
-      "flavor: m1.small has 2048 MiB of memory and 10 GiB of disk, but the image debian-12 needs 0 MiB and 20 GiB: take a larger flavor",
+      "flavor: cannot use m1.small, because it has 2048 MiB of memory and 10 GiB of disk, and the image debian-12 needs 0 MiB and 20 GiB. Choose a larger flavor",
     ],
     [
       "flavor with too little memory for the datastore",
       { document: { ...document, options: { vendor: "mariadb", configuration: { innodb_buffer_pool_size: "3G" } } } },
       facts,
-      "flavor: m1.small has 2048 MiB of memory, but innodb_buffer_pool_size = 3G and 256 MiB beside it are 3328 MiB: take a larger flavor, or ask for less",
+      "flavor: cannot use m1.small, because it has 2048 MiB of memory and a member needs 3328 MiB (innodb_buffer_pool_size = 3G and 256 MiB of overhead). Choose a larger flavor, or lower the memory settings",
     ],
     [
       "flavor with too little memory, where it is not known yet how much that is",
@@ -106,13 +106,13 @@ describe("what a cluster needs of its cloud", () => {
       "flavor in whose memory a new Redis cluster has no room to write its data anew",
       { document: { ...document, datastore: "redis", options: { vendor: "redis", maxMemory: "1500mb" } } },
       facts,
-      "flavor: m1.small has 2048 MiB of memory, but maxMemory = 1500mb and as much again, for what changes while a server writes its data anew, are 3000 MiB: take a larger flavor, or ask for less",
+      "flavor: cannot use m1.small, because it has 2048 MiB of memory and a member needs 3000 MiB (maxMemory = 1500mb and the same amount for copy-on-write during saves). Choose a larger flavor, or lower the memory settings",
     ],
     [
       "flavor that is smaller than Cassandra's heap",
       { document: { ...document, datastore: "cassandra", options: { racks: ["az1"], heap: "4G" } } },
       facts,
-      "flavor: m1.small has 2048 MiB of memory, but heap = 4G and 512 MiB beside it are 4608 MiB: take a larger flavor, or ask for less",
+      "flavor: cannot use m1.small, because it has 2048 MiB of memory and a member needs 4608 MiB (heap = 4G and 512 MiB of off-heap memory). Choose a larger flavor, or lower the memory settings",
     ],
     [
       "flavor in whose memory it has just that room",
@@ -123,61 +123,61 @@ describe("what a cluster needs of its cloud", () => {
       "a setting's name with a typing error",
       { document: { ...document, options: { vendor: "mariadb", configuration: { max_conections: 500 } } } },
       facts,
-      "configuration.max_conections: is no setting of MariaDB: did you mean max_connections? Write that, or leave it out",
+      "configuration.max_conections: is not a MariaDB setting. Did you mean max_connections? Correct the name or remove the setting",
     ],
     [
       "quota of server groups",
       {},
       with_({ quotas: { "server groups": { limit: 10, used: 10 } } }),
-      "members: 3 new members need, of this project's quota, 1 server groups, where 0 of 10 are left: have the quota raised, or free what is not needed",
+      "members: cannot exceed the project's quota: the new members need 1 server groups (0 of 10 left). Ask for a higher quota, or delete unused resources",
     ],
     [
       "quota of server groups, of which a cluster has several",
       { groups },
       with_({ quotas: { "server groups": { limit: 10, used: 9 }, "members of a server group": { limit: 2 } } }),
-      "shards: 3 new members need, of this project's quota, 2 server groups, where 1 of 10 are left: have the quota raised, or free what is not needed",
+      "shards: cannot exceed the project's quota: the new members need 2 server groups (1 of 10 left). Ask for a higher quota, or delete unused resources",
     ],
     [
       "quota of a server group, of which a cluster has several",
       { groups },
       with_({ quotas: { "members of a server group": { limit: 1 } } }),
-      "shards: a server group of this project may have 1 members: have its quota, server_group_members, raised",
+      "shards: cannot put more than 1 members in a server group. Ask for a higher server_group_members quota",
     ],
     [
       "flavor that boots from a volume",
       { servers: { ...servers, flavor: "m1.bare" } },
       facts,
-      "flavor: m1.bare has no disk of its own, and servers that boot from a volume cannot be made by this version: take a flavor with a disk; `openstack flavor list` shows them",
+      "flavor: cannot use m1.bare, because it has no root disk and booting from a volume is not supported. Choose a flavor with a disk from `openstack flavor list`",
     ],
     [
       "network",
       {},
       with_({ networks: { private: "none" } }),
-      'network: the cloud has no network "private" that this project may use; `openstack network list` shows what it has',
+      'network: cannot find the network "private" in this project. Run `openstack network list` to see the available ones',
     ],
     [
       "network that the cloud does not answer for",
       {},
       with_({ networks: { private: { unasked: "connection refused" } } }),
-      'network: the cloud could not be asked for the network "private": connection refused',
+      'network: cannot look up the network "private": connection refused',
     ],
     [
       "network without a subnet",
       {},
       with_({ networks: { private: { subnets: [] } } }),
-      "network: the network private has no subnet: members talk to each other over IPv4",
+      "network: cannot use the network private, because it has no subnet and members communicate over IPv4",
     ],
     [
       "network of IPv6 only",
       {},
       with_({ networks: { private: { subnets: [6] } } }),
-      "network: the network private has no IPv4 subnet: members talk to each other over IPv4",
+      "network: cannot use the network private, because it has no IPv4 subnet and members communicate over IPv4",
     ],
     [
       "volume type",
       { servers: { ...servers, volumeType: "fsat" } },
       with_({ volumeTypes: ["fast", "slow"] }),
-      'volume.type: the cloud has no volume type "fsat"; `openstack volume type list` shows what it has',
+      'volume.type: cannot find the volume type "fsat". Run `openstack volume type list` to see the available ones',
     ],
     [
       "volume type that is there",
@@ -194,43 +194,43 @@ describe("what a cluster needs of its cloud", () => {
       "a member's further network",
       { servers: { ...servers, memberOverrides: { "orders-3": { networks: ["backup", "nix"] } } } },
       with_({ networks: { ...facts.networks, nix: "none" } }),
-      'memberOverrides.orders-3.networks: the cloud has no network "nix" that this project may use; `openstack network list` shows what it has',
+      'memberOverrides.orders-3.networks: cannot find the network "nix" in this project. Run `openstack network list` to see the available ones',
     ],
     [
       "zones",
       { servers: { ...servers, availabilityZones: ["az1", "az8", "az9"] } },
       facts,
-      "availabilityZones: the cloud has no availability zone az8, az9; it has az1, az2",
+      "availabilityZones: cannot find the availability zone az8, az9. The cloud's zones are az1, az2",
     ],
     [
       "zone of one member",
       { servers: { ...servers, memberOverrides: { "orders-1": { zone: "az9" } } } },
       facts,
-      "memberOverrides.orders-1.zone: the cloud has no availability zone az9; it has az1, az2",
+      "memberOverrides.orders-1.zone: cannot find the availability zone az9. The cloud's zones are az1, az2",
     ],
     [
       "quota of instances",
       {},
       with_({ quotas: { instances: { limit: 10, used: 8 } } }),
-      "members: 3 new members need, of this project's quota, 3 instances, where 2 of 10 are left: have the quota raised, or free what is not needed",
+      "members: cannot exceed the project's quota: the new members need 3 instances (2 of 10 left). Ask for a higher quota, or delete unused resources",
     ],
     [
       "quota of cores and RAM",
       { servers: { ...servers, memberOverrides: { "orders-1": { flavor: "m1.large" } } } },
       with_({ quotas: { cores: { limit: 20, used: 15 }, "MiB of RAM": { limit: 12287, used: 0 } } }),
-      "members: 3 new members need, of this project's quota, 6 cores, where 5 of 20 are left; 12288 MiB of RAM, where 12287 of 12287 are left: have the quota raised, or free what is not needed",
+      "members: cannot exceed the project's quota: the new members need 6 cores (5 of 20 left), 12288 MiB of RAM (12287 of 12287 left). Ask for a higher quota, or delete unused resources",
     ],
     [
       "quota that tells no use",
       {},
       with_({ quotas: { volumes: { limit: 2 }, "GiB of volumes": { limit: 29 }, ports: { limit: 2 } } }),
-      "members: 3 new members need, of this project's quota, 3 volumes, where it has 2; 30 GiB of volumes, where it has 29; 3 ports, where it has 2: have the quota raised, or free what is not needed",
+      "members: cannot exceed the project's quota: the new members need 3 volumes (the limit is 2), 30 GiB of volumes (the limit is 29), 3 ports (the limit is 2). Ask for a higher quota, or delete unused resources",
     ],
     [
       "quota of a server group",
       {},
       with_({ quotas: { "members of a server group": { limit: 2 } } }),
-      "members: a server group of this project may have 2 members: have its quota, server_group_members, raised",
+      "members: cannot put more than 2 members in a server group. Ask for a higher server_group_members quota",
     ],
   ] as [string, object, unknown, ...string[]][])
     it(name, async () => deepEqual(await reasons(asked, told), texts));
@@ -242,8 +242,8 @@ describe("what a cluster needs of its cloud", () => {
       const large = { ...fresh, servers: { ...servers, flavor: "m1.large" } };
       const small = { memberOverrides: { "orders-1": { flavor: "m1.small" } } };
       deepEqual(await reasons({}, facts, large), [
-        "flavor: m1.small has 10 GiB of disk, and m1.large, which orders-1 has, 20 GiB: Nova makes no server's disk smaller. Take a flavor with 20 GiB or more; " +
-          "or give this one to one member at a time by `memberOverrides`, and name it in `replace` with that: then its server is made anew",
+        "flavor: cannot resize orders-1 from m1.large (20 GiB of disk) to m1.small (10 GiB), because Nova cannot shrink a disk. Choose a flavor with at least 20 GiB. " +
+          "Alternatively, replace one member at a time: set its flavor in `memberOverrides` and add it to `replace` in the same run",
       ]);
       deepEqual(await reasons({ replace: ["orders-1"], servers: { ...large.servers, ...small } }, facts, large), []);
       deepEqual(await reasons({}, with_({ flavors: { ...facts.flavors, "m1.large": "none" } }), large), []);
@@ -267,15 +267,15 @@ describe("what a cluster needs of its cloud", () => {
       return log.calls.map((call) => call.arguments[0] as string);
     };
     const hosts =
-      'and only the cloud\'s administrators see its hosts. If a server ends in ERROR (`openstack server show` then says "No valid host was found"), have hosts added and run `pulumi refresh` and `pulumi up`, or lower members';
-    const anew = "or `pulumi destroy` what was made and begin anew with";
+      'which only the cloud\'s administrators can verify. If a server ends up in ERROR and `openstack server show` reports "No valid host was found", ask for more hosts, then run `pulumi refresh` and `pulumi up`. Alternatively, reduce `members`';
+    const anew = "or run `pulumi destroy` and start over with";
 
     it("is named, with the way forward, where it is asked for", async () => {
       deepEqual(await said("anti-affinity"), [
-        `orders: locality anti-affinity needs a host for each of its 3 members, ${hosts}, ${anew} soft-anti-affinity`,
+        `orders: locality anti-affinity needs a separate host for each of its 3 members, ${hosts}, ${anew} soft-anti-affinity`,
       ]);
       deepEqual(await said("affinity"), [
-        `orders: locality affinity needs one host with room for all of its 3 members, ${hosts}, ${anew} soft-affinity`,
+        `orders: locality affinity needs one host with capacity for all of its 3 members, ${hosts}, ${anew} soft-affinity`,
       ]);
       deepEqual(
         await said("anti-affinity", {
@@ -283,7 +283,7 @@ describe("what a cluster needs of its cloud", () => {
           members: members(1),
           servers: { ...servers, locality: "anti-affinity" },
         }),
-        [`orders: locality anti-affinity needs a host for each of its 3 members, ${hosts}`],
+        [`orders: locality anti-affinity needs a separate host for each of its 3 members, ${hosts}`],
       );
     });
 
@@ -310,7 +310,7 @@ describe("what a cluster needs of its cloud", () => {
     const wrong = { ...document, options: { vendor: "oracle" }, rootPassword: "short" };
     const texts = [
       'vendor: must be "mariadb" or "percona"',
-      "rootPassword: must have 8 to 200 characters, and no NUL among them",
+      "rootPassword: must have 8 to 200 characters and contain no NUL",
     ];
     deepEqual(await reasons({ document: wrong }, facts), texts);
     deepEqual((await reasons({ document: wrong, servers: { ...servers, flavor: "m1.huge" } }, huge)).length, 3);
@@ -334,7 +334,7 @@ describe("what a cluster needs of its cloud", () => {
       [image?.split(" ")[0], quota],
       [
         "image:",
-        "members: 2 new members need, of this project's quota, 2 instances, where 0 of 3 are left: have the quota raised, or free what is not needed",
+        "members: cannot exceed the project's quota: the new members need 2 instances (0 of 3 left). Ask for a higher quota, or delete unused resources",
       ],
     );
   });
@@ -382,11 +382,11 @@ describe("what a cluster needs of its cloud", () => {
     };
     const other = (change: object) => ({ servers: { ...made.servers, ...change } });
     const wayForward =
-      "cannot be done by this version; set it back. Or, if no `pulumi up` has made the cluster yet, let all be made anew: `pulumi destroy`, then `pulumi up`";
+      "is not supported. Revert the change. If the cluster has never been created successfully, you can instead recreate everything with `pulumi destroy`, then `pulumi up`";
     const alone =
-      "; if none has brought the member into it yet, only that member: take it back, `pulumi up`, then ask for it again";
+      ". If the member has never joined, you can recreate only that member: remove it, run `pulumi up`, then add it again";
     const refused = (argument: string, how: string) =>
-      `${argument}: what is there was made ${how}, and changing it ${argument === "volume.size" ? wayForward.replace("cannot be done by this version", "makes volumes smaller, which no cloud does") : wayForward}${argument === "memberOverrides" ? alone : ""}`;
+      `${argument}: the existing resources were created ${how}, and changing it ${argument === "volume.size" ? wayForward.replace("is not supported", "would shrink volumes, which OpenStack does not support") : wayForward}${argument === "memberOverrides" ? alone : ""}`;
     for (const [what, change, ...texts] of [
       ["network", { network: "backup" }, refused("network", 'with "private"')],
       ["locality", { locality: "affinity" }, refused("locality", 'with "anti-affinity"')],
@@ -406,7 +406,7 @@ describe("what a cluster needs of its cloud", () => {
         cluster: { status: "ready", members: members(3).map((name) => ({ name })) },
       };
       deepEqual(await reasons({ ...other({ network: "backup" }), before: running }, facts, made), [
-        'network: what is there was made with "private", and changing it cannot be done by this version; set it back',
+        'network: the existing resources were created with "private", and changing it is not supported. Revert the change',
       ]);
     });
 
@@ -426,7 +426,7 @@ describe("what a cluster needs of its cloud", () => {
       const named = { ...made, replace: ["orders-1"] };
       const fast = { ...other({ volumeType: "fast" }), replace: ["orders-1"] };
       deepEqual(await reasons(fast, facts, named), [
-        "volume.type: comes with a server that is made again, and orders-1 was already: name another member in `replace`; or take orders-1 out, `pulumi up`, and name it again with this change",
+        "volume.type: cannot change without replacing the server, and `replace` already listed orders-1 in the last run. Name a different member in `replace`. Alternatively, remove orders-1 from `replace`, run `pulumi up`, then restore the entry together with this change",
       ]);
       deepEqual(
         [
@@ -471,7 +471,7 @@ describe("what a cluster needs of its cloud", () => {
           [],
         );
         deepEqual(await reasons(image, with_({ images: { "debian-13": "none" } }), fresh), [
-          'image: the cloud has no image "debian-13" that this project may use; `openstack image list` shows what it has',
+          'image: cannot find the image "debian-13" in this project. Run `openstack image list` to see the available ones',
         ]);
       });
       it("may change, of all and of one", async () => {
@@ -498,7 +498,7 @@ describe("what a cluster needs of its cloud", () => {
       withAccess();
       it("are refused, with what gives access", async () =>
         deepEqual(await reasons(other("m1.small", { "orders-2": { flavor: "m1.large" } }), facts, fresh), [
-          "flavor: another one for orders-2 needs Nova: give access to Nova from where `pulumi` runs: OS_CLOUD and a clouds.yaml, or OS_AUTH_URL and its like, or the argument `cloud`; or set it back",
+          "flavor: cannot be changed for orders-2 without access to Nova: provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument. Otherwise, revert the change",
         ]));
       it("are none of a cluster's whose names are the same, or not known yet", async () => {
         deepEqual(
