@@ -8,7 +8,7 @@ const cassandra = (args: Partial<CassandraClusterArgs> = {}) =>
   program(() => new CassandraCluster("events", { ...all, availabilityZones: zones, ...args }));
 
 describe("CassandraCluster", () => {
-  it("hands over its racks, which are the zones of its servers, and opens the port of clients", async () => {
+  it("passes its servers' zones to the provider as racks, and opens the client port", async () => {
     const { registered } = await cassandra({ members: 6, allowedCidrs: ["192.0.2.0/24"] });
     const of = (type: string) =>
       registered.filter((each) => each.type.endsWith(`:${type}`)).map(({ inputs }) => inputs);
@@ -37,6 +37,6 @@ describe("CassandraCluster", () => {
   ];
   for (const [args, words] of refusals) it(`refuses ${JSON.stringify(args)}`, () => rejects(cassandra(args), words));
 
-  it("takes racks of unequal size when that risk is named", () =>
+  it("allows racks of unequal size if that risk is accepted", () =>
     cassandra({ members: 4, allowUnsafe: ["uneven-racks"] }));
 });

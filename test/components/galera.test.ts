@@ -41,13 +41,13 @@ const lines = (registered: Registered[]) =>
     )
     .join("\n");
 
-/** `ssh-keygen -t ed25519 -N of-the-key` made it; nothing takes it. */
+/** Generated with `ssh-keygen -t ed25519 -N of-the-key`. It is not authorized anywhere. */
 const encryptedKey =
   "-----BEGIN OPENSSH PRIVATE KEY-----\nb3BlbnNzaC1rZXktdjEAAAAACmFlczI1Ni1jdHIAAAAGYmNyeXB0AAAAGAAAABDI8p5I7X\ny9qRK0di6kLoGPAAAAEAAAAAEAAAAzAAAAC3NzaC1lZDI1NTE5AAAAIF5iqpilJy3BG5bY\nA9Qf8nq1LRfdnj/F+Aq6OfcidM/pAAAAkI58QycY/u3Bva1ZVHSQT6GrPRFZNA3mkhiyUo\n+r048LYZYECDscXZx60j4rCvNbGj2vSdHU5TZ0333v2wUPwqGJ7GWOKnNH3igBBooQR2MC\nYTDWt4Bl0P/MgRklV5BLK/9lPBLokIdc6vMR+Dpd5Y2Yph+5KCR8Hs9lwevht0I3PKgxmk\n2hwle+4eHWcQZ84Q==\n-----END OPENSSH PRIVATE KEY-----\n";
 const publicKey = sshpk.parsePrivateKey(privateKey).toPublic().toString("ssh");
 
 describe("GaleraCluster", () => {
-  // What is asked of the same program is asked of one run of it.
+  // Tests of the same program share one run of it.
   let least: Run;
   let most: Run;
   before(async () => {
@@ -75,7 +75,7 @@ describe("GaleraCluster", () => {
   const asked = (run: Run, question: string) =>
     run.invoked.filter(({ token }) => token.endsWith(`:${question}`)).map((each) => each.inputs);
 
-  it("registers these resources, by names that stay for ever", () =>
+  it("registers these resources under stable names", () =>
     golden(join(__dirname, "galera.resources"), `${lines(least.registered)}\n`));
 
   it("with all options it registers these too", () => {
@@ -98,7 +98,7 @@ describe("GaleraCluster", () => {
   });
 
   describe("servers", () => {
-    it("are dealt to the zones in turn, unless one is named for a member", () => {
+    it("are assigned to zones round-robin, unless a member overrides its zone", () => {
       deepEqual(
         inputs(most, "Instance").map(({ availabilityZone }) => availabilityZone),
         ["az1", "az2", "az9", "az2", "az1"],
@@ -109,7 +109,7 @@ describe("GaleraCluster", () => {
       );
     });
 
-    it("have their own flavor where it is named, and all their networks", () => {
+    it("get their overridden flavor and all their networks", () => {
       const servers = inputs(most, "Instance");
       deepEqual(
         servers.map(({ flavorName }) => flavorName),
@@ -156,7 +156,7 @@ describe("GaleraCluster", () => {
     });
   });
 
-  it("are no reason to ask the cloud but for the network once all are there, and are one when another is asked for", async () => {
+  it("need only the network lookups once they exist, and the others when they change", async () => {
     const urn =
       "urn:pulumi:test::shop::pulumi-openstack-datastores:index:GaleraCluster$pulumi-nodejs:dynamic/datastores:Cluster::orders";
     const { members, servers, owner } = of(least.registered, "Cluster")[0]!.inputs;
@@ -183,7 +183,7 @@ describe("GaleraCluster", () => {
       ok((await asksFor(change)).includes("getFlavor"), JSON.stringify(change));
   });
 
-  it("are all made after what they require of the cloud is known to be there, which is asked once in a program", async () => {
+  it("are created only after the requirements check, which makes each cloud lookup once", async () => {
     const run = await program(() => [galera(), galera({}, "sales")]);
     const [orders] = of(run.registered, "Requirements");
     deepEqual(orders!.inputs.facts, {
@@ -211,7 +211,7 @@ describe("GaleraCluster", () => {
     deepEqual([...new Set(hasty.map(({ type }) => type.split(":").at(-1)))].sort(), ["Instance", "VolumeAttach"]);
   });
 
-  it("requires zones of a cloud where it names one", async () => {
+  it("looks up the cloud's zones only if a zone is set", async () => {
     equal(asked(least, "getAvailabilityZones").length, 0);
     for (const zoned of [{ availabilityZones: ["az1"] }, { memberOverrides: { "orders-3": { zone: "az1" } } }])
       deepEqual(of((await program(() => galera(zoned))).registered, "Requirements")[0]!.inputs.facts.zones, [
@@ -220,10 +220,10 @@ describe("GaleraCluster", () => {
       ]);
   });
 
-  it("requires a keypair that is not there, and knows of one that is", async () => {
+  it("detects a keypair that already exists", async () => {
     const cloud = (token: string) => (token.includes("getKeypair:") ? { fingerprint: "a9:7a" } : {});
     const { registered } = await program(() => galera(), false, cloud);
-    // A provider that is not known yet knows nothing: what it leaves out is nothing that is too small.
+    // A provider that is still unknown returns no values, which must not count as too small.
     const {
       facts: { flavors, keyPair },
     } = of(registered, "Requirements")[0]!.inputs;
@@ -256,11 +256,11 @@ describe("GaleraCluster", () => {
         }) => [direction, ethertype, protocol, portRangeMin, portRangeMax, remoteIpPrefix ?? remoteGroupId].join(" "),
       );
 
-    it("opens members to each other, SSH to who has the key, and 3306 to nobody", () => {
+    it("opens members to each other, SSH to all addresses, and 3306 to none", () => {
       deepEqual(rules(least), ["ingress IPv4 any all all SecGroup-orders", "ingress IPv4 tcp 22 22 0.0.0.0/0"]);
     });
 
-    it("opens 3306 and SSH only to those named", () => {
+    it("opens 3306 and SSH only to the listed CIDRs", () => {
       deepEqual(rules(most), [
         "ingress IPv4 tcp 3306 3306 192.0.2.0/24",
         "ingress IPv6 tcp 3306 3306 2001:db8::/32",
@@ -276,7 +276,7 @@ describe("GaleraCluster", () => {
       ));
   });
 
-  it("hands one document to the provider", () => {
+  it("passes one document to the provider", () => {
     const { __provider, places, journal, ...document } = inputs(least, "Cluster")[0];
     ok(__provider);
     ok(journal);
@@ -305,7 +305,7 @@ describe("GaleraCluster", () => {
     });
   });
 
-  it("and with it all that was asked: what is not there can be neither done nor refused", () => {
+  it("passes all arguments in the document, so the provider can apply or refuse them", () => {
     const { options, servers, rootPassword, formerPasswords } = inputs(most, "Cluster")[0];
     deepEqual(options, { vendor: "mariadb", version: "10.11", configuration: { max_connections: "500" } });
     const { document } = inputs(most, "Requirements")[0];
@@ -423,7 +423,7 @@ describe("GaleraCluster", () => {
     ]);
   });
 
-  it("hands over the names of authorities where they are given, and gives the certificates of all that are trusted", async () => {
+  it("passes the CA names if they are set, and outputs the certificates of all trusted CAs", async () => {
     equal("authorities" in of(least.registered, "Cluster")[0]!.inputs, false);
     const { registered, result } = await program(() => galera({ authorities: ["2", "1"] }));
     deepEqual(of(registered, "Cluster")[0]!.inputs.authorities, ["2", "1"]);
@@ -435,7 +435,7 @@ describe("GaleraCluster", () => {
     });
   });
 
-  it("refuses a list of authorities that cannot be, by what is wrong with it", async () => {
+  it("refuses an invalid list of authorities and gives the reason", async () => {
     for (const [authorities, why] of [
       [[], 'must list at least one name, or be omitted to use the default ["1"]'],
       [["1", "1"], "cannot list the same name twice"],
@@ -448,7 +448,7 @@ describe("GaleraCluster", () => {
       );
   });
 
-  it("goes before its security rules: a destroy that its protection refuses cuts no member off", async () => {
+  it("is deleted before its security rules, so a refused destroy disconnects no member", async () => {
     const { registered } = await program(() => galera({ allowedCidrs: ["192.0.2.0/24"] }));
     const { dependencies } = registered.find(({ type }) => type.endsWith(":Cluster"))!;
     for (const rule of ["orders-members", "orders-ssh-0.0.0.0/0", "orders-clients-192.0.2.0/24"])
@@ -459,7 +459,7 @@ describe("GaleraCluster", () => {
   });
 
   describe("refuses", () => {
-    it("a name that is no host name, and host keys of a member that is none", async () => {
+    it("a name that is not a host name, and host keys of a nonexistent member", async () => {
       await rejects(
         program(() => galera({}, "My_Orders")),
         /name must start with a letter .* because it is used in host names/,
@@ -501,7 +501,7 @@ describe("GaleraCluster", () => {
           return true;
         }));
 
-    it("an override of a member that is none, and names those that are", () =>
+    it("an override of a nonexistent member, and lists the existing ones", () =>
       rejects(
         program(() => galera({ memberOverrides: { "orders-4": { zone: "az1" }, "order-1": {} } })),
         /memberOverrides must refer to current members; it lists orders-4, order-1, but the members are orders-1, orders-2, orders-3/,

@@ -5,8 +5,7 @@ import { GaleraCluster } from "../../components";
 import { identitySettings } from "../../provider/cloud/settings";
 import { least, program } from "./program";
 
-/** What a cluster is handed of its OpenStack provider. */
-describe("the login that a cluster is handed", () => {
+describe("the login that a cluster gets from its OpenStack provider", () => {
   const handed = async (
     opts: () => pulumi.ComponentResourceOptions = () => ({}),
     preview = false,
@@ -31,9 +30,9 @@ describe("the login that a cluster is handed", () => {
   };
   afterEach(() => pulumi.runtime.setAllConfig({}));
 
-  it("is none where nothing is set: no key is added to a state", async () => equal(await handed(), undefined));
+  it("is omitted if nothing is set, so the state gains no key", async () => equal(await handed(), undefined));
 
-  it("is the stack's configuration, but for secrets, of which only the names are told", async () => {
+  it("is the stack's configuration, with only the names of secrets", async () => {
     configured(
       {
         authUrl: "https://cloud/v3",
@@ -60,7 +59,7 @@ describe("the login that a cluster is handed", () => {
   });
 
   for (const preview of [false, true])
-    it(`is what an explicit provider is told, and not the configuration${preview ? ", in a preview too" : ""}`, async () => {
+    it(`comes from an explicit provider instead of the configuration${preview ? ", in a preview too" : ""}`, async () => {
       configured({ cloud: "other" });
       const provider = () =>
         new openstack.Provider("p", {
@@ -89,7 +88,7 @@ describe("the login that a cluster is handed", () => {
     deepEqual(await handed(() => ({ provider: new Foreign("openstack", "p") })), { withheld: ["provider"] });
   });
 
-  it("is of all settings that count for a login", async () => {
+  it("covers all settings that affect a login", async () => {
     const names = Object.values(identitySettings).map(([name]) => name);
     configured(Object.fromEntries(names.map((name) => [name, "hush"])), names);
     deepEqual(((await handed()) as { withheld: string[] }).withheld.sort(), names.sort());

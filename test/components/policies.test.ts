@@ -5,7 +5,7 @@ import { serverGroupPolicies } from "../../components/policies";
 import { slow } from "../support/depth";
 
 describe("the installed @pulumi/openstack", () => {
-  it("is given the policy of a server group as it takes it", () => {
+  it("receives the server group policy in the form that it expects", () => {
     deepEqual(
       ["v3.15.2", "4.1.3", "5.0.0", "v5.5.1"].map((installed) => serverGroupPolicies("affinity", installed)),
       [["affinity"], ["affinity"], "affinity", "affinity"],

@@ -28,7 +28,7 @@ export const privateKey = generateKeyPairSync("ec", {
   publicKeyEncoding: { type: "spki", format: "pem" },
 }).privateKey;
 
-/** The least that a program must say. */
+/** The minimal arguments of a Galera cluster. */
 export const least: GaleraClusterArgs = {
   members: 3,
   vendor: "mariadb",
@@ -39,7 +39,7 @@ export const least: GaleraClusterArgs = {
   access: { user: "debian", privateKey },
 };
 
-/** The same of Redis. */
+/** The minimal arguments of a Redis cluster. */
 export const leastRedis: RedisClusterArgs = {
   shards: 3,
   vendor: "redis",
@@ -116,7 +116,7 @@ export async function program<T>(
   };
 }
 
-/** What a cloud answers that has everything but what is to be made. */
+/** Answers like a cloud that has everything except the resources to be created. */
 export const answerOf = (token: string, { name, networkId }: { name?: string; networkId?: string }): object => {
   if (token.includes("getKeypair:"))
     throw new Error(`Error retrieving openstack_compute_keypair_v2 ${name}: Resource not found`);
@@ -148,7 +148,7 @@ export const answerOf = (token: string, { name, networkId }: { name?: string; ne
   };
 };
 
-/** What a cloud and the provider would have filled in. */
+/** Fills in the outputs that the cloud and the provider would return. */
 const computed = (type: string, name: string): object =>
   type === "openstack:networking/port:Port"
     ? { allFixedIps: [`198.18.0.1${name.at(-1)}`] }

@@ -34,7 +34,7 @@ describe("RedisCluster", () => {
     );
   });
 
-  it("names members after their shard, for ever", () => {
+  it("gives members stable names based on their shard", () => {
     deepEqual(
       inputs(least, "Instance").map(({ name }) => name),
       six,
@@ -47,7 +47,7 @@ describe("RedisCluster", () => {
     );
   });
 
-  it("has a server group for each shard, so that only its own members keep away from each other", () => {
+  it("has one server group per shard, so anti-affinity applies only within a shard", () => {
     deepEqual(
       inputs(least, "ServerGroup").map(({ name, policies }) => [name, policies]),
       [1, 2, 3].map((shard) => [`sessions-${shard}`, ["soft-anti-affinity"]]),
@@ -64,7 +64,7 @@ describe("RedisCluster", () => {
     );
   });
 
-  it("has the members of a shard in different zones, and the first ones of shards too", () => {
+  it("spreads each shard's members, and the shards' first members, across zones", () => {
     const zones = Object.fromEntries(
       inputs(most, "Instance").map(({ name, availabilityZone }) => [name, availabilityZone]),
     );
@@ -76,7 +76,7 @@ describe("RedisCluster", () => {
     );
   });
 
-  it("opens 6379 to who is named, and all to members", () => {
+  it("opens 6379 to the allowed CIDRs, and all ports to members", () => {
     const ports = (run: Run) =>
       inputs(run, "SecGroupRule").map(
         ({ portRangeMin = "all", remoteIpPrefix, remoteGroupId }) =>
@@ -86,7 +86,7 @@ describe("RedisCluster", () => {
     deepEqual(ports(most), ["6379 192.0.2.0/24", "all SecGroup-sessions", "22 0.0.0.0/0"]);
   });
 
-  it("hands all that was asked to the provider", () => {
+  it("passes all arguments to the provider", () => {
     const { datastore, options, rootPassword, formerPasswords, deletionProtection } = inputs(most, "Cluster")[0];
     deepEqual(
       [datastore, options, rootPassword, formerPasswords, deletionProtection],
@@ -173,9 +173,9 @@ describe("RedisCluster", () => {
         ),
       );
 
-    it("no replicas where that risk is taken", () =>
+    it("zero replicas, unless that risk is accepted", () =>
       program(() => redis({ replicasPerShard: 0, allowUnsafe: ["no-replicas"] })));
-    it("a key that is none, and shows nothing of it", () =>
+    it("an invalid key, without showing it", () =>
       rejects(
         program(() => redis({ access: { ...leastRedis.access, privateKey: privateKey.slice(0, 90) } })),
         /access.privateKey must be an unencrypted private key/,

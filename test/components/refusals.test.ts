@@ -9,8 +9,8 @@ import { galera, least, privateKey, program, settled } from "./program";
 const { access } = least;
 type Wrong = { [argument in keyof GaleraClusterArgs]?: unknown };
 
-/** What no cloud would take: refused before anything is made, each with the argument, its rule, and what it was. */
-describe("arguments that are wrong", () => {
+/** Invalid arguments are refused before anything is created, with the argument's name, its rule and its value. */
+describe("invalid arguments", () => {
   const lost = (members: number, what: string, risk: string) =>
     `members must be odd and at least 3; it is ${members}, so ${what}. To accept this risk, set allowUnsafe: ["${risk}"]`;
   const half = "if one member fails, the other loses quorum and stops too";
@@ -139,7 +139,7 @@ describe("arguments that are wrong", () => {
         name,
       ));
 
-  it("are looked at when they are known, and then shown nowhere: they may be secret", async () => {
+  it("are validated once known, and their values are not shown because they may be secret", async () => {
     const later = (change: object) =>
       settled(pulumi.all(validateEachArgument("orders", { ...least, ...change }, ["members"], ["vendor"])));
     for (const [change, text] of [
@@ -158,7 +158,7 @@ describe("arguments that are wrong", () => {
     await later({ flavor: pulumi.secret("m1.small") });
   });
 
-  it("are looked at together once all of them are known", async () => {
+  it("are validated together once all of them are known", async () => {
     const later = (change: Partial<GaleraClusterArgs>) =>
       settled(pulumi.all(validateGaleraArguments("orders", { ...least, ...change })));
     for (const change of [
@@ -172,7 +172,7 @@ describe("arguments that are wrong", () => {
     await later({ volume: { size: pulumi.output(12) }, gcacheSize: pulumi.output("6G") });
   });
 
-  it("show no key, wherever it stands", async () => {
+  it("never reveal a private key, wherever it was put", async () => {
     for (const wrong of [
       privateKey,
       [{ user: "debian", privateKey }],
@@ -188,7 +188,7 @@ describe("arguments that are wrong", () => {
       );
   });
 
-  it("are right in every form that Pulumi takes", () =>
+  it("do not include valid values in any of Pulumi's input forms", () =>
     program(() =>
       galera({
         flavor: pulumi.output("m1.small"),

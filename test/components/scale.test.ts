@@ -12,7 +12,7 @@ const refuses = (change: Partial<GaleraClusterArgs>, words: RegExp) =>
   );
 
 describe("members of a GaleraCluster", () => {
-  describe("are the first names that are not given up", () => {
+  describe("get the first names that are not in `without`", () => {
     for (const [count, without, numbers] of [
       [3, [], [1, 2, 3]],
       [5, [], [1, 2, 3, 4, 5]],
@@ -24,7 +24,7 @@ describe("members of a GaleraCluster", () => {
       it(`${count} without ${without.join(", ") || "nobody"}`, () =>
         deepEqual(memberNames("orders", count, [...without]), named(...numbers)));
 
-    it("and each has its server, volume, disk and port, its part of the document and of the diagram", async () => {
+    it("each have a server, volume, disk and port, and appear in the document and the diagram", async () => {
       const { registered, result } = await program(() => galera({ without: ["orders-2"] }));
       for (const type of ["Instance", "Volume", "VolumeAttach", "Port"])
         deepEqual(
@@ -41,7 +41,7 @@ describe("members of a GaleraCluster", () => {
     });
   });
 
-  it("keep their zones when another is given up or comes", async () => {
+  it("keep their zones when another member is removed or added", async () => {
     const zones = async (change: Partial<GaleraClusterArgs>) =>
       Object.fromEntries(
         of(
@@ -56,7 +56,7 @@ describe("members of a GaleraCluster", () => {
         equal(zone, five[name as keyof typeof five], name);
   });
 
-  describe("one that is to be replaced", () => {
+  describe("a member in `replace`", () => {
     const servers = async (change: Partial<GaleraClusterArgs>) =>
       of((await program(() => galera(change))).registered, "Instance").map(({ name, inputs, options }) => [
         name,
@@ -64,7 +64,7 @@ describe("members of a GaleraCluster", () => {
         options.replaceOnChanges,
       ]);
 
-    it("gets a word on its server that makes a new one; the others none", async () => {
+    it("is the only one whose server gets a replacement marker", async () => {
       deepEqual(await servers({ replace: ["orders-2"] }), [
         ["orders-1", undefined, []],
         ["orders-2", { replaced: "yes" }, ["metadata"]],
@@ -72,7 +72,7 @@ describe("members of a GaleraCluster", () => {
       ]);
     });
 
-    it("and is so no more loses the word, which makes no new one", async () => {
+    it("loses the marker when it leaves the list, without another replacement", async () => {
       for (const replace of [undefined, []])
         deepEqual(
           await servers({ replace }),
@@ -80,7 +80,7 @@ describe("members of a GaleraCluster", () => {
         );
     });
 
-    it("keeps its address, and its volume unless that is to have another type; the others keep theirs whatever it is to be", async () => {
+    it("keeps its address, and is the only member whose volume a new type replaces", async () => {
       const { registered } = await program(() => galera({ replace: ["orders-2"] }));
       for (const { inputs, options } of of(registered, "Port"))
         deepEqual([inputs.metadata, options.replaceOnChanges], [undefined, []]);
@@ -94,7 +94,7 @@ describe("members of a GaleraCluster", () => {
       );
     });
 
-    it("is one at a time, and a member", async () => {
+    it("must be the only entry, and must exist", async () => {
       await refuses(
         { replace: ["orders-1", "orders-2"] },
         /replace must list only one member, so that the cluster can tolerate another failure; it lists orders-1, orders-2\. List the next one after `pulumi up`/,
@@ -110,7 +110,7 @@ describe("members of a GaleraCluster", () => {
     });
   });
 
-  it("to replace and to forget are in the document, and nothing is when nobody is named", async () => {
+  it("in `replace` and `forget` appear in the document only if there are any", async () => {
     const document = async (change: Partial<GaleraClusterArgs>) => {
       const { replace, forget } = of((await program(() => galera(change))).registered, "Cluster")[0]!.inputs;
       return { replace, forget };
@@ -122,7 +122,7 @@ describe("members of a GaleraCluster", () => {
     deepEqual(await document({}), { replace: undefined, forget: undefined });
   });
 
-  it("to recover from are members or such that leave, and stand in the document as they were given", async () => {
+  it("in `recovery.from` must be current or leaving, and are passed on unchanged", async () => {
     const recovery = (from: string) => ({ recovery: { from, evidence: "3f9c00112233" } });
     for (const from of ["orders-2", "orders-5"])
       deepEqual(
@@ -136,7 +136,7 @@ describe("members of a GaleraCluster", () => {
     );
   });
 
-  it("to forget are such that leave", async () => {
+  it("in `forget` must be leaving", async () => {
     await doesNotReject(program(() => galera({ forget: ["orders-2"], without: ["orders-2"] })));
     await refuses(
       { forget: ["orders-2"] },
@@ -146,7 +146,7 @@ describe("members of a GaleraCluster", () => {
 
   for (const argument of ["without", "forget"] as const)
     for (const wrong of ["orders-0", "orders-04", "orders", "sales-4", "orders-4 ", "orders-four"])
-      it(`${JSON.stringify(wrong)} in ${argument} is refused: no member was ever named so`, () =>
+      it(`${JSON.stringify(wrong)} in ${argument} is refused, because it is not a member's name`, () =>
         refuses(
           { [argument]: ["orders-5", wrong] },
           new RegExp(
@@ -154,7 +154,7 @@ describe("members of a GaleraCluster", () => {
           ),
         ));
 
-  describe("in a number that cannot bear much", () => {
+  describe("in an unsafe number", () => {
     for (const [members, risk, lost] of [
       [1, "under-three-members", "losing the only server loses the whole cluster"],
       [2, "under-three-members", "if one member fails, the other loses quorum and stops too"],
@@ -165,7 +165,7 @@ describe("members of a GaleraCluster", () => {
       ],
     ] as const) {
       const other = risk === "even-members" ? "under-three-members" : "even-members";
-      it(`${members} are refused, with what would be lost and the word for it`, async () => {
+      it(`${members} are refused, with the risk and its name in allowUnsafe`, async () => {
         const words = new RegExp(
           `members must be odd and at least 3; it is ${members}, so ${lost}.* set allowUnsafe: \\["${risk}"\\]`,
         );
@@ -174,13 +174,13 @@ describe("members of a GaleraCluster", () => {
         await refuses({ members, allowUnsafe: [other] }, words);
       });
 
-      it(`${members} are taken when that risk is named`, async () => {
+      it(`${members} are allowed if that risk is accepted`, async () => {
         const { registered } = await program(() => galera({ members, allowUnsafe: [risk] }));
         equal(of(registered, "Instance").length, members);
       });
     }
 
-    it("are refused whatever is named when they are no number of members", async () => {
+    it("are refused despite allowUnsafe if the number is not a positive integer", async () => {
       for (const members of [0, -3, 3.5, NaN, Infinity])
         await refuses(
           { members, allowUnsafe: ["under-three-members", "even-members"] },
@@ -188,7 +188,7 @@ describe("members of a GaleraCluster", () => {
         );
     });
 
-    it("that is safe may name risks all the same", () =>
+    it("allowUnsafe is also accepted with a safe number", () =>
       doesNotReject(program(() => galera({ members: 3, allowUnsafe: ["under-three-members", "even-members"] }))));
   });
 });

@@ -12,7 +12,7 @@ const stored = (name: string, deletionProtection = true) => ({
   outputs: { owner: { project: "shop", stack: "test", cluster: name }, deletionProtection, members: [] },
 });
 
-/** What the clusters of a program are told of the stack, by name. */
+/** Returns the previous state that each cluster of a program receives, by cluster name. */
 async function toldAll(state: object, body: () => unknown): Promise<[string, Before][]> {
   const { registered } = await program(
     body,
@@ -25,7 +25,7 @@ async function toldAll(state: object, body: () => unknown): Promise<[string, Bef
   );
 }
 
-/** What they are told that it has in their place. */
+/** Returns each cluster's name, with any moved or dropped cluster that was found for it. */
 const told = async (state: object, body: () => unknown): Promise<object[]> =>
   (await toldAll(state, body)).map(([name, { elsewhere, dropped }]) => ({
     name,
@@ -33,16 +33,16 @@ const told = async (state: object, body: () => unknown): Promise<object[]> =>
     ...(dropped && { dropped }),
   }));
 
-describe("of a stack that has a cluster, a program", () => {
+describe("a program whose stack already has a cluster", () => {
   const made = (name: string) => new GaleraCluster(name, least);
 
-  it("has that one, and may have others", async () =>
+  it("can declare that cluster and others", async () =>
     deepEqual(await told({ [urn("")]: stored("orders") }, () => [made("shop"), made("orders")]), [
       { name: "orders" },
       { name: "shop" },
     ]));
 
-  it("may come to it later than to a new one", async () =>
+  it("can declare it later than a new one", async () =>
     deepEqual(
       await told({ [urn("")]: stored("orders") }, async () => {
         made("shop");
@@ -52,13 +52,13 @@ describe("of a stack that has a cluster, a program", () => {
       [{ name: "orders" }, { name: "shop" }],
     ));
 
-  it("has it no more, but may where it is not protected", async function () {
+  it("reports it as dropped only if it is protected", async function () {
     this.timeout("30s");
     deepEqual(await told({ [urn("")]: stored("orders", false) }, () => made("shop")), [{ name: "shop" }]);
     deepEqual(await told({ [urn("")]: stored("orders") }, () => made("shop")), [{ name: "shop", dropped: "orders" }]);
   });
 
-  it("has it under another parent", async () =>
+  it("finds it under a different parent", async () =>
     deepEqual(await told({ [urn("my:index:Shop$")]: stored("orders") }, () => made("orders")), [
       {
         name: "orders",
@@ -66,13 +66,13 @@ describe("of a stack that has a cluster, a program", () => {
       },
     ]));
 
-  it("has one of that name under each of two parents", async () =>
+  it("finds the right one if two parents have a cluster of that name", async () =>
     deepEqual(
       await told({ [urn("my:index:Shop$")]: stored("orders"), [urn("")]: stored("orders") }, () => made("orders")),
       [{ name: "orders" }],
     ));
 
-  it("tells each cluster of its own servers and volumes alone, by whatever name they go", async () => {
+  it("gives each cluster only its own servers and volumes, whatever their names", async () => {
     const machines = (id: string, name: string) => ({
       [`urn:pulumi:test::shop::openstack:compute/instance:Instance::${name}`]: {
         type: "openstack:compute/instance:Instance",

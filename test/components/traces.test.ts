@@ -10,9 +10,9 @@ describe("stack traces, while resources are registered", () => {
     delete process.env.PULUMI_DEBUG_PROMISE_LEAKS;
   });
 
-  it("are short, and then as before", () => deepEqual(limits(), [3, before]));
+  it("are shortened, and the limit is restored afterwards", () => deepEqual(limits(), [3, before]));
 
-  it("are as before also after an error, which names its place", () => {
+  it("keep an error's location, and the limit is restored after the error", () => {
     const broken = () => {
       throw new Error("broken");
     };
@@ -23,7 +23,7 @@ describe("stack traces, while resources are registered", () => {
     equal(Error.stackTraceLimit, before);
   });
 
-  it("stay shorter where the program has them so, and full where properties without a value are looked for", () => {
+  it("keep a lower limit, and are not shortened while promise leaks are debugged", () => {
     Error.stackTraceLimit = 1;
     deepEqual(limits(), [1, 1]);
     Error.stackTraceLimit = 5;

@@ -9,7 +9,8 @@ import manifest from "../../package.json";
 const root = dirname(dirname(__dirname));
 
 /**
- * Pulumi reads components for other languages from their types: what it cannot read there is closed to them for ever.
+ * Pulumi derives components for other languages from their types, so those languages cannot use a type that it fails to
+ * read.
  */
 describe("public types", function () {
   this.timeout(120_000);
@@ -28,7 +29,7 @@ describe("public types", function () {
 
   it("are read by Pulumi's own analyzer", () => deepEqual(Object.keys(read.components), names));
 
-  it("each argument of a component says what it is and its default", () => {
+  it("document each component argument and its default", () => {
     for (const { name, inputs } of Object.values(read.components))
       for (const [key, input] of Object.entries(inputs)) ok(input.description, `${name}.${key} has no description`);
     // Pulumi's analyzer drops JSDoc tags, so read them from the source.
@@ -46,7 +47,7 @@ describe("public types", function () {
         );
   });
 
-  it("enumerations are objects of words, which users may write as plain strings", () => {
+  it("define enumerations as objects of strings, so users can write plain strings", () => {
     equal(components.GaleraVendor.MariaDB, "mariadb");
     for (const name of ["Locality", "Unsafe"] as const)
       deepEqual(
@@ -55,12 +56,12 @@ describe("public types", function () {
       );
   });
 
-  it("the package is no plugin: Pulumi must try no download of it", () => {
+  it("the package is not a plugin, so Pulumi must not try to download it", () => {
     equal("pulumi" in manifest, false);
     ok(!manifest.files.some((file) => /PulumiPlugin/.test(file)));
   });
 
-  it("the names that states hold lead to the same places for ever", () => {
+  it("the module names stored in states keep resolving to the same files", () => {
     equal(manifest.name, "pulumi-openstack-datastores");
     deepEqual(
       [manifest.exports["."], manifest.exports["./provider"]],

@@ -13,7 +13,7 @@ async function inputsOf(type: string, args: object) {
 }
 
 describe("VerticaCluster", () => {
-  it("hands over its package, and opens the port of clients", async () => {
+  it("passes its package to the provider, and opens the client port", async () => {
     const [{ options }] = await inputsOf("Cluster", {});
     deepEqual(options, {
       version: "24.4.0-0",
@@ -26,7 +26,7 @@ describe("VerticaCluster", () => {
     deepEqual(rules.flatMap(({ portRangeMin }) => portRangeMin ?? []).sort(), [22, 5433]);
   });
 
-  it("has no K-safety with two members, when that risk is named", async () => {
+  it("has no K-safety with two members, if that risk is accepted", async () => {
     const [{ options }] = await inputsOf("Cluster", { members: 2, allowUnsafe: ["under-three-members"] });
     deepEqual(options.kSafety, 0);
   });

@@ -2,13 +2,13 @@ import { equal, ok } from "node:assert/strict";
 import { CommandFailed, errorMessage, Refused, StepFailed, TimedOut } from "../../provider/errors";
 
 describe("errors", () => {
-  it("a refusal says its rule, what was seen, and the way forward", () => {
+  it("a refusal states its rule, the observed state and the way forward", () => {
     const refused = new Refused("one history", "db-1 has another", "decide");
     equal(refused.message, "refused: one history. Seen: db-1 has another. Way forward: decide.");
     equal(refused.rule, "one history");
   });
 
-  it("a failed command shows its first line and the end of its errors, and keeps them whole", () => {
+  it("a failed command shows its first line and last errors, and keeps the full stderr", () => {
     const stderr = Array.from({ length: 9 }, (_, line) => `error ${line}`).join("\n");
     const failed = new CommandFailed("db-1", "\n  set -e\nsecond line", 3, stderr);
     equal(failed.message, "db-1: `set -e` failed (exit code 3): error 5 | error 6 | error 7 | error 8");
@@ -16,7 +16,7 @@ describe("errors", () => {
     equal(failed.code, 3);
   });
 
-  it("a failed command that found no room says the way forward", () =>
+  it("a command that failed on a full disk suggests a remedy", () =>
     equal(
       new CommandFailed(
         "db-1",
@@ -36,7 +36,7 @@ describe("errors", () => {
     );
   });
 
-  it("a wait says what was last seen", () =>
+  it("a timeout includes the last result", () =>
     equal(new TimedOut("SSH", 3, "no answer").message, "waited 3 s for SSH; last seen: no answer"));
 
   it("a failed step keeps its cause", () => {
@@ -46,13 +46,13 @@ describe("errors", () => {
     equal(failed.cause, cause);
   });
 
-  it("a step that waited in vain says the way forward", () =>
+  it("a step that timed out suggests a remedy", () =>
     equal(
       new StepFailed("join", "db-2", new TimedOut("db-2 to join", 3, "db-2 does not answer yet")).message,
       "join db-2: waited 3 s for db-2 to join; last seen: db-2 does not answer yet. Way forward: read `sudo journalctl -e` on the members named here, then run `pulumi up` again",
     ));
 
-  it("a name tells each kind, also behind the engine's walls", () => {
+  it("each kind has a name, which identifies it across the engine's boundary", () => {
     for (const [error, name] of [
       [new Refused("", "", ""), "Refused"],
       [new CommandFailed("", "", 0, ""), "CommandFailed"],
@@ -62,7 +62,7 @@ describe("errors", () => {
       equal(error.name, name);
   });
 
-  it("a reason is a text whatever was thrown", () => {
+  it("errorMessage returns a string for any thrown value", () => {
     equal(errorMessage(new Error("why")), "why");
     equal(errorMessage("why"), "why");
   });

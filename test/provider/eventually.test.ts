@@ -7,7 +7,7 @@ describe("eventually", () => {
   afterEach(() => {
     Date.now = now;
   });
-  /** Answers one after another; each look is so many seconds after the one before. */
+  /** Returns a check that gives these answers in order, and advances the clock by `seconds` on each call. */
   const answers = (list: (true | string)[], seconds = 0) => {
     let count = 0;
     const start = now();
@@ -21,13 +21,13 @@ describe("eventually", () => {
     equal(looks(), 3);
   });
 
-  it("with `steady` it must hold so many times in a row", async () => {
+  it("requires `steady` consecutive successes", async () => {
     const { check, looks } = answers([true, true, "flapped", true, true, true, "never asked"]);
     await eventually("peace", { seconds: 60, every: 1, steady: 3 }, check);
     equal(looks(), 6);
   });
 
-  it("at its deadline it fails with what it waited for, how long, and what it last saw", async () => {
+  it("fails at the deadline with the description, the duration and the last result", async () => {
     const { check, looks } = answers(["first", "second", "third", "fourth"], 10);
     await rejects(eventually("peace", { seconds: 30, every: 1 }, check), {
       name: "TimedOut",
@@ -36,12 +36,12 @@ describe("eventually", () => {
     equal(looks(), 3);
   });
 
-  it("a flapping check meets the deadline too", async () => {
+  it("times out on a flapping check", async () => {
     const { check } = answers([true, "flapped", true, "flapped", true, "flapped"], 10);
     await rejects(eventually("peace", { seconds: 30, every: 1, steady: 2 }, check), { name: "TimedOut" });
   });
 
-  it("says what it waits for and what it sees about every ten seconds", async () => {
+  it("logs the description and the last result about every ten seconds", async () => {
     const said: string[] = [];
     const { check } = answers([...Array.from({ length: 9 }, (_, index) => `look ${index + 1}`), true], 4);
     await eventually("peace", { seconds: 600, every: 1, log: (line) => said.push(line) }, check);
@@ -52,14 +52,14 @@ describe("eventually", () => {
     ]);
   });
 
-  it("has no end while something comes further", async () => {
+  it("keeps waiting while there is progress", async () => {
     const { check, looks } = answers([...Array.from({ length: 50 }, () => "no"), true], 20);
     let received = 0;
     await eventually("peace", { seconds: 60, every: 1, progress: async () => ({ "MiB received": received++ }) }, check);
     equal(looks(), 51);
   });
 
-  it("ends once nothing has come further for so long, and says how far it was", async () => {
+  it("times out when progress stalls, and reports how far it got", async () => {
     const { check } = answers(["no"], 20);
     const course = [1, 2, 3, 4, 5];
     await rejects(
@@ -75,7 +75,7 @@ describe("eventually", () => {
     );
   });
 
-  it("what begins again and again without coming further ends too", async () => {
+  it("times out if the work keeps restarting without getting further", async () => {
     const { check } = answers(["no"], 20);
     let looks = 0;
     await rejects(
@@ -84,7 +84,7 @@ describe("eventually", () => {
     );
   });
 
-  it("looks five times a second at first, later each second, and again soon while it waits for a steady one", async () => {
+  it("polls five times a second at first, then once a second, and quickly again to confirm `steady`", async () => {
     const looks: number[] = [];
     await fast(async () => {
       const began = Date.now();
@@ -98,7 +98,7 @@ describe("eventually", () => {
     ok(looks.length < 45, `${looks.length} looks`);
   });
 
-  it("an error ends it at once", async () => {
+  it("fails immediately if the check throws", async () => {
     let looks = 0;
     await rejects(
       eventually("peace", { seconds: 60, every: 1 }, async () => {

@@ -5,12 +5,12 @@ import type { AddressInfo } from "node:net";
 import execa from "execa";
 import { eventually } from "../../provider/eventually";
 
-/** In a process of its own, for what was asked once stays asked. */
+/** The test runs in a child process, because a cancellation cannot be undone. */
 const isChild = process.env.INTERRUPTION === "child";
 
-describe("a run that is asked to end", () => {
+describe("a cancelled run", () => {
   if (!isChild)
-    it("ends its waits at once, as the engine asks on the first Ctrl-C", async function () {
+    it("stops waiting as soon as the engine cancels it on the first Ctrl-C", async function () {
       this.timeout(60_000);
       const { exitCode, stdout } = await execa(process.execPath, ["node_modules/mocha/bin/mocha.js", __filename], {
         env: { INTERRUPTION: "child", TESTS_ENDED: "" },
@@ -20,7 +20,7 @@ describe("a run that is asked to end", () => {
     });
 
   if (isChild)
-    it("hears the engine's call, and no other", async () => {
+    it("reacts only to the engine's Cancel call", async () => {
       const server = createServer((_, response) => response.end()).listen(0, "127.0.0.1");
       await once(server, "listening");
       const engine = connect(`http://127.0.0.1:${(server.address() as AddressInfo).port}`);

@@ -42,7 +42,7 @@ describe("lifecycle", () => {
       (error) => error as Failure,
     );
 
-  it("create makes the cluster and hands back what was asked, done, seen and pinned", async () => {
+  it("create builds the cluster and returns the inputs, the observed state and the pinned host keys", async () => {
     const { id, outs } = await lifecycle.create(news);
     equal(id, "orders");
     const { stateVersion, status, known: alive, seen: observed, unreached, pins, flavors, images, ...rest } = outs!;
@@ -56,7 +56,7 @@ describe("lifecycle", () => {
     equal(fleet.done.filter((act) => act.startsWith("bootstrap")).length, 1);
   });
 
-  it("remembers nothing that moves by itself: a refresh after a run shows no change while clients write", async () => {
+  it("stores no volatile values, so a refresh shows no change while clients write", async () => {
     fleet.seen = seenAs("synced@A:50/3");
     const { outs } = await lifecycle.create(news);
     deepEqual(outs!.seen, seenAs("synced"));
@@ -68,7 +68,7 @@ describe("lifecycle", () => {
     const access = { ...known.access, bastion: { host: "gate.example.org", user: "jump" } };
     const place = "gate.example.org:22";
 
-    it("its host key is pinned by the first run, and asked for by those after it, a refresh too", async () => {
+    it("pins the bastion's host key in the first run, and checks it in later runs and refreshes", async () => {
       const { outs } = await lifecycle.create({ ...news, access });
       deepEqual([outs!.pins, fleet.accepted.bastion], [{ ...pinned, [place]: "SHA256:of-bastion" }, undefined]);
       for (const run of [
@@ -81,7 +81,7 @@ describe("lifecycle", () => {
       }
     });
 
-    it("it is pinned by a failed run, and by a refresh of a state that has no pin of it", async () => {
+    it("also pins the key in a failed run, and in a refresh of a state without it", async () => {
       fleet.beforeStep = () => {
         throw new Error("no donor");
       };
@@ -95,7 +95,7 @@ describe("lifecycle", () => {
       });
     });
 
-    it("another bastion is trusted anew, and the pin of the one before it goes", async () => {
+    it("pins the key of a different bastion, and drops the previous pin", async () => {
       fleet.seen = seenAs("synced");
       const before = { ...ready, pins: { ...pinned, [place]: "SHA256:of-another" } };
       const { outs } = await lifecycle.update("orders", before, {
@@ -107,7 +107,7 @@ describe("lifecycle", () => {
     });
   });
 
-  it("create looks first: of a cluster that runs it changes nothing", async () => {
+  it("create observes first, and changes nothing on a running cluster", async () => {
     fleet.seen = seenAs("synced");
     equal((await lifecycle.create(news)).outs!.status, "ready");
     deepEqual(fleet.done, []);
@@ -118,7 +118,7 @@ describe("lifecycle", () => {
     deepEqual([...fleet.dialled].sort(), members);
   });
 
-  it("what comes back is plain, whatever came in", async () => {
+  it("returns only serializable values", async () => {
     survivesTheWire((await lifecycle.create({ ...news, access: { ...known.access, bastion: undefined } })).outs!);
     survivesTheWire(
       (await lifecycle.update("orders", ready, { ...news, deletionProtection: undefined as never })).outs!,
@@ -140,7 +140,7 @@ describe("lifecycle", () => {
     survivesTheWire(properties);
   });
 
-  it("the update after it resumes without a second bootstrap, and ends ready", async () => {
+  it("the update after a failed create resumes without a second bootstrap, and ends ready", async () => {
     fleet.beforeStep = (step) => {
       if (step === "join") throw new Error("no donor");
     };
@@ -154,14 +154,14 @@ describe("lifecycle", () => {
     );
   });
 
-  it("a failed run tells what it last saw, so that the next preview says what remains", async () => {
+  it("a failed run stores the last observed state for the next preview", async () => {
     fleet.beforeStep = (step, name) => {
       if (step === "join" && name === "orders-3") throw new Error("no donor");
     };
     deepEqual((await failure(lifecycle.create(news))).properties.seen, fleet.seen);
   });
 
-  it("what a refresh saw amiss is mended by the next update, though nothing was asked for", async () => {
+  it("an update repairs the drift that a refresh found, even with unchanged inputs", async () => {
     fleet.seen = { ...all(members, "synced/2"), "orders-3": sight("whole:95", 3) };
     const { props } = await lifecycle.read("orders", ready);
     deepEqual(await lifecycle.diff("orders", props as never, news), { changes: true });
@@ -169,7 +169,7 @@ describe("lifecycle", () => {
     deepEqual(fleet.done, ["join orders-3", ...members.map((name) => `verify ${name}`)]);
   });
 
-  it("the plan of an earlier change announces nothing for that update", async () => {
+  it("the plan of an earlier change approves no step of a later update", async () => {
     fleet.seen = seenAs("blank");
     const { reasons } = await failure(lifecycle.update("orders", ready, news));
     ok(reasons[0]!.startsWith("refused: cannot run steps that the preview did not list"), reasons[0]);
@@ -192,7 +192,7 @@ describe("lifecycle", () => {
     deepEqual(fleet.done, []);
   });
 
-  it("a recovery that the preview did not announce is refused before the first change, and done once a refresh saw it", async () => {
+  it("refuses a recovery that the preview did not list, and performs it after a refresh", async () => {
     fleet.seen = { ...seenAs("whole:81"), "orders-2": sight("whole:95", 3) };
     const { reasons, properties } = await failure(lifecycle.update("orders", ready, news));
     ok(
@@ -212,7 +212,7 @@ describe("lifecycle", () => {
     equal((await lifecycle.update("orders", props as never, news)).outs!.status, "ready");
   });
 
-  it("members that do not find each other are stopped, and the one that then shows the newest data starts the cluster: announced without a name", async () => {
+  it("stops partitioned members and recovers from the newest data, without naming the member in the preview", async () => {
     fleet.seen = seenAs("split");
     fleet.beforeStep = (step, name) => {
       if (step === "recover") equal(name, "orders-1");
@@ -224,7 +224,7 @@ describe("lifecycle", () => {
     deepEqual(fleet.done.slice(0, 4), ["stop orders-1", "stop orders-2", "stop orders-3", "recover orders-1"]);
   });
 
-  it("a failed update says what it saw, and is announced by its own preview the next time", async () => {
+  it("a failed update stores the observed state, which approves the steps of the next run", async () => {
     fleet.seen = seenAs("whole:95");
     const { properties } = await failure(lifecycle.update("orders", ready, news));
     equal((await lifecycle.update("orders", properties as never, news)).outs!.status, "ready");
@@ -234,7 +234,7 @@ describe("lifecycle", () => {
     );
   });
 
-  it("a failed update tells of a member that it then does not reach that it may not have got what was new, so that the next preview announces it", async () => {
+  it("after a failed update, the preview assumes that an unreached member may lack the change", async () => {
     const settings = (performance_schema: string) => ({
       ...news,
       options: { vendor: "mariadb", configuration: { performance_schema } },
@@ -264,7 +264,7 @@ describe("lifecycle", () => {
     );
   });
 
-  describe("the preview after a run that gave settings to nobody", () => {
+  describe("the preview after a run that failed to configure any member", () => {
     const settings = (configuration: Record<string, string>) => ({
       ...news,
       options: { vendor: "mariadb" as const, configuration },
@@ -289,20 +289,20 @@ describe("lifecycle", () => {
       refused = (await failure(lifecycle.update("orders", { ...ready, ...former }, wanted))).properties;
     });
 
-    it("takes nothing back that nobody got", async () => {
+    it("reverts nothing when the settings are reverted", async () => {
       deepEqual(await steps(refused, former), { changes: true, printed: [ended] });
       equal((await lifecycle.update("orders", refused as never, former)).outs!.status, "ready");
       deepEqual(fleet.done, []);
     });
 
-    it("says the same as before it while they are wanted, and why it did not end", async () => {
+    it("shows the failure and the same steps while the settings are still desired", async () => {
       deepEqual((await steps(refused, wanted)).printed, [
         ended,
         ...(await steps({ ...ready, ...former }, wanted)).printed,
       ]);
     });
 
-    it("takes them back of all once one has got them", async () => {
+    it("reverts the settings on all members if one of them received them", async () => {
       fleet.beforeStep = (step, name) => {
         if (step === "configure" && name !== "orders-1") throw new Error("no such option");
       };
@@ -318,7 +318,7 @@ describe("lifecycle", () => {
     });
   });
 
-  it("a changed deletionProtection alone touches no guest, and what was known stays known", async () => {
+  it("changing only deletionProtection touches no guest and keeps the stored state", async () => {
     fleet.unreachable.add("orders-1");
     const { outs } = await lifecycle.update("orders", ready, { ...news, deletionProtection: false });
     deepEqual(fleet.dialled, []);
@@ -326,18 +326,18 @@ describe("lifecycle", () => {
     await lifecycle.remove("orders", outs as never);
   });
 
-  it("a rotated key reaches the outputs, for refresh and delete get those", async () => {
+  it("stores a rotated key in the outputs, because refresh and delete read those", async () => {
     const rotated = { ...news.access, privateKey: `${privateKey}rotated` };
     deepEqual((await lifecycle.update("orders", ready, { ...news, access: rotated })).outs!.access, rotated);
     deepEqual(fleet.dialled, []);
   });
 
-  it("what is taken out without a look at a guest is gone from the outputs", async () => {
+  it("drops a removed argument from the outputs without contacting a guest", async () => {
     const { outs } = await lifecycle.update("orders", { ...ready, rollout: { canary: true } }, news);
     deepEqual([outs, fleet.dialled], [ready, []]);
   });
 
-  it("no secret is printed, nor in a reason", async () => {
+  it("shows no secret in the output or in a failure", async () => {
     fleet.beforeStep = (step) => {
       if (step === "verify") throw new Error("no agreement");
     };
@@ -348,7 +348,7 @@ describe("lifecycle", () => {
     ok(fleet.printed.length > 0 && fleet.printed.every((line) => line.startsWith("[orders")), said);
   });
 
-  it("a protected cluster is not deleted, and the error says the way", async () => {
+  it("refuses to delete a protected cluster, and explains how to proceed", async () => {
     await rejects(
       lifecycle.remove("orders", ready),
       /cannot delete orders, because it is protected from deletion\. Set deletionProtection to false, run `pulumi up`, then destroy/,
@@ -362,7 +362,7 @@ describe("lifecycle", () => {
     deepEqual(fleet.dialled, []);
   });
 
-  it("whose data stay on volumes is said when their members go, with what deletes them", async () => {
+  it("lists the kept volumes of removed members, with the command that deletes them", async () => {
     const orders4 = {
       name: "orders-4",
       address: "198.18.0.14",
@@ -386,7 +386,7 @@ describe("lifecycle", () => {
   });
 
   describe("read", () => {
-    it("of what is refused fails no refresh, whose diff the engine asks for next, but the preview after it", async () => {
+    it("lets a refusal fail the next preview, but not the diff that belongs to the refresh", async () => {
       fleet.seen = seenAs("emptied");
       const { props } = await lifecycle.read("orders", ready);
       deepEqual(await lifecycle.diff("orders", props as never, news), { changes: true });

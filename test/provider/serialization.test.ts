@@ -8,7 +8,7 @@ import { golden } from "../support/goldens";
 import { program } from "../components/program";
 
 const root = dirname(dirname(__dirname));
-/** The texts that a program puts into the state, by the module it gets the resources from. */
+/** Returns the serialized providers that a program stores in the state when it uses the given module. */
 const textsOf = async (door: typeof import("../../provider")): Promise<Record<string, string>> => {
   const { registered } = await program(() => {
     const document = {
@@ -50,16 +50,16 @@ describe("the provider that goes into the state", () => {
     texts = await textsOf(await import("../../provider"));
   });
 
-  it("is this text: another is a change of every cluster that there is", () => {
+  it("matches the golden text, because any difference changes every existing cluster", () => {
     golden(join(__dirname, "serialized.txt"), texts.cluster!);
     for (const name of ["requirements", "journal", "guard"])
       golden(join(__dirname, `serialized.${name}.txt`), texts[name]!);
   });
 
-  it("is the same from the package as it is published", async () =>
+  it("is the same in the built package", async () =>
     deepEqual(await textsOf(await import(join(root, "dist/provider"))), texts));
 
-  it("is a name, not a program: short, one bare require, no path of a machine", () => {
+  it("is a short stub with one bare require and no local path", () => {
     for (const each of Object.values(texts)) {
       ok(each.length < 2_000, `${each.length} characters`);
       deepEqual([...new Set(each.match(/require\(.*?\)/g))], ['require("pulumi-openstack-datastores/provider")']);
@@ -69,14 +69,14 @@ describe("the provider that goes into the state", () => {
     }
   });
 
-  describe("in another process, beside nothing but the package", () => {
+  describe("in another process that has only the package", () => {
     const project = mkdtempSync(join(tmpdir(), "project-"));
     after(() => rmSync(project, { recursive: true }));
     before(() => {
       mkdirSync(join(project, "node_modules"));
       symlinkSync(root, join(project, "node_modules/pulumi-openstack-datastores"));
     });
-    // As Pulumi's own provider process does it, which brings `require-from-string` with it.
+    // Loads the text with `require-from-string`, as Pulumi's own provider process does.
     const evaluate = async (what: string) => {
       const { stdout } = await execa(
         "node",
@@ -109,7 +109,7 @@ describe("the provider that goes into the state", () => {
       equal(inputs.rootPassword[pulumi.runtime.specialSigKey], pulumi.runtime.specialSecretSig);
     });
 
-    it("deletes through it what it is told to protect, never", async () => {
+    it("refuses to delete a protected cluster", async () => {
       equal(
         await evaluate(
           `await provider.delete("orders", { owner: { cluster: "orders" }, deletionProtection: true }).then(() => "deleted", (error) => error.message.split(".")[0])`,

@@ -14,7 +14,7 @@ describe("a grow", () => {
   });
   afterEach(() => stack.fleet.end());
   const bootstraps = () => stack.fleet.done.filter((act) => act.startsWith("bootstrap"));
-  /** The join of this member fails, and leaves it as this. */
+  /** Makes the join of a member fail, and optionally leaves the member in the state `word`. */
   const breakJoin = (name: string, word?: string) => {
     stack.fleet.beforeStep = (step, member) => {
       if (step !== "join" || member !== name) return;
@@ -25,7 +25,7 @@ describe("a grow", () => {
   const mend = () => {
     stack.fleet.beforeStep = () => undefined;
   };
-  /** What is announced is done, and nothing more; then there is nothing left to do. */
+  /** Asserts that the run performs exactly the previewed steps and leaves nothing to do. */
   const doesAsItSaid = async (program: typeof three, preview: string[]) => {
     deepEqual(await stack.preview(program), preview);
     deepEqual(
@@ -45,7 +45,7 @@ describe("a grow", () => {
       mend();
     });
 
-    it("the same again goes on, and bootstraps nobody", async () => {
+    it("resumes with the same program, without a second bootstrap", async () => {
       await doesAsItSaid(three, [
         "create 3 members",
         goesOn("join orders-2"),
@@ -56,7 +56,7 @@ describe("a grow", () => {
       deepEqual(bootstraps(), ["bootstrap orders-1"]);
     });
 
-    it("another number of members is gone on with too", () =>
+    it("resumes with a different number of members", () =>
       doesAsItSaid(of(1), [
         "members 3 to 1",
         goesOn("join orders-2"),
@@ -83,7 +83,7 @@ describe("a grow", () => {
       deepEqual(bootstraps(), ["bootstrap orders-1"]);
     });
 
-    it("that was killed is taken back only after it went on to its end: a refresh sees those whom no state knows", async () => {
+    it("must be finished before it is reverted if a killed run left unknown members", async () => {
       stack.fleet.seen = all(everyone, "synced");
       await stack.refresh();
       await rejects(
@@ -101,7 +101,7 @@ describe("a grow", () => {
       ]);
     });
 
-    it("holds the lease of all five, under its title", async () => {
+    it("holds the lease on all five members, labelled with the plan's title", async () => {
       stack.fleet.leases.length = 0;
       await stack.up(five);
       deepEqual(
@@ -110,7 +110,7 @@ describe("a grow", () => {
       );
     });
 
-    it("that was taken back before it was begun is nothing", async () => {
+    it("leaves nothing to do if it is reverted before it starts", async () => {
       await stack.preview(five);
       deepEqual((await stack.preview(three)).slice(1), []);
     });
@@ -122,12 +122,12 @@ describe("a grow", () => {
         mend();
       });
 
-      it("keeps all five, and what was seen of them", () => {
+      it("keeps all five members and their observed state", () => {
         deepEqual([stack.outs.status, stack.outs.known], ["failed", five.members]);
         deepEqual(stack.outs.seen, stack.fleet.seen);
       });
 
-      it("is gone on with by the same again", () =>
+      it("resumes with the same program", () =>
         doesAsItSaid(five, [
           "members 3 to 5",
           goesOn("join orders-4"),
@@ -136,7 +136,7 @@ describe("a grow", () => {
           "verify orders-1 orders-2 orders-3 orders-4 orders-5",
         ]));
 
-      it("is taken back: who has data leaves, who has none is only not wanted any more", async () => {
+      it("is reverted with a leave step only for the member that has data", async () => {
         await doesAsItSaid(three, [
           "members 5 to 3",
           goesOn("join orders-4"),
@@ -150,7 +150,7 @@ describe("a grow", () => {
         );
       });
 
-      it("is taken back for one of the two", () =>
+      it("is reverted for one of the two new members", () =>
         doesAsItSaid(of(1, 2, 3, 5), [
           "members 5 to 4",
           goesOn("join orders-4"),
@@ -161,7 +161,7 @@ describe("a grow", () => {
         ]));
     });
 
-    it("which failed when orders-5 joined is taken back: the last to come is the first to leave", async () => {
+    it("removes the newest member first when it is reverted after the join of orders-5 failed", async () => {
       breakJoin("orders-5", "partial:-1");
       await rejects(stack.up(five));
       mend();
@@ -175,7 +175,7 @@ describe("a grow", () => {
       ]);
     });
 
-    it("which failed before it saw anybody is no new cluster in the next preview", async () => {
+    it("is not previewed as a new cluster after it failed to reach any member", async () => {
       everyone.forEach((name) => stack.fleet.unreachable.add(name));
       await rejects(stack.up(five), /cannot change the cluster while the state of a member or its volume is unknown/);
       const preview = await stack.preview(five);

@@ -75,7 +75,7 @@ describe("a cluster in maintenance", () => {
     deepEqual(fleet.dialled, []);
   });
 
-  it("refuses by name what would touch a guest, and takes what would not", async () => {
+  it("refuses changes that touch a guest by name, and accepts the others", async () => {
     for (const [change, says] of [
       [{ members: of(1, 2, 3, 4, 5).members }, "members"],
       [{ options: { vendor: "mariadb", configuration: { max_connections: 501 } } }, "configuration"],
@@ -95,18 +95,18 @@ describe("a cluster in maintenance", () => {
     );
   });
 
-  it("is mended by the run that ends it", async () => {
+  it("is repaired by the run that ends the maintenance", async () => {
     deepEqual(await diff("orders", stored(sick, maintained) as never, { ...known, maintenance: false } as never), {});
     await update("orders", stored(sick, maintained) as never, { ...known, maintenance: false } as never);
     equal(fleet.done[0], "join orders-3");
   });
 
-  it("is only glanced at by a refresh, which starts nothing that could tell more", async () => {
+  it("is observed only passively by a refresh", async () => {
     await read("orders", stored(sick, maintained) as never);
     deepEqual([...fleet.glanced].sort(), members);
   });
 
-  it("is none that is still to be made", async () => {
+  it("must already exist", async () => {
     const { failures } = await check(undefined, { ...news, maintenance: true });
     match(failures![0]!.reason, /cannot be set on a new cluster\. Omit it until the cluster exists/);
   });

@@ -3,10 +3,10 @@ import { news } from "../support/document";
 import { all, sight } from "../provider/datastores/galera/model";
 import { acts, Stack } from "../support/stack";
 
-describe("a Galera cluster from whose histories a person chooses", () => {
+describe("a forced recovery of a diverged Galera cluster", () => {
   let stack: Stack;
   const names = ["orders-1", "orders-2", "orders-3"];
-  /** One ran alone and wrote, and so did another. */
+  /** Two members ran separately, and both accepted writes. */
   const diverged = () => ({
     "orders-1": sight("whole@A:95", 3),
     "orders-2": sight("whole@B:93", 3),
@@ -29,7 +29,7 @@ describe("a Galera cluster from whose histories a person chooses", () => {
   });
   afterEach(() => stack.fleet.end());
 
-  /** What a preview refuses, and the hash that it prints. */
+  /** Returns the evidence hash from the preview's refusal. */
   const printed = async (program = news): Promise<string> => {
     const refusal = await stack.preview(program).then(
       () => "nothing",
@@ -41,7 +41,7 @@ describe("a Galera cluster from whose histories a person chooses", () => {
     return hash;
   };
 
-  it("refuses, says how to choose, and does what was chosen as its preview says; then it is of no account", async () => {
+  it("is suggested by the refusal, runs as previewed, and has no effect afterwards", async () => {
     await stack.refresh();
     const evidence = await printed();
     deepEqual(await stack.preview(recovery(evidence)), ["recover from orders-2", ...steps]);
@@ -52,7 +52,7 @@ describe("a Galera cluster from whose histories a person chooses", () => {
     deepEqual(await stack.up(news), []);
   });
 
-  it("is refused on what was seen before, by a preview and by a run whose look sees more than the last", async () => {
+  it("is refused with stale evidence, both by the preview and by the run", async () => {
     await stack.refresh();
     const evidence = await printed();
     await rejects(
@@ -78,7 +78,7 @@ describe("a Galera cluster from whose histories a person chooses", () => {
     "join orders-3",
     "verify orders-1",
   ])
-    it(`goes on with the same arguments where ${at} failed, and no other member is started`, async () => {
+    it(`resumes after ${at} failed, without recovering from another member`, async () => {
       await stack.refresh();
       const evidence = await printed();
       stack.fleet.beforeStep = (what, name) => {

@@ -26,7 +26,7 @@ describe("a replacement", () => {
     await stack.up(three);
   });
   afterEach(() => stack.fleet.end());
-  /** A new server under the old volume, and the cluster without it. */
+  /** Simulates a new server with the old volume, which has not joined the cluster yet. */
   const makeServer = () => {
     stack.fleet.seen = {
       ...all(names, "synced/2"),
@@ -42,7 +42,7 @@ describe("a replacement", () => {
     deepEqual(Object.keys(stack.outs.pins).sort(), ["another", "server-of-orders-1", "server-of-orders-3"]);
   });
 
-  it("in a cluster of one is recovered from the volume, as its preview said; with another volume it would be new", async () => {
+  it("recovers a single-member cluster from its volume, and refuses to replace that volume", async () => {
     stack.fleet.end();
     stack = new Stack();
     const one = of(1);
@@ -66,7 +66,7 @@ describe("a replacement", () => {
     deepEqual(await stack.up(again), acts(said.slice(1)));
   });
 
-  it("is over once it is done, whether it stays named or not", async () => {
+  it("is not repeated, whether or not the member stays in `replace`", async () => {
     makeServer();
     await stack.up(replaced);
     deepEqual((await stack.preview(replaced)).slice(1), []);
@@ -75,7 +75,7 @@ describe("a replacement", () => {
     equal(stack.outs.replace, undefined);
   });
 
-  it("that failed is gone on with by the same again", async () => {
+  it("resumes with the same program after a failure", async () => {
     makeServer();
     stack.fleet.beforeStep = (step) => {
       if (step === "join") throw new Error("no donor");
@@ -86,7 +86,7 @@ describe("a replacement", () => {
     deepEqual(await stack.up(replaced), acts(["join orders-2", "verify orders-1 orders-2 orders-3"]));
   });
 
-  it("is refused before the server goes while another member is known to be down", async () => {
+  it("is refused before the server is deleted while another member is down", async () => {
     stack.fleet.seen = { ...all(names, "synced/2"), "orders-3": sight("whole:9", 3) };
     await stack.refresh();
     await rejects(
@@ -95,7 +95,7 @@ describe("a replacement", () => {
     );
   });
 
-  it("is refused before the server goes while another member was not reached, whatever was seen of it before; the way out that is named leads out", async () => {
+  it("is refused while another member is unreachable, and succeeds after the suggested remedy", async () => {
     stack.fleet.unreachable.add("orders-3");
     await stack.refresh();
     ok(
@@ -127,7 +127,7 @@ describe("a replacement", () => {
     );
   });
 
-  it("is refused while the server that was made again was never seen: what was seen of the old one says nothing", async () => {
+  it("is refused while a previously replaced server has never been observed", async () => {
     stack.fleet.unreachable.add("orders-2");
     await rejects(stack.up(madeAgain), /orders-2 is unreachable/);
     equal((stack.outs.seen["orders-2"] as { is: string }).is, "unreachable");
@@ -136,7 +136,7 @@ describe("a replacement", () => {
     await rejects(stack.preview({ ...madeAgain, members: third, replace: ["orders-3"] }), /orders-2 is unreachable/);
   });
 
-  it("also mends a member that went down after the preview: by then the server is gone", async () => {
+  it("also rejoins a member that went down after the preview, because the server is already deleted", async () => {
     await stack.preview(replaced);
     stack.fleet.seen = {
       "orders-1": sight("synced/1", 3),
@@ -147,7 +147,7 @@ describe("a replacement", () => {
     deepEqual(stack.fleet.done.filter((act) => act.startsWith("join")).slice(-2), ["join orders-2", "join orders-3"]);
   });
 
-  it("that nobody asked for, of a server that was deleted, is planned the same", async () => {
+  it("is planned the same way for a server that was deleted outside Pulumi", async () => {
     deepEqual(await stack.preview(madeAgain), preview);
     makeServer();
     deepEqual(await stack.up(madeAgain), acts(preview.slice(1)));

@@ -28,7 +28,7 @@ const stored = (document: object = known, observed = all(names, "synced")) => ({
 describe("flavors", () => {
   const small = { flavor: "small", memberOverrides: { "orders-2": { flavor: "medium" } } };
 
-  it("that servers were given are those that were asked for, or that are remembered, and none of a server that is another", () => {
+  it("come from the stored record or else the arguments, and are unknown for a new server", () => {
     const olds = { known: known.members, servers: small };
     deepEqual(recordedServerSpecs(known.members, olds).flavors, {
       "orders-1": "small",
@@ -45,7 +45,7 @@ describe("flavors", () => {
     deepEqual(recordedServerSpecs(known.members), { flavors: {}, images: {} });
   });
 
-  it("that are other than those asked for are told, where both are known", () =>
+  it("are pending where the recorded flavor differs from the desired one", () =>
     deepEqual(
       findPendingServerChanges(names, { flavors: { "orders-1": "small", "orders-2": "small" }, images: {} }, small)
         .resize,
@@ -54,7 +54,7 @@ describe("flavors", () => {
       },
     ));
 
-  it("are not asked of Nova where a server was given what is asked for, whatever somebody gave it since", async () =>
+  it("are not read from Nova if the recorded flavor is the desired one", async () =>
     deepEqual(
       await new ServerUpdater(
         known.members,
@@ -65,7 +65,7 @@ describe("flavors", () => {
       noServerChanges,
     ));
 
-  it("of new servers are taken for what was asked for where Nova does not tell; of others that is said", async () => {
+  it("are assumed correct for new servers without Nova, but a pending change is refused", async () => {
     deepEqual(
       await new ServerUpdater(known.members, small, { flavors: {}, images: {} }, async () => undefined).pending(),
       noServerChanges,
@@ -103,7 +103,7 @@ describe("a resize", function () {
   afterEach(() => fleet.end());
   const flavors = () => known.members.map(({ server }) => nova.servers[server]!.flavor);
 
-  it("is previewed, done on one server after another, dials each guest anew and takes its lease again, and then there is nothing to do", async () => {
+  it("runs as previewed on one server at a time, reconnects and retakes each lease, and leaves no diff", async () => {
     const before = stored();
     await diff("orders", before as never, large as never);
     deepEqual(
@@ -125,7 +125,7 @@ describe("a resize", function () {
     deepEqual([await diff("orders", outs as never, large as never), fleet.printed], [{}, []]);
   });
 
-  it("that no host has room for says so, is remembered as not done, and goes on or is taken back", async () => {
+  it("fails if no host has capacity, and can then be resumed or reverted", async () => {
     nova.full = true;
     const failed = await update("orders", stored() as never, large as never).then(
       () => undefined,
@@ -157,7 +157,7 @@ describe("a resize", function () {
     }
   });
 
-  it("that was cut after Nova had done it is seen as done", async () => {
+  it("skips a server that Nova resized before the run was interrupted", async () => {
     nova.servers[known.members[0]!.server]!.flavor = "large";
     await update("orders", stored() as never, large as never);
     deepEqual(
@@ -166,7 +166,7 @@ describe("a resize", function () {
     );
   });
 
-  it("comes to servers that a first run made with another flavor, before anything is installed", async () => {
+  it("precedes the installation on servers that a first run created with a different flavor", async () => {
     fleet.seen = Object.fromEntries(names.map((name) => [name, sight("blank", 3)]));
     await create({ ...large, plan: { "create 3 members": ["bootstrap orders-1"] } });
     deepEqual(
@@ -178,7 +178,7 @@ describe("a resize", function () {
     );
   });
 
-  it("with a canary comes to the last member alone, and to the others with the next run", async () => {
+  it("changes only the canary first, and the other members in the next run", async () => {
     const canary = { ...large, rollout: { canary: true } };
     const { outs } = await update("orders", stored() as never, canary as never);
     deepEqual(flavors(), ["m1.small", "m1.small", "large"]);
@@ -192,7 +192,7 @@ describe("a resize", function () {
     deepEqual(flavors(), ["large", "large", "large"]);
   });
 
-  it("and a rebuild of one server are one absence: rollout.pauseSeconds is waited between two members", () =>
+  it("and a rebuild of the same server share one outage, with a pause only between members", () =>
     fast(async () => {
       await update(
         "orders",
@@ -224,7 +224,7 @@ describe("a resize", function () {
       nova.talks = true;
     });
 
-    it("is previewed, done on one server after another, and each shows a host key that its console told", async () => {
+    it("runs as previewed on one server at a time, and trusts the host keys from each console", async () => {
       const before = stored();
       await diff("orders", before as never, another as never);
       deepEqual(
@@ -243,7 +243,7 @@ describe("a resize", function () {
     });
 
     for (const code of [404, 409, 501])
-      it(`is done where the cloud answers ${code} to who asks for a console: the first host key that is shown is trusted`, async () => {
+      it(`trusts the first host key if the console request returns ${code}`, async () => {
         nova.noConsole = code;
         try {
           await update("orders", stored() as never, another as never);
@@ -254,7 +254,7 @@ describe("a resize", function () {
         equal(fleet.accepted["orders-1"], undefined);
       });
 
-    it("that was cut before it could remember the new host keys reads them from the console", async () => {
+    it("reads the new host keys from the console if it was interrupted before storing them", async () => {
       const [first] = known.members;
       Object.assign(nova.servers[first!.server]!, { image: "image-13", console: keysOf(7) });
       fleet.hostKeys["orders-1"] = fingerprintsOf(keysOf(7), "console")[0]!;
@@ -268,8 +268,8 @@ describe("a resize", function () {
     });
   });
 
-  describe("or a rebuild that Nova goes on with after it failed to answer", () => {
-    /** What is remembered of a run that Nova told nothing more once it had begun. */
+  describe("or a rebuild that Nova continues after it stopped responding", () => {
+    /** Returns the state stored by a run that lost contact with Nova after the action began. */
     const failed = async (act: string, wanted: object) => {
       const begun = setInterval(() => {
         nova.closed ||= nova.asked.includes(act);
@@ -289,7 +289,7 @@ describe("a resize", function () {
     };
     const first = known.members[0]!;
 
-    it("of a flavor is gone back on when that is set back", async () => {
+    it("is undone when the flavor is reverted", async () => {
       const olds = await failed("resize", large);
       Object.assign(nova.servers[first.server]!, { status: "VERIFY_RESIZE", task: null, flavor: "large" });
       fleet.seen = { ...all(names, "synced/2"), "orders-1": sight("whole:2", 3) };
@@ -302,7 +302,7 @@ describe("a resize", function () {
       );
     });
 
-    it("of an image too, over the host keys that its console tells", async () => {
+    it("is undone when the image is reverted, using the host keys from the console", async () => {
       const olds = await failed("rebuild", { ...known, servers: { ...known.servers, image: "debian-13" } });
       Object.assign(nova.servers[first.server]!, {
         status: "ACTIVE",

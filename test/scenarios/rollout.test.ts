@@ -60,7 +60,7 @@ describe("a rollout with a canary", () => {
     return { answer, printed: fleet.printed.map((line) => line.replace("[orders] ", "")) };
   };
 
-  it("changes one member, says in preview and after it who is to follow, and goes on with the next run, though nothing else is wanted then", async () => {
+  it("changes one member, lists the deferred ones, and changes those in the next run", async () => {
     const before = stored(all(members, "synced"));
     deepEqual((await said(before, canary)).printed, [
       "configure orders-3 (performance_schema at a restart)",
@@ -102,7 +102,7 @@ describe("a rollout with a canary", () => {
     deepEqual(await said(then!, canary), { answer: {}, printed: [] });
   });
 
-  it("keeps nobody back whose certificates are to change: all have to trust who signs next", async () => {
+  it("defers no certificate change, because all members must trust the next signer", async () => {
     const { printed } = await said(stored(all(members, "synced")), {
       ...canary,
       options: known.options,
@@ -114,7 +114,7 @@ describe("a rollout with a canary", () => {
     ]);
   });
 
-  it("goes on from a canary that is taken back, and mends one that is down", async () => {
+  it("is skipped while a member is down, and that member rejoins", async () => {
     const sick = stored({ ...all(members, "synced/2,unconfigured,old"), "orders-1": sight("whole:9", 3) }, canary);
     const { printed } = await said(sick, { ...canary, options: known.options });
     deepEqual(
@@ -128,7 +128,7 @@ describe("a rollout with a canary", () => {
     );
   });
 
-  it("keeps nobody back from other passwords: those of all members change in one run, beside settings too", () => {
+  it("defers no password change, even together with a settings change", () => {
     for (const change of [{ secured: false }, { secured: false, configured: false }]) {
       const names = namedRedis(3, 0);
       const observed = running(3, 0);
@@ -143,7 +143,7 @@ describe("a rollout with a canary", () => {
     }
   });
 
-  it("changes the version of one member alone, as its preview says", () => {
+  it("upgrades only the canary, as previewed", () => {
     const [image, version] = ["debian-13", "11.8"];
     const pending = { resize: {}, rebuild: Object.fromEntries(members.map((name) => [name, image])) };
     const observed = all(members, "synced,is=10.11");
@@ -165,7 +165,7 @@ describe("a rollout with a canary", () => {
     deepEqual(planned(under(version, observed)), planned(observed));
   });
 
-  it("waits between two restarts as long as it is told", () =>
+  it("pauses between restarts for `pauseSeconds`", () =>
     fast(async () => {
       fleet.seen = all(members, "synced,unconfigured,old");
       const began = Date.now();
@@ -178,7 +178,7 @@ describe("a rollout with a canary", () => {
       equal(fleet.printed.filter((line) => line.includes("pausing for 60 s (rollout.pauseSeconds)")).length, 2);
     }));
 
-  it("waits before no restart of one that answers nobody: it is away already", () =>
+  it("does not pause before restarting an unresponsive member", () =>
     fast(async () => {
       fleet.seen = all(members, "silent,unconfigured");
       await update(
@@ -192,7 +192,7 @@ describe("a rollout with a canary", () => {
       );
     }));
 
-  it("keeps nobody back of a cluster that has nothing to change, or that members join", () => {
+  it("defers no member if nothing changes or members are joining", () => {
     const galera = (words: string[]) => {
       const observed = Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
       return deferredByCanary(Object.keys(observed), observed);
@@ -204,7 +204,7 @@ describe("a rollout with a canary", () => {
     deepEqual(galera(["synced,unconfigured", "synced,unconfigured", "synced,unconfigured"]), ["db-1", "db-2"]);
   });
 
-  it("touches one member in the first run and all others in the second, of either datastore, whoever writes and whoever is primary", () =>
+  it("changes one Galera or Redis member first and the rest in the second run, whatever their roles", () =>
     fc.assert(
       fc.property(
         fc.integer({ min: 2, max: 5 }),
@@ -282,7 +282,7 @@ describe("a rollout with maxUnavailable", () => {
       })
     ).failures!.map(({ reason }) => reason);
 
-  it("is refused where those that are away and one more that fails would leave no majority, with the number that may be", async () => {
+  it("is refused if one more failure would lose the majority, and the refusal gives the limit", async () => {
     deepEqual(await failuresOf(7, 2), []);
     deepEqual(await failuresOf(5, 2), [
       "rollout: maxUnavailable must be at most 1, but is 2: a majority of the 5 members must remain even if one more fails. A limit of 2 needs at least 7 members",
@@ -317,8 +317,8 @@ describe("a rollout with maxUnavailable", () => {
     bearable(observed: Seen, away: string[]): void;
   };
   /**
-   * Does what is planned, up to a step in which some were stopped and some were done; then plans and does it again. How
-   * many were away at most.
+   * Runs the plan up to an interrupted step that stopped some members, then plans again and finishes. Returns the
+   * largest number of members that were unavailable at once.
    */
   const walked = <Seen extends Record<string, { is: string }>>(
     { names, seen: observed, pending, plan, after, stopped, bearable }: Walk<Seen>,
@@ -364,7 +364,7 @@ describe("a rollout with maxUnavailable", () => {
     Object.fromEntries(names.filter((_, index) => bits & (1 << (index % 30))).map((name) => [name, what]));
   const changes = fc.record({ resize: fc.nat(), rebuild: fc.oneof(fc.constant(0), fc.nat()), old: fc.boolean() });
 
-  it("of Galera takes no more away than it may and than one more failure bears, lets one after another join, and goes on from each cut", () => {
+  it("keeps Galera within the limit and its quorum, joins one member at a time, and resumes after any interruption", () => {
     let parallelRuns = 0;
     fc.assert(
       fc.property(
@@ -403,7 +403,7 @@ describe("a rollout with maxUnavailable", () => {
     ok(parallelRuns > 40, `${parallelRuns} were side by side`);
   });
 
-  it("of Redis takes one of each shard away at most, and no primary that others follow, and goes on from each cut", () => {
+  it("stops at most one Redis member per shard and no primary with replicas, and resumes after any interruption", () => {
     let parallelRuns = 0;
     fc.assert(
       fc.property(

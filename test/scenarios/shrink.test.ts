@@ -41,12 +41,12 @@ describe("a shrink", () => {
     "verify orders-1 orders-2 orders-3",
   ];
 
-  it("from five to three lets the last to come leave first, and forgets them once they have left", async () => {
+  it("from five to three removes the newest member first, and drops removed members from the state", async () => {
     await doesAsItSaid(three, toThree);
     deepEqual(stack.outs.seen, all(named(three), "synced"));
   });
 
-  it("keeps the host keys of those that stay, and of nobody else", async () => {
+  it("keeps only the host keys of the remaining members", async () => {
     await stack.up(three);
     deepEqual(
       stack.outs.pins,
@@ -54,7 +54,7 @@ describe("a shrink", () => {
     );
   });
 
-  it("holds the lease also of those that leave, in the order of names", async () => {
+  it("also holds the lease on leaving members, in name order", async () => {
     await stack.up(of(2, 3, 4));
     deepEqual(
       stack.fleet.leases,
@@ -63,7 +63,7 @@ describe("a shrink", () => {
     deepEqual([...stack.fleet.dialled].sort(), named(five));
   });
 
-  it("without a member in the middle lets that one leave", () =>
+  it("can remove members from the middle", () =>
     doesAsItSaid(of(1, 3, 5), [
       "members 5 to 3",
       "configure orders-1 orders-3 orders-5",
@@ -72,7 +72,7 @@ describe("a shrink", () => {
       "verify orders-1 orders-3 orders-5",
     ]));
 
-  it("by one for another joins the new one first", () =>
+  it("that swaps one member for another joins the new one first", () =>
     doesAsItSaid(of(1, 2, 3, 4, 6), [
       "orders-6 for orders-5",
       "install orders-6",
@@ -83,7 +83,7 @@ describe("a shrink", () => {
       "verify orders-1 orders-2 orders-3 orders-4 orders-6",
     ]));
 
-  it("to one goes by way of two", () =>
+  it("to one member removes the others one at a time", () =>
     doesAsItSaid(of(1), [
       "members 5 to 1",
       "configure orders-1",
@@ -94,20 +94,20 @@ describe("a shrink", () => {
       "verify orders-1",
     ]));
 
-  describe("that was cut when orders-4 left", () => {
+  describe("that was interrupted while orders-4 was leaving", () => {
     beforeEach(async () => {
       breakLeave("orders-4");
       await rejects(stack.up(three), /leave orders-4: connection lost/);
       mend();
     });
 
-    it("keeps all five, and what was seen of them", () => {
+    it("keeps all five members and their observed state", () => {
       deepEqual([stack.outs.status, stack.outs.members, stack.outs.known], ["failed", three.members, five.members]);
       deepEqual(stack.outs.seen["orders-5"], sight("whole:9,left,unconfigured", 5));
       ok(["orders-1", "orders-4"].every((name) => (stack.outs.seen[name] as { size: number }).size === 4));
     });
 
-    it("is gone on with by the same again", () =>
+    it("resumes with the same program", () =>
       doesAsItSaid(three, [
         "members 5 to 3",
         goesOn("leave orders-4"),
@@ -115,7 +115,7 @@ describe("a shrink", () => {
         "verify orders-1 orders-2 orders-3",
       ]));
 
-    it("is taken back: who left joins again", async () => {
+    it("is reverted by rejoining the member that left", async () => {
       const preview = [
         "members 3 to 5",
         goesOn("leave orders-4"),
@@ -132,7 +132,7 @@ describe("a shrink", () => {
       deepEqual(stack.outs.seen, all(named(five), "synced"));
     });
 
-    it("looks at the leaving ones in a refresh, too", async () => {
+    it("still observes the leaving members in a refresh", async () => {
       stack.fleet.unreachable.add("orders-4");
       stack.fleet.seen["orders-5"] = sight("whole:12,left", 5);
       await stack.refresh();
@@ -141,7 +141,7 @@ describe("a shrink", () => {
       equal(stack.outs.known.length, 5);
     });
 
-    it("is refused in the preview when a refresh saw orders-4 with another history", async () => {
+    it("is refused in the preview if a refresh found a different cluster state UUID on orders-4", async () => {
       stack.fleet.seen["orders-4"] = sight("whole@B:9", 5);
       await stack.refresh();
       await rejects(
@@ -159,7 +159,7 @@ describe("a shrink", () => {
       stack.fleet.seen = { ...all(named(four), "synced"), "orders-5": sight("split", 5) };
     });
 
-    it("is refused, and says how it is forgotten", async () => {
+    it("is refused with advice to use `forget`", async () => {
       await rejects(
         stack.up(four),
         /cannot change the cluster while the state of a member or its volume is unknown.*orders-5 is unreachable.*If a leaving member is permanently lost, list it in forget: \["orders-5"\]/s,
@@ -168,7 +168,7 @@ describe("a shrink", () => {
       deepEqual(stack.outs.known, five.members);
     });
 
-    it("succeeds once that is forgotten, with nobody leaving, and waits for it 20 s and for the others as ever", async () => {
+    it("succeeds without a leave step once the member is forgotten, and waits only 20 s for it", async () => {
       await rejects(stack.up(four));
       deepEqual(stack.fleet.patience, Object.fromEntries(named(five).map((name) => [name, undefined])));
       await stack.up(forget("orders-5"));
@@ -198,7 +198,7 @@ describe("a shrink", () => {
       deepEqual(stack.fleet.done, []);
     });
 
-    it("can be forgotten also when what was last seen of it is what was refused", async () => {
+    it("can forget the member even if its last observed state caused a refusal", async () => {
       stack.fleet.seen["orders-5"] = sight("whole@B:9", 5);
       stack.fleet.unreachable.clear();
       await rejects(stack.up(four), /cannot join a member with a different cluster state UUID/);
@@ -213,14 +213,14 @@ describe("a shrink", () => {
       deepEqual([stack.outs.status, stack.outs.known], ["ready", four.members]);
     });
 
-    it("is as any other when that answers after all", async () => {
+    it("removes the member normally if it responds after all", async () => {
       stack.fleet.unreachable.clear();
       stack.fleet.seen = all(named(five), "synced");
       ok((await stack.up(forget("orders-5"))).includes("leave orders-5"));
     });
   });
 
-  it("is refused while the cluster has a member that no state knows", async () => {
+  it("is refused while the cluster has a member that is not in the state", async () => {
     const four = stack.outs.known.slice(0, 4);
     stack.outs = { ...stack.outs, members: four, known: four };
     await rejects(stack.up(three), /cannot change a cluster that includes unknown members/);

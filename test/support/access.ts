@@ -1,7 +1,7 @@
 import { after, before } from "mocha";
 import { StandIn } from "./nova";
 
-/** Has the tests of a suite run with these variables of OpenStack's, and no others. */
+/** Runs the tests of a suite with exactly these OpenStack environment variables. */
 export function withAccess(variables: Record<string, string> = {}): void {
   const were = Object.fromEntries(Object.entries(process.env).filter(([name]) => name.startsWith("OS_")));
   const become = (wanted: Record<string, string | undefined>) => {
@@ -12,7 +12,7 @@ export function withAccess(variables: Record<string, string> = {}): void {
   after(() => become(were));
 }
 
-/** Enough to ask Nova with, if there were one. */
+/** Complete credentials for a Nova that does not exist. */
 export const anna = {
   OS_AUTH_URL: "http://127.0.0.1:1/v3",
   OS_USERNAME: "anna",

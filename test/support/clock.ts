@@ -2,8 +2,8 @@ import { mock } from "node:test";
 import timers from "node:timers/promises";
 
 /**
- * Whose the clock is. A test that mocha gave up on goes on, and may neither drive the clock of the next nor leave it
- * one that stands still.
+ * The current owner of the clock. A test that timed out keeps running, and must neither advance the next test's clock
+ * nor leave it frozen.
  */
 let owner: symbol | undefined;
 

@@ -10,7 +10,7 @@ export const member = (name: string): Member => ({
   volume: `volume-of-${name}-0123456789`,
 });
 
-/** A cluster to try steps and loops on. Its secrets are no secrets. */
+/** A cluster for tests of steps and loops. Its secrets are dummies. */
 export const cluster = (
   members: string[],
   options: Partial<Options>,
@@ -28,7 +28,7 @@ export const cluster = (
   guest,
 });
 
-/** What a look sees where a major version is wanted: packages of another are not those that are to be there. */
+/** Returns the statuses as observed for a desired major version: packages of another version count as not installed. */
 export const under = <Status extends object>(
   version: string | undefined,
   observed: Record<string, Status>,

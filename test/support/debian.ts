@@ -11,14 +11,14 @@ const openSeconds = 60;
 type Ended = Pick<execa.ExecaReturnValue, "stdout" | "stderr" | "exitCode">;
 
 /**
- * A Debian on this machine in which packages can be installed and servers run: its files lie over a tree that stays as
- * it is, and processes and loopback are its own. It leaves nothing behind once it has ended.
+ * A local Debian sandbox for installing packages and running servers. It overlays an unchanged base tree, has its own
+ * processes and loopback interface, and leaves nothing behind.
  */
 export class Debian {
   private constructor(
     private readonly folder: string,
     private readonly holder: ChildProcess,
-    /** Of the first process in it: all others end with it. */
+    /** The PID of the sandbox's first process. All others end with it. */
     private readonly pid: number,
   ) {}
 
@@ -42,17 +42,17 @@ export class Debian {
     return new Debian(folder, holder, Number(first));
   }
 
-  /** A shell command in it, as root; it may fail. */
+  /** Runs a shell command as root in the sandbox. The command may fail. */
   async try(command: string, input = ""): Promise<Ended> {
     return this.enter(["--net"], command, input);
   }
 
-  /** What a shell command prints. */
+  /** Returns the output of a shell command. */
   async run(command: string, input = ""): Promise<string> {
     return printed(command, await this.try(command, input));
   }
 
-  /** The same for a command that fetches packages, in this machine's network. */
+  /** Runs a command that downloads packages, using the host's network. */
   async fetch(command: string): Promise<string> {
     return printed(command, await this.enter([], command));
   }
@@ -65,7 +65,7 @@ export class Debian {
     return execa("nsenter", [...inside, ...clean, "bash", "-c", command], { input, reject: false, timeout: 300_000 });
   }
 
-  /** A cable between this one and another, each with an address of its own on it. */
+  /** Links this sandbox to another, with one address for each. */
   async connect(address: string, other: Debian, itsAddress: string): Promise<void> {
     const [one, two] = [this.pid, other.pid].map((pid) => ["name", "eth0", "netns", String(pid)]);
     await execa("ip", ["link", "add", ...one!, "type", "veth", "peer", ...two!]);
@@ -86,7 +86,7 @@ function printed(command: string, { stdout, stderr, exitCode }: Ended): string {
   return stdout;
 }
 
-/** The tree becomes the root, and is not entered by chroot: there Debian's scripts start no server. */
+/** Makes the tree the root instead of using chroot, because Debian's scripts start no server in a chroot. */
 const begin = `set -e
 umask 022
 tree=$1 folder=$2 shared=$3

@@ -3,7 +3,7 @@ import { member } from "./cluster";
 export const rootPassword = "s3cr3t-pass-w0rd";
 export const privateKey = "-----BEGIN OPENSSH PRIVATE KEY-----\nAAAA\n-----END OPENSSH PRIVATE KEY-----\n";
 
-/** What a component hands over: the document before `check` completed it. */
+/** The document that a component passes to the provider, before `check` completes it. */
 export const news = {
   datastore: "galera",
   owner: { project: "shop", stack: "test", cluster: "orders" },
@@ -20,7 +20,7 @@ export const news = {
   deletionProtection: true,
 };
 
-/** The document of other members, by their numbers. */
+/** Returns the document for the members with these numbers. */
 export const of = (...numbers: number[]) => ({ ...news, members: numbers.map((number) => member(`orders-${number}`)) });
 
 /** The document as the other methods get it. */

@@ -13,47 +13,45 @@ import { memberNamesOf } from "../../provider/planning/spec";
 import { after, type Seen } from "../provider/datastores/galera/model";
 import { answer, type Told } from "./machine";
 
-/** Guests in memory that show what the model says, in place of SSH and of MariaDB: for what runs above both. */
+/** In-memory guests that follow the model. They replace SSH and MariaDB in tests of the layers above. */
 export class Fleet {
   readonly dialled: string[] = [];
-  /** Seconds that each guest was given to let the provider in. */
+  /** The SSH timeout in seconds that was used for each guest. */
   readonly patience: Record<string, number | undefined> = {};
-  /** The fingerprints of which each was to show one, the bastion too. */
+  /** The host key fingerprints that were accepted for each guest and the bastion. */
   readonly accepted: Record<string, string[] | undefined> = {};
   /** The fingerprint that a member shows. A member that is not listed shows whichever is expected. */
   readonly hostKeys: Record<string, string> = {};
-  /** What the leases say that were taken. */
+  /** The descriptions of the leases that were taken. */
   readonly leases: string[] = [];
   readonly done: string[] = [];
   readonly printed: string[] = [];
   readonly unreachable = new Set<string>();
-  /** What the members' machines tell otherwise than one that is well. */
+  /** The ways in which each member's machine differs from a healthy one. */
   readonly machines: Record<string, Told> = {};
-  /** Whose machines were looked at. */
+  /** The members whose machines were inspected. */
   readonly inspected: string[] = [];
-  /** What a guest answers who is looked at otherwise than by `observe`. */
+  /** Answers read-only commands other than those of `observe`. */
   answer: (member: string, command: string) => string = () => "";
-  /** What a guest answers that is told to change something otherwise than by a step. */
+  /** Answers commands that change a guest outside a step. */
   act: (member: string, command: string, stdin: string) => string = () => "";
-  /** The authorized_keys of each, where it matters who is let in. */
+  /** Each member's authorized_keys, for tests of SSH keys. */
   readonly authorized: Record<string, string> = {};
   /** Members whose sshd reads another file. */
   readonly deaf = new Set<string>();
   /** Throws before a guest's file is written. */
   beforeWrite: (member: string) => void = () => undefined;
-  /** Whether the bastion lets in a former key alone. */
+  /** Whether the bastion accepts only a previous key. */
   bastionByFormer = false;
-  /** Members at which only a glance was taken. */
+  /** The members that were observed only passively. */
   readonly glanced: string[] = [];
   /** Commands whose output was followed. */
   readonly followed: string[] = [];
   /** Throws to make a step fail on a member. */
   beforeStep: (step: string, member: string) => void = () => undefined;
-  /**
-   * The options that each member has, where it matters which: a step that configures it gives it those that are wanted.
-   */
+  /** Each member's options, for tests that track them. A configure step sets them to the desired ones. */
   readonly options: Record<string, Options> = {};
-  /** The members in each options file: it is seen as wanted only while it names those that are wanted. */
+  /** The members listed in each options file. A file counts as configured only if it lists the desired members. */
   private readonly written: Record<string, string> = {};
   /** The state of the newest connection to each member. */
   private readonly links: Record<string, { dropped: boolean }> = {};
@@ -108,7 +106,7 @@ export class Fleet {
     this.links[name]!.dropped = true;
   }
 
-  /** Puts the real ones back. */
+  /** Restores the real implementations. */
   end(): void {
     const { connect, connectBastion } = this.real;
     Object.assign(ssh, { connect, connectBastion });
@@ -125,7 +123,7 @@ export class Fleet {
     return key;
   }
 
-  /** Which of the session's keys lets it in, 0 the present one. */
+  /** Returns the index of the session key that the guest accepts; 0 is the current key. */
   private async letIn(name: string, { access, former = [] }: Session): Promise<number> {
     const file = this.authorized[name];
     if (file === undefined) return 0;

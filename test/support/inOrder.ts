@@ -1,6 +1,6 @@
 /**
- * Of tests that go on from one another, those after one that failed are skipped, and counted as such. Mocha's `bail`
- * would leave out every later suite that has it too, and say nothing.
+ * Skips the remaining tests of a sequence after one fails. Mocha's `bail` would silently omit every later suite that
+ * also sets it.
  */
 export function inOrder(suite: Mocha.Suite): void {
   let failed = false;

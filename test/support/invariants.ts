@@ -8,40 +8,40 @@ import { scaled } from "./depth";
 
 type Seen<Status> = Record<string, Status>;
 
-/** A cluster that is to be made, or one of the members `was` that runs, and the members that it is to have. */
+/** A change to the desired `members`, either of a new cluster or of a running one with the members `was`. */
 export interface Change<Status> {
   members: string[];
   was?: string[] | null;
   seen: Seen<Status>;
 }
 
-/** What the proofs ask of a datastore: its planner, and a model of what its guests show. */
+/** The inputs of the property tests: a datastore's planner, and a model of its guests. */
 export interface Model<Status extends MemberStatus> {
   plan(spec: Desired, observed: Seen<Status>): Step[];
-  /** In some of them members come that a plan has to `clean`, where the datastore has that step. */
+  /** Random changes. If the datastore has a `clean` step, some must add members that need it. */
   changes: fc.Arbitrary<Change<Status>>;
-  /** What the guests show once a step is done on `on`: on all of its members, or those that it reached before a cut. */
+  /** Returns the state after a step ran on `on`: all of its members, or those reached before an interruption. */
   after(observed: Seen<Status>, step: Step, members: string[], on?: string[]): Seen<Status>;
-  /** What they may show when it is cut in the middle, beside doing nothing and being done. */
+  /** Returns the intermediate states in which an interruption can leave a step. */
   during(observed: Seen<Status>, step: Step, members: string[]): Seen<Status>[];
-  /** Fails unless these are a cluster that lacks nothing, and nobody else is in it. */
+  /** Fails unless exactly these members form a healthy cluster. */
   isWell(members: string[], observed: Seen<Status>): void;
-  /** What is seen of the same guests once something else is wanted of them. */
+  /** Returns the observed state of the same guests after the desired state has changed. */
   asked?(observed: Seen<Status>): Seen<Status>;
-  /** Whether clients may be served by what is seen, or would be once it has started: no other cluster is begun then. */
+  /** Returns whether a member serves clients, or will once it has started. No cluster may be bootstrapped then. */
   mayServe(observed: Seen<Status>): boolean;
-  /** The steps that begin a cluster. */
+  /** The steps that bootstrap a cluster. */
   begins: string[];
-  /** The steps that are done on one member at a time, for one more may fail. */
+  /** The steps that run on one member at a time, because another member may fail. */
   alone: string[];
   /**
-   * Whether what a member holds may be set aside by a `clean`: others have it, or it is none of this cluster's. Left out
-   * where the datastore has no such step.
+   * Returns whether `clean` may move a member's data aside: other members have it, or it belongs to another cluster.
+   * Omit it if the datastore has no such step.
    */
   isSpare?(status: Status): boolean;
 }
 
-/** The proofs that every planner gives, whatever its database. */
+/** Defines the property tests that every planner must pass. */
 export function proofs<Status extends MemberStatus>(name: string, model: Model<Status>): Mocha.Suite {
   const { changes, during, after, isWell, asked = (observed) => observed } = model;
   const stepsOf = (members: string[], observed: Seen<Status>) => model.plan({ members }, observed);
@@ -49,7 +49,7 @@ export function proofs<Status extends MemberStatus>(name: string, model: Model<S
     stepsOf(members, observed)
       .filter(({ on }) => on.length > 0)
       .reduce((now, step) => after(now, step, members), observed);
-  /** What the guests show where a plan is cut: before a step, with a part of its members done, or inside it. */
+  /** Returns the state after a plan is interrupted: before a step, between its members, or in the middle of it. */
   const cutAt = ({ members, seen: observed }: Change<Status>, at: number): Seen<Status> => {
     const steps = stepsOf(members, observed).filter(({ on }) => on.length > 0);
     const place = at % (steps.length + 1);
@@ -67,7 +67,7 @@ export function proofs<Status extends MemberStatus>(name: string, model: Model<S
   };
   const always = (numRuns: number, holds: (change: Change<Status>, ...at: [number, number]) => void) =>
     fc.assert(fc.property(changes, fc.nat(), fc.nat(), holds), { numRuns: scaled(numRuns) });
-  /** Every step of every plan, with what is seen before it. */
+  /** Checks every step of every plan against the state before that step. */
   const eachStep = (holds: (step: Step, observed: Seen<Status>) => void) =>
     always(300, ({ members, seen: observed }) => {
       stepsOf(members, observed)
@@ -79,29 +79,29 @@ export function proofs<Status extends MemberStatus>(name: string, model: Model<S
     });
 
   return describe(`${name} planner`, () => {
-    it("ends: once its steps are done the cluster is as wanted, and there is nothing to do", () =>
+    it("converges to the desired state, with nothing left to do", () =>
       always(300, ({ members, seen: observed }) => endsWell(members, observed)));
 
-    it("reaches the same end from wherever it is cut, and cut again", () =>
+    it("converges after one or two interruptions at any point", () =>
       always(500, (change, first, second) => {
         const observed = cutAt(change, first);
         endsWell(change.members, observed);
         endsWell(change.members, cutAt({ ...change, seen: observed }, second));
       }));
 
-    it("ends as it was when a change is cut and taken back", () =>
+    it("returns to the original state when an interrupted change is reverted", () =>
       always(500, (change, at) => {
         if (change.was) endsWell(change.was, asked(cutAt(change, at)));
       }));
 
-    it("begins a cluster once at most, and only where no member may serve clients", () =>
+    it("bootstraps at most once, and only if no member can serve clients", () =>
       always(500, (change, at) => {
         const observed = cutAt(change, at);
         const begun = stepsOf(change.members, observed).filter((step) => model.begins.includes(step.do));
         ok(begun.length <= (model.mayServe(observed) ? 0 : 1), lines(begun).join());
       }));
 
-    it("does one at a time what one more failure would make a loss, and takes nobody away before all have come", () => {
+    it("runs risky steps on one member at a time, and finishes all joins before any leave", () => {
       eachStep((step) => ok(step.on.length === 1 || !model.alone.includes(step.do), lines([step]).join()));
       always(300, ({ members, seen: observed }) => {
         const words = stepsOf(members, observed).map((step) => step.do);
@@ -109,7 +109,7 @@ export function proofs<Status extends MemberStatus>(name: string, model: Model<S
       });
     });
 
-    it("sets aside only what others have", () => {
+    it("moves aside only data that is not needed", () => {
       let cleaned = 0;
       eachStep((step, observed) => {
         if (step.do !== "clean") return;
@@ -119,7 +119,7 @@ export function proofs<Status extends MemberStatus>(name: string, model: Model<S
       ok(!model.isSpare || cleaned > scaled(20), `only ${cleaned} were`);
     });
 
-    it("names in each refusal its rule, what was seen, and the way forward", () => {
+    it("states the rule, the observed state and the way forward in each refusal", () => {
       let refused = 0;
       const hidden = fc.array(fc.constantFrom(undefined, undefined, "unreachable", "foreign"), { minLength: 30 });
       fc.assert(

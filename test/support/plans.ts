@@ -10,13 +10,13 @@ import { golden } from "./goldens";
 type Seen<Status> = Record<string, Status>;
 type Question = Record<string, string[]>;
 
-/** What the goldens ask of a datastore. */
+/** The parts of a datastore that the golden tests use. */
 interface Planner<Status> {
   plan(spec: Desired, observed: Seen<Status>): Step[];
   actions: { handlers: object };
 }
 
-/** The lines of a plan, or why there is none. */
+/** Returns the lines of a plan, or the refusal. */
 export function answerOf<Status>(
   { plan }: Pick<Planner<Status>, "plan">,
   spec: Desired,
@@ -31,9 +31,9 @@ export function answerOf<Status>(
 }
 
 /**
- * One test for each `.plan` file of a folder; the file's name is the test's name. Above `---` are the questions,
- * `key: words`; below it is the plan, or why there is none. `read` says which members are wanted, and what is seen.
- * Another test finds each step of the datastore in a plan.
+ * Defines one test per `.plan` file in a folder, named after the file. The `key: words` lines above `---` are the
+ * input, and the plan or refusal is below it. `read` returns the desired members and the observed state. One more test
+ * checks that every step of the datastore occurs in some plan.
  */
 export function goldens<Status extends object>(
   folder: string,
@@ -77,7 +77,7 @@ const questionIn = (text: string): Question =>
       }),
   );
 
-/** What a planner is asked for, by the words that all datastores have for it. */
+/** Builds the desired state from the keys that all datastores share. */
 const wantedBy = (question: Question, members: string[]): Desired => {
   const { forget, replace, resize, rebuild, authorities, recovery, state, maxUnavailable, vendor, version } = question;
   return {
@@ -94,6 +94,6 @@ const wantedBy = (question: Question, members: string[]): Desired => {
   };
 };
 
-/** The words `name=what`, as what of whom. */
+/** Parses `name=value` words into an object. */
 const pairs = (words: string[] = []): Record<string, string> =>
   Object.fromEntries(words.map((word) => word.split("=") as [string, string]));

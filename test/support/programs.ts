@@ -17,7 +17,7 @@ export async function withPrograms(names: string[], folder: string, act: () => P
   }
 }
 
-/** On a machine without the programs that make something, tests of it are skipped, and said to be. */
+/** Skips the tests, and reports that, if the machine lacks the programs that they need. */
 export function makersOnly(context: Mocha.Context, what: string, programs: string[]): void {
   const missing = programs.filter((name) => execa.sync("sh", ["-c", `command -v ${name}`], { reject: false }).failed);
   if (missing.length === 0) return;

@@ -1,7 +1,7 @@
 import { describeSteps, type Step } from "../../provider/planning/step";
 import type { Desired } from "../../provider/planning/spec";
 
-/** How often a run plans at most. */
+/** The maximum number of plans in one run. */
 const most = 3;
 
 interface Loop<Seen> {
@@ -9,7 +9,7 @@ interface Loop<Seen> {
   after(observed: Seen, step: Step, wanted: string[]): Seen;
 }
 
-/** All that one run does, whose plans may end where more can be seen than before. */
+/** Returns all steps of one run, which plans again until nothing is left to do. */
 export const runBy =
   <Seen>({ plan, after }: Loop<Seen>) =>
   (spec: Desired, observed: Seen): Step[] => {

@@ -16,7 +16,7 @@ export class Stack {
   said: string[] = [];
   private inputs?: RawProperties;
 
-  /** The title of the change, and what is printed of it. A server that is still to be made is unknown. */
+  /** Returns the change's title and the printed lines. A server that does not exist yet is unknown. */
   async preview(program: ClusterDocument): Promise<string[]> {
     const isThere = (member: Member, key: keyof Member) =>
       this.inputs !== undefined &&
@@ -33,7 +33,7 @@ export class Stack {
     return [...Object.keys(inputs.plan as object), ...this.printed()];
   }
 
-  /** What was done on the guests. What a failure leaves is kept. */
+  /** Returns the actions performed on the guests. The state of a failed run is kept. */
   async up(program: ClusterDocument): Promise<string[]> {
     for (const { name } of program.members) this.fleet.seen[name] ??= structuredClone(galera.model.newServer);
     const { inputs, changes } = await this.compare(program as unknown as RawProperties);
@@ -51,7 +51,7 @@ export class Stack {
     return this.fleet.done.slice(done);
   }
 
-  /** As the engine does it: it asks for the difference, too. */
+  /** Refreshes and then requests a diff, as the engine does. */
   async refresh(): Promise<void> {
     this.outs = (await lifecycle.read("orders", this.outs)).props as Outputs;
     await lifecycle.diff("orders", this.outs, this.inputs!);
@@ -71,7 +71,7 @@ export class Stack {
   }
 }
 
-/** What lines of a plan do, an act on a member each. */
+/** Expands plan lines into one action per member. */
 export const acts = (lines: string[]): string[] =>
   lines.flatMap((line) => {
     const [what = "", ...on] = line.split(" ");

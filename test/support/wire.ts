@@ -4,7 +4,7 @@ import fc from "fast-check";
 import { Struct } from "google-protobuf/google/protobuf/struct_pb.js";
 
 /* eslint-disable @typescript-eslint/no-explicit-any -- what passes the wire has no type */
-/** What the engine hands back of what `check` returned: secret objects become their values. */
+/** Unwraps the secrets in the result of `check`, as the engine does. */
 export const unwrapped = (value: any): any =>
   Array.isArray(value)
     ? value.map(unwrapped)
@@ -14,7 +14,10 @@ export const unwrapped = (value: any): any =>
         ? value.value
         : Object.fromEntries(Object.entries(value).map(([key, part]) => [key, unwrapped(part)]));
 
-/** Goes to the engine and back unchanged: an `undefined` or a Date would fail there, after the work was done. */
+/**
+ * Asserts that a value survives a round trip to the engine. An `undefined` or a Date would fail there, after the work
+ * is done.
+ */
 export const survivesTheWire = (value: object): void =>
   deepEqual(Struct.deserializeBinary(Struct.fromJavaScript(value as any).serializeBinary()).toJavaScript(), value);
 
@@ -23,7 +26,7 @@ const paths = (value: unknown): string[][] =>
     ? [[]]
     : [[], ...Object.entries(value).flatMap(([key, part]) => paths(part).map((path) => [key, ...path]))];
 
-/** `document` with the magic string for one or more of its parts, at any depth; those named stay known. */
+/** Generates copies of `document` with one or more unknown values at any depth. The listed keys stay known. */
 export const withUnknown = (document: object, known: string[]): fc.Arbitrary<object> =>
   fc
     .subarray(

@@ -13,27 +13,26 @@ const without = (key: string) => Object.fromEntries(Object.entries(known).filter
 const named = (value: unknown) => validationFailuresOf(inputsSchema, value).map(({ property }) => property);
 
 describe("inputs", () => {
-  it("a whole document passes, and keys of the engine beside it", () => {
+  it("accepts a complete document, including the engine's own keys", () => {
     deepEqual(named(known), []);
     deepEqual(named({ ...known, __provider: "text" }), []);
   });
 
-  it("members to forget or to replace are named by lists, which may be left out", () => {
+  it("accepts `forget` and `replace` as optional lists of names", () => {
     deepEqual(named({ ...known, forget: ["orders-4"], replace: [] }), []);
     deepEqual(named({ ...known, forget: "orders-4" }), ["forget"]);
     deepEqual(named({ ...known, replace: [{ name: "orders-2" }] }), ["replace.0"]);
   });
 
-  it("a recovery names from whom, and on which evidence", () => {
+  it("requires `from` and `evidence` in a recovery", () => {
     deepEqual(named({ ...known, recovery: { from: "orders-2", evidence: "3f9c00112233" } }), []);
     deepEqual(named({ ...known, recovery: { from: "orders-2" } }), ["recovery.evidence"]);
   });
 
   for (const key of Object.keys(known))
-    it(`without ${key} it does not, and ${key} is named`, () =>
-      ok(named(without(key)).some((each) => each.startsWith(key))));
+    it(`reports ${key} if it is missing`, () => ok(named(without(key)).some((each) => each.startsWith(key))));
 
-  it("a wrong part is named by its path", () => {
+  it("reports an invalid value by its path", () => {
     deepEqual(named({ ...known, members: [] }), ["members"]);
     deepEqual(named({ ...known, members: [{ ...known.members[0], address: 5 }] }), ["members.0.address"]);
     deepEqual(named({ ...known, access: { ...known.access, bastion: { host: "bastion" } } }), ["access.bastion.user"]);
@@ -42,7 +41,7 @@ describe("inputs", () => {
     deepEqual(named({ ...known, authority: { ...known.authority, key: undefined } }), ["authority.key"]);
   });
 
-  it("options that a newer rule would refuse count as they were given, beside the defaults of what was left out", () => {
+  it("keeps options that a newer rule would refuse, and adds the defaults", () => {
     const options = datastoreByName("redis").options.schema;
     deepEqual(optionsWithDefaults(options, { vendor: "redis" }), {
       vendor: "redis",
@@ -63,7 +62,7 @@ describe("inputs", () => {
     });
   });
 
-  it("an unknown part inside is refused, not ignored", () => {
+  it("refuses an unknown nested key", () => {
     deepEqual(
       validationFailuresOf(inputsSchema, { ...known, access: { ...known.access, password: "x" } }).map(({ reason }) =>
         /password/.test(reason),
@@ -78,7 +77,7 @@ describe("inputs", () => {
     );
   });
 
-  it("a failure says what was read, where, and the rule, and shows no secret", () => {
+  it("names the document and the property in an error, and shows no secret", () => {
     throws(
       () => parseOrThrow(inputsSchema, { ...known, rootPassword: "s3cr3t" }, "cluster"),
       (error: Error) =>
@@ -88,14 +87,14 @@ describe("inputs", () => {
     );
   });
 
-  it("outputs are inputs and what the runs leave", () => {
+  it("requires outputs to contain the inputs and the results of runs", () => {
     const left = { stateVersion: 1, status: "failed", known: known.members, seen: {}, unreached: [], pins: {} };
     doesNotThrow(() => parseOrThrow(outputsSchema, { ...known, ...left }, "state"));
     throws(() => parseOrThrow(outputsSchema, { ...known, ...left, known: ["orders-1"] }, "state"), /known\[0\]/);
     throws(() => parseOrThrow(outputsSchema, known, "state"), /stateVersion/);
   });
 
-  it("a datastore is one that we know", () => {
+  it("refuses an unknown datastore", () => {
     throws(
       () => datastoreByName("oracle"),
       /unknown datastore "oracle": must be one of cassandra, galera, mongodb, redis, vertica/,

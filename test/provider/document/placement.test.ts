@@ -16,7 +16,7 @@ import { predictionsOf } from "../../support/predictions";
 const at = (asked: ObservedPlacement["asked"], has: ObservedPlacement["has"]): ObservedPlacement => ({ asked, has });
 
 describe("a move", () => {
-  it("is due of who has another zone or volume type than is asked for", () =>
+  it("is pending for a member whose zone or volume type differs from the desired one", () =>
     deepEqual(
       describePendingMoves({
         "orders-1": at({ zone: "az2" }, { zone: "az1", volumeType: "standard" }),
@@ -26,7 +26,7 @@ describe("a move", () => {
       { "orders-1": "zone az1 to az2", "orders-2": "zone az1 to az2, volume type standard to fast" },
     ));
 
-  it("is not due where anything is right, where an administrator names the host, nor while it is not known", () =>
+  it("is not pending if no placement is set, a host is named, or a value is unknown", () =>
     deepEqual(
       describePendingMoves({
         "orders-1": at({}, { zone: "az1", volumeType: "standard" }),
@@ -40,7 +40,7 @@ describe("a move", () => {
       {},
     ));
 
-  it("is asked for by these arguments, of a member's own only for who stays", () => {
+  it("is attributed to the changed arguments, ignoring the overrides of new members", () => {
     const was = { availabilityZones: ["az1"], memberOverrides: { "orders-2": { zone: "az3", flavor: "small" } } };
     deepEqual(
       changedPlacementArguments(
@@ -61,7 +61,7 @@ describe("a move", () => {
   });
 });
 
-describe("other zones", () => {
+describe("a change of zones", () => {
   let fleet: Fleet;
   beforeEach(() => {
     fleet = new Fleet({});
@@ -76,7 +76,7 @@ describe("other zones", () => {
   const reasons = async (olds: object, news: object) =>
     (await check(olds as never, news as never)).failures!.map(({ reason }) => reason);
 
-  it("are refused while nobody is made again with them, and say who would be; with the first it is said who is left", async () => {
+  it("is refused unless a member is replaced, and lists the members that still have to move", async () => {
     deepEqual(await reasons(known, { ...known, servers, places: places("orders-3") }), [
       "availabilityZones: cannot move members automatically, because they must be replaced one at a time: orders-1 (zone az1 to az2), orders-2 (zone az1 to az2). " +
         "Keep this change and add one member to `replace` per `pulumi up`, or revert the change",
@@ -96,7 +96,7 @@ describe("other zones", () => {
     ]);
   });
 
-  it("are refused beside a member that was made again before: it moves no more", async () =>
+  it("is refused if `replace` only lists a member that was already replaced", async () =>
     match(
       (
         await reasons(
@@ -107,14 +107,14 @@ describe("other zones", () => {
       /^availabilityZones: cannot move members automatically/,
     ));
 
-  it("are no change once asked for: who is left is said with each preview, and may be made again in any order", async () => {
+  it("lists the remaining members in each later preview, and lets them move in any order", async () => {
     const olds = { ...known, servers, replace: ["orders-1"] };
     deepEqual([await reasons(olds, { ...olds, places: places("orders-1") }), fleet.printed.length], [[], 2]);
     deepEqual(await reasons(olds, { ...olds, replace: ["orders-3"], places: places("orders-1") }), []);
     deepEqual(await reasons(olds, { ...olds, replace: undefined, places: places("orders-1") }), []);
   });
 
-  it("may be taken back where nobody has moved, and for a member that is made again", async () => {
+  it("can be reverted if no member has moved, or if the moved member is replaced", async () => {
     const back = Object.fromEntries(names.map((name) => [name, at({ zone: "az1" }, { zone: "az1" })]));
     const olds = { ...known, servers, replace: ["orders-1"] };
     deepEqual(await reasons(olds, { ...known, places: back }), []);
@@ -127,7 +127,7 @@ describe("other zones", () => {
     );
   });
 
-  it("name the change, and what is looked at is not kept", async () => {
+  it("appears in the plan's title, and the observed placement is not stored", async () => {
     const { inputs } = await check(
       known as never,
       {
@@ -161,7 +161,7 @@ describe("a volume of another type", () => {
   });
   afterEach(() => stack.fleet.end());
 
-  it("comes with a new server, and the member gets all anew from those that run", async () => {
+  it("comes with a new server, and the member copies its data from the others", async () => {
     const both = { ...other({ server: "another", volume: "fast" }), replace: ["orders-2"] };
     const said = await stack.preview(both);
     deepEqual(said.slice(1), [
@@ -177,7 +177,7 @@ describe("a volume of another type", () => {
     ok(stack.outs.known.some(({ name, volume }) => name === "orders-2" && volume === "fast"));
   });
 
-  it("under a server that stays is refused, be the member named or not, before anything is done with it; what is named is the way", async () => {
+  it("is refused on an existing server, whether or not the member is in `replace`", async () => {
     for (const replace of [undefined, ["orders-2"]])
       await rejects(
         stack.up({ ...other({ volume: "fast" }), replace }),
@@ -189,7 +189,7 @@ describe("a volume of another type", () => {
   });
 });
 
-describe("a Redis member whose volume is made again, too", () => {
+describe("a Redis member whose server and volume are replaced", () => {
   const names = [1, 2, 3].flatMap((shard) => [1, 2].map((number) => `sessions-${shard}-${number}`));
   const members = names.map((name) => ({
     name,
@@ -219,16 +219,16 @@ describe("a Redis member whose volume is made again, too", () => {
   };
 
   for (const [role, name, replace] of [
-    ["a replica that is named", "sessions-1-2", ["sessions-1-2"]],
-    ["a primary that Pulumi itself was told to make again", "sessions-1-1", []],
+    ["a replica in `replace`", "sessions-1-2", ["sessions-1-2"]],
+    ["a primary that Pulumi itself replaces", "sessions-1-1", []],
   ] as const)
-    it(`joins anew, be it ${role}`, () =>
+    it(`rejoins if it is ${role}`, () =>
       deepEqual(planned(name, ran, { replace: [...replace] }).lines, [
         ...["install", "mount", "configure", "start", "join"].map((step) => `${step} ${name}`),
         `verify ${names.join(" ")}`,
       ]));
 
-  it("is refused while its shard's other member has not all of its data: it would take the keys along", () => {
+  it("is refused while its replica is out of sync, because keys would be lost", () => {
     const behind = { ...ran, "sessions-1-2": { ...ran["sessions-1-2"], linked: false } } as typeof ran;
     match(
       planned("sessions-1-1", behind).refused!.message,
@@ -237,7 +237,7 @@ describe("a Redis member whose volume is made again, too", () => {
     deepEqual(planned("sessions-1-2", behind).refused, undefined);
   });
 
-  it("is refused while it is its shard's primary, with the way to have a replica take over; one that the last look did not reach may go", () => {
+  it("is refused while it is a reachable primary, with instructions for a switchover", () => {
     const { message } = planned("sessions-1-1").refused!;
     match(
       message,
@@ -253,7 +253,7 @@ describe("a Redis member whose volume is made again, too", () => {
     ok(!planned("sessions-1-1", {} as typeof ran).refused, "of whom nothing was seen it is not known who is primary");
   });
 
-  it("is refused where it is its shard's only one", () => {
+  it("is refused if it is its shard's only member", () => {
     const alone = names.filter((name) => name !== "sessions-1-2");
     const only = members.filter(({ name }) => alone.includes(name));
     const document = {

@@ -15,7 +15,7 @@ const was = servers({ size: 5 });
 const facts = { flavors: {}, images: {}, networks: {}, quotas: {} };
 
 describe("volumes that differ by role", () => {
-  it("are that of all where a member has none of its own", () => {
+  it("default to the cluster's volume", () => {
     deepEqual(
       members.map((name) => volumeOf(was, name).size),
       [5, 0, 100],
@@ -23,7 +23,7 @@ describe("volumes that differ by role", () => {
     deepEqual(volumeOf(servers({ size: runtime.unknownValue, type: runtime.unknownValue }), "db-config-1"), {});
   });
 
-  it("grow each by itself", () => {
+  it("grow independently", () => {
     const grown = (wanted: typeof was) => members.map((name) => grownVolumeSize(was, wanted, name));
     deepEqual(grown(servers({ size: 8 })), [8, undefined, undefined]);
     deepEqual(grown(servers({ size: 5 }, 200)), [undefined, undefined, 200]);
@@ -35,7 +35,7 @@ describe("volumes that differ by role", () => {
       { argument: "volumes", was: 5, why: "would shrink volumes, which OpenStack does not support" },
     ]));
 
-  it("get another type as those of all do, and only one that the cloud has", () => {
+  it("can change to another type that the cloud has", () => {
     const wanted = servers({ size: 5, type: "fats" });
     deepEqual(changedPlacementArguments(was, wanted, members), ["volumes"]);
     const [wrong] = checkCloudResources({
@@ -47,7 +47,7 @@ describe("volumes that differ by role", () => {
     equal(wrong?.property, "volumes");
   });
 
-  it("count for the quota as they are, and routers not at all", () => {
+  it("count toward the quota by their own size, and routers have none", () => {
     const quotas = { volumes: { limit: 1, used: 0 }, "GiB of volumes": { limit: 100, used: 0 } };
     const [wrong] = checkQuotas({ cluster: "db", members, servers: was }, members, { ...facts, quotas }, undefined);
     match(wrong!.reason, /2 volumes \(1 of 1 left\), 105 GiB of volumes/);

@@ -24,7 +24,7 @@ const held = {
 const holds = members.map((name) => `hold ${name} (stopped until \`state\` is running again)`);
 const starts = ["recover orders-3", "join orders-1", "join orders-2", "verify orders-1 orders-2 orders-3"];
 
-describe("a cluster that is stopped", () => {
+describe("stopping a cluster", () => {
   let fleet: Fleet;
   beforeEach(() => {
     fleet = new Fleet(structuredClone(all(members, "synced")));
@@ -32,7 +32,7 @@ describe("a cluster that is stopped", () => {
   afterEach(() => fleet.end());
   const printed = () => fleet.printed.splice(0).map((line) => line.replace("[orders] ", ""));
 
-  it("is stopped as the preview says, and then a refresh and another run find no difference", async () => {
+  it("runs the previewed steps, and leaves no diff before or after a refresh", async () => {
     deepEqual((await check(known, { ...news, state: "stopped" })).inputs.plan, { stop: holds });
     deepEqual(await diff("orders", stored(all(members, "synced")) as never, stopped as never), {});
     deepEqual(printed(), holds);
@@ -48,7 +48,7 @@ describe("a cluster that is stopped", () => {
     }
   });
 
-  it("is started from who was last, as the preview says", async () => {
+  it("is reversed by starting from the member that stopped last, as previewed", async () => {
     deepEqual((await check(stopped, news)).inputs.plan, { start: starts });
     deepEqual(await diff("orders", stored(held, stopped) as never, known as never), {});
     deepEqual(printed(), starts);
@@ -57,7 +57,7 @@ describe("a cluster that is stopped", () => {
     deepEqual(fleet.done.slice(0, 3), starts.slice(0, 3));
   });
 
-  it("goes on from a stop that failed, and from one that is taken back", async () => {
+  it("can be resumed or reverted after a failure", async () => {
     fleet.beforeStep = (step, name) => {
       if (step === "hold" && name === "orders-2") throw new Error("cut");
     };
@@ -78,7 +78,7 @@ describe("a cluster that is stopped", () => {
     );
   });
 
-  it("takes no other change but such as touch no guest, until it is started with that", async () => {
+  it("blocks changes that touch a guest, unless the same run starts the cluster", async () => {
     for (const [change, says] of [
       [{ members: of(1, 2, 3, 4, 5).members }, "members"],
       [{ options: { vendor: "mariadb", configuration: { max_connections: 501 } } }, "configuration"],
@@ -114,7 +114,7 @@ describe("a cluster that is stopped", () => {
     deepEqual(printed(), ["configure orders-1 orders-2 orders-3 (max_connections live)", ...starts]);
   });
 
-  it("that is not whole is not stopped, and the preview says so", async () => {
+  it("is refused in the preview while a member is down", async () => {
     await rejects(
       diff(
         "orders",
@@ -125,7 +125,7 @@ describe("a cluster that is stopped", () => {
     );
   });
 
-  it("does not stop a member that the preview did not say: nothing grave is done unannounced", async () => {
+  it("does not stop a member that the preview did not list", async () => {
     fleet.seen = { ...all(members, "synced/2"), "orders-2": sight("whole:9,held", 3) };
     await rejects(
       update("orders", stored(held, stopped) as never, stopped as never),
@@ -134,7 +134,7 @@ describe("a cluster that is stopped", () => {
     deepEqual(fleet.done, []);
   });
 
-  it("is none that is still to be made, and one that says that it runs is one that says nothing", async () => {
+  it("is refused for a new cluster, which accepts an explicit running state", async () => {
     const { failures } = await check(undefined, { ...news, state: "stopped" });
     match(failures![0]!.reason, /cannot be set on a new cluster\. Omit it until the cluster exists/);
     equal((await check(undefined, { ...news, state: "running" })).failures!.length, 0);

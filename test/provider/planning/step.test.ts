@@ -16,11 +16,11 @@ const steps = (...texts: string[]) =>
   });
 
 describe("plan", () => {
-  it("has no step when there is nobody to do it on", () => {
+  it("has no step for an empty list of members", () => {
     deepEqual([...parallelSteps("install", []), ...sequentialSteps("join", [])], []);
   });
 
-  it("reads as one line a step", () => {
+  it("prints one line per step", () => {
     deepEqual(lines([...parallelSteps("install", ["a", "b"]), ...sequentialSteps("join", ["a", "b"])]), [
       "install a b",
       "join a",
@@ -28,7 +28,7 @@ describe("plan", () => {
     ]);
   });
 
-  it("goes by rounds: those of a queue in turn, of as many queues side by side as it may, where they are alike", () => {
+  it("runs each queue in order, and batches identical steps of different queues up to the limit", () => {
     const restart = (name: string) => steps(`restart ${name}`);
     const again = (name: string) => steps(`rebuild ${name}`, `install ${name}`, `join ${name}`);
     const told = (queues: ReturnType<typeof steps>[][], most: number) => lines(inBatches(queues, most, ["join"]));
@@ -61,7 +61,7 @@ describe("plan", () => {
     );
   });
 
-  it("takes as many away as leave a majority with one more that fails, and one at any rate", () => {
+  it("allows as many unavailable members as leave a majority after one more failure, and at least one", () => {
     for (let count = 1; count <= 40; count++) {
       const { most } = maxUnavailableForQuorum(count);
       for (let away = 1; away <= count; away++)

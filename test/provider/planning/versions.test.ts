@@ -26,7 +26,7 @@ describe("major versions", () => {
       [true, true, true, false, false],
     ));
 
-  it("lead on to later ones alone, as a document says, and are what `version` can be", () => {
+  it("have documented upgrade paths that lead only to newer, valid versions", () => {
     for (const { document, to } of Object.values(all)) {
       ok(document.startsWith("https://"));
       for (const [from, others] of Object.entries(to))
@@ -38,7 +38,7 @@ describe("major versions", () => {
   });
 });
 
-describe("what becomes of members' major version", () => {
+describe("planning major upgrades", () => {
   const hops: UpgradePaths = { document: "https://example.com", to: { "1.0": ["2.0"], "2.0": ["3.0"] } };
   const every: PendingServerChanges = { resize: {}, rebuild: { a: "next", b: "next" } };
   const planned = (wanted: string | undefined, a: MemberVersions, b: MemberVersions = a, pending = every) =>
@@ -53,7 +53,7 @@ describe("what becomes of members' major version", () => {
     );
   const is = (version: string): MemberVersions => ({ version, writtenBy: version });
 
-  it("is nothing where it is as wanted, nothing is known, or nothing is wanted", () => {
+  it("plans nothing if the version matches, is unknown or is not set", () => {
     for (const [wanted, status] of [
       ["1.0", is("1.0")],
       ["1.0", {}],
@@ -63,7 +63,7 @@ describe("what becomes of members' major version", () => {
       deepEqual(planned(wanted, status), {});
   });
 
-  it("is told of who is on the way, too: by whom its data were opened, whatever is installed", () => {
+  it("includes partly upgraded members, based on the version that wrote their data", () => {
     deepEqual(planned("2.0", is("1.0")), { a: { from: "1.0", to: "2.0" }, b: { from: "1.0", to: "2.0" } });
     deepEqual(planned("2.0", { writtenBy: "1.0" }, is("2.0"), noServerChanges), { a: { from: "1.0", to: "2.0" } });
     deepEqual(planned("2.0", { version: "2.0", writtenBy: "1.0" }, is("2.0"), noServerChanges), {
@@ -72,7 +72,7 @@ describe("what becomes of members' major version", () => {
     deepEqual(planned("2.0", { version: "1.0" }, is("2.0")), { a: { from: "1.0", to: "2.0" } });
   });
 
-  it("is taken back as long as the later version has opened no data", () => {
+  it("allows a revert until the newer version has opened the data", () => {
     deepEqual(planned("1.0", { version: "2.0", writtenBy: "1.0" }, is("1.0")), {});
     throws(() => planned("1.0", is("2.0"), is("1.0")), {
       name: "Refused",
@@ -81,20 +81,20 @@ describe("what becomes of members' major version", () => {
     });
   });
 
-  it("is no leap over what the vendor names, and the way there is told", () =>
+  it("refuses an unsupported upgrade path and names the intermediate version", () =>
     throws(() => planned("3.0", is("1.0")), {
       message:
         /cannot upgrade between these major versions, because the vendor does not support that path\..*https:\/\/example\.com.*upgrade to "2\.0" first, or revert `version`/,
     }));
 
-  it("comes with an image, for whom it is still to come", () => {
+  it("requires a new image for members that do not have the version yet", () => {
     for (const wanted of ["1.0", "2.0"])
       throws(() => planned(wanted, is("1.0"), { version: "2.0", writtenBy: "1.0" }, noServerChanges), {
         message: /cannot change `version` without changing `image`.*Seen: (?:[ab] has|a, b have)/,
       });
   });
 
-  it("is not guessed while members are of several, and none that is older than the data comes with an image", () => {
+  it("refuses mixed versions, or packages that differ from the data, if `version` is not set", () => {
     throws(() => planned(undefined, is("1.0"), is("2.0")), {
       message: /must set `version` while the members have different major versions.*set `version` to "2\.0"/,
     });
@@ -107,7 +107,7 @@ describe("what becomes of members' major version", () => {
     });
   });
 
-  it("is said with the image that brings it", () => {
+  it("notes the upgrade beside the new image", () => {
     deepEqual(withUpgradeNotes(every, { a: { from: "1.0", to: "2.0" } }), {
       resize: {},
       rebuild: { a: "next, 1.0 to 2.0", b: "next" },

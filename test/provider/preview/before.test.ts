@@ -5,7 +5,7 @@ import { running } from "../datastores/cassandra/model";
 import { all } from "../datastores/galera/model";
 import { known as orders, news } from "../../support/document";
 
-/** A cluster that no other test has refreshed: a run that has refreshed a cluster refuses less of it. */
+/** A cluster that no other test has refreshed, because fewer changes are refused after a refresh in the same run. */
 const known = JSON.parse(JSON.stringify(orders).replaceAll("orders", "invoices")) as typeof orders;
 
 const names = (...numbers: number[]) => numbers.map((number) => `invoices-${number}`);
@@ -22,7 +22,7 @@ const cluster = {
 };
 const { members: _, servers: wanted, ...document } = news;
 
-/** What is refused of a change, when the state is as given. */
+/** Returns the refusal of a change in the given state, if any. */
 const refused = (change: object, { before = {}, asked = {} }: { before?: object; asked?: object } = {}) =>
   checkChangeEarly(
     { resource: "invoices", cluster, servers, volumes, ...before },
@@ -30,17 +30,17 @@ const refused = (change: object, { before = {}, asked = {} }: { before?: object;
     { ...document, ...change },
   );
 
-describe("a change, before the first resource of its cluster changes", () => {
-  it("is let pass where the cluster would let it", async () => {
+describe("the early check of a change, before any resource is modified", () => {
+  it("accepts a change that the cluster would accept", async () => {
     equal(await refused({}), undefined);
     equal(await refused({}, { asked: { members: names(1, 2, 3, 4, 5) } }), undefined);
     equal(await refused({}, { asked: { replace: ["invoices-2"] } }), undefined);
   });
 
-  it("is let pass where there is no cluster yet", async () =>
+  it("accepts any change if the cluster does not exist yet", async () =>
     equal(await refused({ maintenance: true }, { before: { cluster: undefined } }), undefined));
 
-  it("is refused in the cluster's own words", async () => {
+  it("refuses with the same message as the cluster", async () => {
     equal(
       await refused({ maintenance: true, forget: ["invoices-9"] }),
       "invoices: cannot change forget while the cluster is in maintenance. Set maintenance to false together with this change, or revert the change",
@@ -48,7 +48,7 @@ describe("a change, before the first resource of its cluster changes", () => {
     match((await refused({ authorities: ["2"] }))!, /^authorities: /);
   });
 
-  it("is refused where the members, as last seen, do not allow it", async () => {
+  it("refuses a change that the last observed state does not allow", async () => {
     const observed = { ...cluster.seen, ...all(["invoices-3"], "unreachable") };
     match(
       (await refused(
@@ -59,18 +59,18 @@ describe("a change, before the first resource of its cluster changes", () => {
     );
   });
 
-  it("is let pass where it changes no argument: a member may be well again", async () => {
+  it("accepts unchanged arguments, because a member may have recovered", async () => {
     const observed = { ...cluster.seen, ...all(["invoices-3"], "unreachable") };
     equal(await refused({}, { before: { cluster: { ...cluster, seen: observed } } }), undefined);
   });
 
-  it("is let pass where it takes back a shrink that failed: the members that were to leave have their data", async () => {
+  it("accepts reverting a failed shrink, because the leaving members still have their data", async () => {
     const ring = { datastore: "cassandra", options: { racks: ["az1"] } };
     const failed = { status: "failed", members: known.members.slice(0, 1), seen: running(names(1, 2, 3), 3) };
     equal(await refused(ring, { before: { cluster: { ...cluster, ...ring, ...failed } } }), undefined);
   });
 
-  it("is let pass where a member's lost data are to be made good, by a new server and a new volume", async () => {
+  it("accepts a new server and volume for a member that lost its data", async () => {
     const observed = { ...cluster.seen, ...all(["invoices-3"], "emptied") };
     const { server, volume } = known.members[2]!;
     const before = {
@@ -84,7 +84,7 @@ describe("a change, before the first resource of its cluster changes", () => {
     equal(await refused({}, { before: { ...before, volumes: volumes.filter((id) => id !== volume) } }), undefined);
   });
 
-  it("is refused where it would give the cluster another name, with the way to keep it", async () => {
+  it("refuses to rename the cluster, and explains how to keep the name", async () => {
     match(
       (await refused({}, { before: { resource: "shop-db" }, asked: { cluster: "shop-db" } }))!,
       /Set `aliases: \[\{ name: "invoices" \}\]`/,
@@ -92,12 +92,12 @@ describe("a change, before the first resource of its cluster changes", () => {
     match((await refused({}, { asked: { cluster: "shop-db" } }))!, /Remove `aliases`/);
   });
 
-  describe("after a rename that was cut", () => {
+  describe("after an interrupted rename", () => {
     const moved = Object.fromEntries(
       known.members.map(({ name, server }) => [server, name.replace("invoices", "shop-db")]),
     );
 
-    it("is refused, with the command that ends it: new servers would be made beside those that run", async () =>
+    it("refuses to create duplicate servers, and prints the command that repairs the state", async () =>
       match(
         (await refused({}, { before: { servers: moved } }))!,
         /shop-db-1, shop-db-2, shop-db-3.*`pulumi stack export \| sed -E '.*' \| pulumi stack import`$/,

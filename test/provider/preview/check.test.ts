@@ -25,7 +25,7 @@ describe("check", () => {
     deepEqual(fleet.dialled, [], "check may reach no guest");
   });
 
-  it("of a new cluster makes a password and an authority, as secret objects, and the plan under its title", async () => {
+  it("generates a secret password, a secret CA and a titled plan for a new cluster", async () => {
     const { inputs, failures } = await check({}, structuredClone(news));
     deepEqual(failures, []);
     for (const key of ["rootPassword", "authority"])
@@ -46,7 +46,7 @@ describe("check", () => {
     });
   });
 
-  it("of a new cluster prints the plan, a line a step, with the cluster's name in front", async () => {
+  it("prints a new cluster's plan, one step per line, prefixed with the cluster's name", async () => {
     const { inputs } = await check(undefined, structuredClone(news));
     deepEqual(
       fleet.printed,
@@ -62,14 +62,14 @@ describe("check", () => {
       "given-password",
     ));
 
-  it("makes another password for each cluster", async () => {
+  it("generates a different password for each cluster", async () => {
     notEqual(
       unwrapped((await check({}, news)).inputs).rootPassword,
       unwrapped((await check({}, news)).inputs).rootPassword,
     );
   });
 
-  it("is the same over calls: password, authority and plan", async () => {
+  it("returns the same password, CA and plan on repeated calls", async () => {
     const first = unwrapped((await check({}, structuredClone(news))).inputs);
     const second = unwrapped((await check(first, structuredClone(news))).inputs);
     deepEqual(second, first);
@@ -82,13 +82,13 @@ describe("check", () => {
     const next = async (olds: object, authorities?: string[]) =>
       unwrapped((await check(olds as never, changed({ authorities }) as never)).inputs);
 
-    it("of a cluster that names none are one, as they were before there were names", async () => {
+    it("default to a single CA, stored as it was before CAs had names", async () => {
       const { authority } = await next({});
       deepEqual(Object.keys(authority), ["certificate", "key"]);
       deepEqual((await next(await next({}, ["1"]))).authority.trusted, undefined);
     });
 
-    it("are made under a name that is new, kept while it is there, and forgotten with it", async () => {
+    it("are created for a new name, kept while it is listed, and dropped with it", async () => {
       const first = await next({});
       const [one] = certificatesOf(first);
       const both = await next(first, ["1", "2"]);
@@ -113,7 +113,7 @@ describe("check", () => {
       );
     });
 
-    it("of a new cluster may be any; of one that is there they come in steps, which the change says", async () => {
+    it("can be any list on a new cluster, but must change in stages on an existing one", async () => {
       deepEqual(await reasons({}, changed({ authorities: ["b", "a"] })), []);
       deepEqual(await reasons(known, changed({ authorities: ["2"] })), [
         'authorities: cannot list "2" first, because members and clients do not trust it yet and would reject its certificates. Apply ["1","2"] first, then move it to the front in the next change',
@@ -138,7 +138,7 @@ describe("check", () => {
     equal(unwrapped((await check(first, news)).inputs).rootPassword, "given-password");
   });
 
-  it("refuses by name what this version cannot change", async () => {
+  it("refuses unsupported changes and names the argument", async () => {
     const changing = (what: string) =>
       `${what}: changing ${what} on an existing cluster is not supported. Revert the change`;
     for (const [change, text] of [
@@ -157,14 +157,14 @@ describe("check", () => {
       deepEqual(await reasons(known, changed(change)), [text]);
   });
 
-  it("keeps the owner that its volumes are marked with, once its project or stack has another name", async () => {
+  it("keeps the owner recorded on the volumes after the project or stack is renamed", async () => {
     const renamed = changed({ owner: { ...news.owner, project: "store", stack: "live" } });
     const { inputs, failures } = await check(known, renamed);
     deepEqual([(inputs as typeof news).owner, failures], [news.owner, []]);
     deepEqual((inputs as typeof known).plan, known.plan);
   });
 
-  it("names no property to the engine, which would print its value: a password", async () => {
+  it("reports no property to the engine, which would print the password", async () => {
     deepEqual((await check({}, changed({ rootPassword: "short" }) as never)).failures, [
       { property: "", reason: "rootPassword: must have 8 to 200 characters and contain no NUL" },
     ]);
@@ -211,7 +211,7 @@ describe("check", () => {
       for (const olds of [{}, known]) equal((await reasons(olds, changed(change)))[0], text);
   });
 
-  it("refuses a former password that is the present one, also where that was kept, or is set back", async () => {
+  it("refuses a former password that equals the current one, even if that was kept or restored", async () => {
     const text =
       "formerPasswords: must not repeat a password or include the current rootPassword. Remove the duplicate";
     deepEqual(await reasons(known, changed({ formerPasswords: [known.rootPassword] })), [text]);
@@ -224,7 +224,7 @@ describe("check", () => {
     );
   });
 
-  it("a rule that is new in a release warns of a cluster that has what it refuses, and fails no change of others", async () => {
+  it("only warns when an existing cluster violates a newer rule, and allows other changes", async () => {
     const lenient = { ...known, options: { vendor: "mariadb", configuration: { wsrep_on: 0 } } };
     const { failures, inputs } = await check(lenient, changed({ options: lenient.options }));
     deepEqual(failures, []);
@@ -245,7 +245,7 @@ describe("check", () => {
     const refusal =
       "configuration.max_conections: is not a MariaDB setting. Did you mean max_connections? Correct the name or remove the setting";
 
-    it("with a typing error is refused of a new cluster, and of one that is there and has it not", async () => {
+    it("is refused if it has a typo and the cluster does not use it yet", async () => {
       for (const olds of [{}, known]) deepEqual(await reasons(olds, set("max_conections")), [refusal]);
       deepEqual(
         await reasons(
@@ -256,14 +256,14 @@ describe("check", () => {
       );
     });
 
-    it("that a cluster has already is refused by no change, whatever it is", async () => {
+    it("is never refused if the cluster already uses it", async () => {
       const olds = { ...known, ...set("max_conections", "no_such_option") };
       for (const settings of [["max_conections"], ["max_conections", "max_connections"]])
         deepEqual(await reasons(olds, set(...settings)), []);
       deepEqual(fleet.printed, []);
     });
 
-    it("that the package does not know is warned of before the steps of a new cluster", async () => {
+    it("causes a warning before a new cluster's steps if it is unknown", async () => {
       deepEqual(await reasons({}, set("no_such_option")), []);
       deepEqual(fleet.printed.slice(0, 2), [
         "[orders] warning: configuration.no_such_option is not a known MariaDB setting. `pulumi up` will refuse it unless a later release or a plugin in the image provides it",
@@ -272,7 +272,7 @@ describe("check", () => {
     });
   });
 
-  describe("an update has a title that says what changes, and its steps", () => {
+  describe("the title and steps of an update", () => {
     const again = [
       "install orders-2",
       "mount orders-2",
@@ -374,7 +374,7 @@ describe("check", () => {
           ok(!`${JSON.stringify(inputs.plan)}${fleet.printed.join()}`.includes(password));
       });
 
-    it("of Redis names its own argument, all members, and settings apart from passwords", async () => {
+    it("use Redis's password argument, and list settings separately from passwords", async () => {
       const options = { vendor: "redis", persistence: "every-second", configuration: {} };
       const six = ["1-1", "1-2", "2-1", "2-2", "3-1", "3-2"].map((number) => `sessions-${number}`);
       const redis = { ...known, datastore: "redis", options, members: six.map(member) };
@@ -398,14 +398,14 @@ describe("check", () => {
       );
     });
 
-    it("a password that is not known yet may be another", async () => {
+    it("treat an unknown password as possibly changed", async () => {
       const { inputs } = await check(known, changed({ rootPassword: runtime.unknownValue }));
       deepEqual(inputs.plan, {
         "change rootPassword": ["secure orders-1 (password may change)", "verify orders-1 orders-2 orders-3"],
       });
     });
 
-    it("a word that is only taken back names itself", async () => {
+    it("name an argument that was only removed", async () => {
       deepEqual(
         Object.keys((await check({ ...known, replace: ["orders-2"] }, changed({ replace: [] }))).inputs.plan as object),
         ["change replace"],
@@ -424,7 +424,7 @@ describe("check", () => {
     });
   });
 
-  describe("another flavor", () => {
+  describe("a flavor change", () => {
     withAccess(anna);
     const small = { ...known, servers: { ...news.servers, memberOverrides: { "orders-2": { flavor: "m1.medium" } } } };
     for (const [title, servers, steps] of [
@@ -455,9 +455,9 @@ describe("check", () => {
       });
   });
 
-  describe("another flavor, without access to Nova", () => {
+  describe("a flavor change without access to Nova", () => {
     withAccess();
-    it("is accepted where the OpenStack provider is told of a login, which is no change of the cluster", async () => {
+    it("is accepted if the OpenStack provider has credentials, which do not count as a change", async () => {
       const login = { authUrl: "https://cloud/v3", userName: "anna", tenantName: "shop", password: "hush" };
       const { failures, inputs } = await check(
         known,
@@ -466,7 +466,7 @@ describe("check", () => {
       deepEqual([failures, Object.keys(inputs.plan as object)], [[], ["flavor to m1.large"]]);
       deepEqual((await check(known, changed({ login }))).inputs.plan, known.plan);
     });
-    it("is refused, with what gives access", async () =>
+    it("is refused with instructions for providing credentials", async () =>
       deepEqual(await reasons(known, changed({ servers: { ...news.servers, flavor: "m1.large" } })), [
         "flavor: cannot be changed for orders-1, orders-2, orders-3 without access to Nova: provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument. Otherwise, revert the change",
       ]));
@@ -504,13 +504,13 @@ describe("check", () => {
       ],
       ["are not taken back", overridden({ "orders-1": more }), overridden(undefined, [1, 2])],
     ] as const)
-      it(`of members that stay ${what}, whoever comes or goes`, async () =>
+      it(`of remaining members ${what}, even when other members join or leave`, async () =>
         deepEqual(await reasons(olds, wanted), [
           "memberOverrides: changing memberOverrides on an existing cluster is not supported. Revert the change",
         ]));
   });
 
-  it("a member may come with addresses and servers still unknown", async () => {
+  it("accepts a new member whose address and server are still unknown", async () => {
     const { inputs, failures } = await check(
       known,
       changed({
@@ -529,7 +529,7 @@ describe("check", () => {
     deepEqual(Object.keys(inputs.plan as object), ["members 3 to 4"]);
   });
 
-  it("takes unknown values at any depth for what they are: neither wrong nor changed", () =>
+  it("treats unknown values at any depth as neither invalid nor changed", () =>
     fc.assert(
       fc.asyncProperty(
         fc.constantFrom<object | undefined>(undefined, known),
@@ -541,12 +541,12 @@ describe("check", () => {
       { numRuns: 60 },
     ));
 
-  it("takes unknown members for those that were", async () => {
+  it("treats unknown members as unchanged", async () => {
     deepEqual(await reasons(known, changed({ members: runtime.unknownValue })), []);
     deepEqual(await reasons({}, changed({ members: runtime.unknownValue })), []);
   });
 
-  it("an unknown password is neither made anew nor refused", async () => {
+  it("neither regenerates nor refuses an unknown password", async () => {
     for (const olds of [{}, known]) {
       const { inputs, failures } = await check(olds, changed({ rootPassword: runtime.unknownValue }));
       deepEqual(failures, []);

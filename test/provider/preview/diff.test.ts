@@ -22,7 +22,7 @@ const stored = (observed: Seen, status: "ready" | "failed" = "ready") => ({
 const seenAs = (...words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`orders-${index + 1}`, sight(word, words.length)]));
 const healthy = stored(all(members, "synced"));
-/** A refusal that time does not mend. */
+/** A state whose refusal does not go away by itself. */
 const emptied = stored(seenAs("emptied", "synced/2", "synced/2"));
 const replaced = (...servers: string[]) => ({
   ...known,
@@ -39,12 +39,12 @@ describe("diff", () => {
     deepEqual(fleet.dialled, [], "diff may reach no guest");
   });
 
-  it("of an unchanged cluster is empty and says nothing", async () => {
+  it("is empty and prints nothing for an unchanged cluster", async () => {
     deepEqual(await diff("orders", healthy, known), {});
     deepEqual(fleet.printed, []);
   });
 
-  it("of another login is empty, also for the engine, which compares all inputs", async () => {
+  it("reports no change for a different login, although the engine compares all inputs", async () => {
     const login = { cloud: "shop" };
     deepEqual(
       [await diff("orders", healthy, { ...known, login }), await diff("orders", { ...healthy, login }, known)],
@@ -54,16 +54,16 @@ describe("diff", () => {
     deepEqual(fleet.printed, []);
   });
 
-  it("leaves it to the engine what changed, and never replaces", async () => {
+  it("lets the engine find the changed inputs, and never replaces the resource", async () => {
     deepEqual(await diff("orders", healthy, { ...replaced("new", "new", "new"), deletionProtection: false }), {});
   });
 
-  it("while the last run did not end it is a change, also when a refresh cleared the engine's memory of it", async () => {
+  it("reports a change after a failed run, even if a refresh cleared the engine's record of the failure", async () => {
     deepEqual(await diff("orders", stored({}, "failed"), known), { changes: true });
     ok(fleet.printed[0]!.startsWith("[orders] the last run failed"));
   });
 
-  it("of a rotation says what becomes of passwords and shows none, and knows one that is taken out", async () => {
+  it("describes a password rotation and a revocation without showing any password", async () => {
     const rotated = { ...known, rootPassword: "new-password", formerPasswords: [known.rootPassword] };
     const dropped = { ...known, rootPassword: "new-password" };
     deepEqual(await diff("orders", healthy, rotated), {});
@@ -77,7 +77,7 @@ describe("diff", () => {
     );
   });
 
-  it("in maintenance refuses other passwords by the name of their argument", () =>
+  it("refuses a password change during maintenance and names the arguments", () =>
     rejects(
       diff("orders", healthy, {
         ...known,
@@ -91,7 +91,7 @@ describe("diff", () => {
       },
     ));
 
-  it("lets a password change freely of a cluster that did not come up", async () => {
+  it("allows any password change if the cluster never started", async () => {
     deepEqual(
       await diff("orders", stored(all(members, "blank"), "failed"), { ...known, rootPassword: "new-password" }),
       { changes: true },
@@ -99,7 +99,7 @@ describe("diff", () => {
     deepEqual(fleet.printed[4], "[orders] bootstrap orders-1");
   });
 
-  it("announces no step of a run that asks no member", async () => {
+  it("defers all steps if the run contacts no member", async () => {
     deepEqual(
       await diff("orders", stored(seenAs("synced/2", "synced/2", "whole:9")), { ...known, deletionProtection: false }),
       {},
@@ -110,12 +110,12 @@ describe("diff", () => {
     ]);
   });
 
-  it("prints the forecast from what was last seen, a line a step, with the cluster's name in front", async () => {
+  it("prints the plan for the last observed state, prefixed with the cluster's name", async () => {
     await diff("orders", stored({ ...all(members, "synced/2"), "orders-3": sight("whole:95", 3) }), known);
     deepEqual(fleet.printed, ["[orders] join orders-3", "[orders] verify orders-1 orders-2 orders-3"]);
   });
 
-  it("after a failed create it prints what remains to be done", async () => {
+  it("prints the remaining steps after a failed create", async () => {
     await diff("orders", stored(all(members, "blank"), "failed"), known);
     deepEqual(
       fleet.printed.slice(1),
@@ -133,10 +133,10 @@ describe("diff", () => {
   });
 
   for (const [server, which] of [
-    ["another", "made again"],
-    [runtime.unknownValue, "about to be made again"],
+    ["another", "replaced"],
+    [runtime.unknownValue, "about to be replaced"],
   ] as const)
-    it(`a server that was ${which} is seen as new`, async () => {
+    it(`treats a server that was ${which} as new`, async () => {
       await diff("orders", healthy, replaced("server-of-orders-1", server));
       deepEqual(
         fleet.printed,
@@ -150,7 +150,7 @@ describe("diff", () => {
       );
     });
 
-  it("plans for members that leave, and for the others with what is wanted now", async () => {
+  it("plans the removal of leaving members and reconfigures the others", async () => {
     const five = {
       ...stored(all(["orders-1", "orders-2", "orders-3", "orders-4", "orders-5"], "synced")),
       ...of(1, 2, 3, 4, 5),
@@ -168,7 +168,7 @@ describe("diff", () => {
     );
   });
 
-  it("of other authorities says what happens of them, and of what a cut left", async () => {
+  it("describes each stage of a CA rotation, including an interrupted one", async () => {
     const said = async (olds: object, authorities: string[]) => {
       fleet.printed.length = 0;
       await diff("orders", olds as never, { ...known, authorities } as never);
@@ -208,22 +208,21 @@ describe("diff", () => {
     const fails = (olds: typeof healthy, news: object, words: RegExp) =>
       rejects(diff("orders", olds, { ...known, ...news }), words);
 
-    it("fails it, names the cluster, and says how to look again", () =>
+    it("fails the diff, names the cluster and advises a refresh", () =>
       fails(
         emptied,
         {},
         /^Error: orders: refused: cannot bootstrap or join a cluster with a member whose data has disappeared.*This is based on the last observed state\. After you fix the problem, run `pulumi refresh`\.$/,
       ));
 
-    it("has no stack, which Pulumi would print beside it", () =>
-      rejects(diff("orders", emptied, known as never), { stack: "" }));
+    it("has no stack trace for Pulumi to print", () => rejects(diff("orders", emptied, known as never), { stack: "" }));
 
-    it("fails it whatever changes beside", async () => {
+    it("fails the diff regardless of other changes", async () => {
       for (const change of [of(1, 2, 3, 4, 5), { deletionProtection: false, forget: [] }, { forget: ["orders-4"] }])
         await fails(emptied, change, /data has disappeared/);
     });
 
-    it("is only printed of a change that needs no guest", async () => {
+    it("is only printed if the change needs no guest", async () => {
       for (const change of [{ deletionProtection: false }, { access: { ...known.access, user: "admin" } }])
         deepEqual(await diff("orders", emptied, { ...known, ...change }), {});
       ok(
@@ -232,7 +231,7 @@ describe("diff", () => {
       );
     });
 
-    it("of a cluster that did not come up is only printed of its deletionProtection", async () => {
+    it("is only printed for a failed cluster if only deletionProtection changes", async () => {
       deepEqual(await diff("orders", { ...emptied, status: "failed" }, { ...known, deletionProtection: false }), {
         changes: true,
       });
@@ -244,14 +243,14 @@ describe("diff", () => {
     });
   });
 
-  describe("what may have passed since is not held against it", () => {
+  describe("transient member states", () => {
     for (const word of ["starting", "joining", "donor"])
-      it(`a member that was ${word}`, async () => {
+      it(`ignores a member that was ${word}`, async () => {
         deepEqual(await diff("orders", stored(seenAs("synced", "synced", word)), known), {});
         deepEqual(fleet.printed, []);
       });
 
-    it("but a member that is up outside of the cluster had its time to find back", async () => {
+    it("rejoins a member that was running outside the cluster", async () => {
       deepEqual(await diff("orders", stored(seenAs("synced/2", "synced/2", "split")), known), { changes: true });
       deepEqual(fleet.printed, [
         "[orders] stop orders-3",
@@ -265,12 +264,12 @@ describe("diff", () => {
       ["unreachable starting whole:9", "orders-2"],
       ["split starting split", "orders-1 orders-2 orders-3"],
     ] as const)
-      it(`but where no cluster was seen running it says that one is to be started: ${words}`, async () => {
+      it(`plans a recovery if no cluster was running: ${words}`, async () => {
         deepEqual(await diff("orders", stored(seenAs(...words.split(" "))), known), { changes: true });
         deepEqual(fleet.printed, [`[orders] stop ${lost}`, "[orders] recover"]);
       });
 
-    it("a member that never was reached is new", async () => {
+    it("treats a member that was never reached as new", async () => {
       await diff("orders", stored(seenAs("synced/2", "synced/2", "unreachable"), "failed"), known);
       deepEqual(
         fleet.printed.slice(1),
@@ -284,7 +283,7 @@ describe("diff", () => {
       );
     });
 
-    it("a leaving member that was not reached leaves as any other, also when it may be forgotten", async () => {
+    it("plans a normal leave for an unreached member, even if it is in `forget`", async () => {
       for (const forget of [undefined, ["orders-3"]]) {
         fleet.printed.length = 0;
         await diff("orders", stored(seenAs("synced", "synced", "unreachable")), { ...known, ...of(1, 2), forget });
@@ -298,7 +297,7 @@ describe("diff", () => {
     });
   });
 
-  it("names the steps by which Cassandra goes on without a member that was not reached and is to be forgotten", async () => {
+  it("lists the steps that remove an unreached, forgotten Cassandra member", async () => {
     const ring = { datastore: "cassandra", options: { racks: ["az1"] } };
     const four = of(1, 2, 3, 4).members;
     const observed = running(four.map(({ name }) => name));
@@ -312,7 +311,7 @@ describe("diff", () => {
     ]);
   });
 
-  describe("a replacement that was asked for", () => {
+  describe("a requested replacement", () => {
     const again = { ...replaced("server-of-orders-1", runtime.unknownValue), replace: ["orders-2"] };
 
     it("is planned while all others run", async () => {
@@ -329,7 +328,7 @@ describe("diff", () => {
       );
     });
 
-    it("is refused while another member is down, and when two servers would be made again", async () => {
+    it("is refused while another member is down, or if two servers would be replaced", async () => {
       const refusal = (missing: string) =>
         new RegExp(
           `orders: refused: cannot replace a member's server unless all other members are running.*bring ${missing} back first, in a run without \`replace\``,
@@ -345,11 +344,11 @@ describe("diff", () => {
       );
     });
 
-    it("mends the member itself when that is the one that is down", async () => {
+    it("is allowed if the replaced member is the one that is down", async () => {
       deepEqual(await diff("orders", stored(seenAs("synced/2", "whole:9", "synced/2")), again), {});
     });
 
-    it("refuses nothing any more once its server was made", async () => {
+    it("is no longer refused once the new server exists", async () => {
       deepEqual(
         await diff("orders", stored(seenAs("synced/2", "synced/2", "whole:9")), { ...known, replace: ["orders-2"] }),
         {},
@@ -358,7 +357,7 @@ describe("diff", () => {
     });
   });
 
-  it("refuses by name to change what decides where the rows of Cassandra lie", async () => {
+  it("refuses to change the options that determine Cassandra's data placement", async () => {
     const ring = { datastore: "cassandra", options: { racks: ["az1"], dataCenter: "dc1" } };
     const changes = {
       numTokens: { numTokens: 4 },
@@ -372,7 +371,7 @@ describe("diff", () => {
       );
   });
 
-  it("refuses by name to change the options of a cluster that runs, and lets those of one that did not come up be mended", async () => {
+  it("refuses to change immutable options of a running cluster, but lets a failed one change options", async () => {
     const news = { ...known, options: { ...known.options, configuration: { max_connections: 501 } } };
     await rejects(
       diff("orders", healthy, { ...news, options: { ...news.options, vendor: "percona" } }),
@@ -381,7 +380,7 @@ describe("diff", () => {
     deepEqual(await diff("orders", stored({}, "failed"), news), { changes: true });
   });
 
-  it("refuses what counts only when data are first made, by name and with what they were made with", async () => {
+  it("refuses to change a setting that is fixed at initialization, and shows its original value", async () => {
     const news = {
       ...known,
       options: { ...known.options, configuration: { ...known.options.configuration, innodb_page_size: "32K" } },
@@ -393,7 +392,7 @@ describe("diff", () => {
     deepEqual(await diff("orders", stored({}, "failed"), news), { changes: true });
   });
 
-  describe("of another version", () => {
+  describe("a version change", () => {
     const versioned = (version: string, image = "debian-13") => ({
       ...known,
       options: { ...known.options, version },
@@ -413,7 +412,7 @@ describe("diff", () => {
       `verify ${members.join(" ")}`,
     ].map((line) => `[orders] ${line}`);
 
-    it("says who comes from which to which, in order, as was seen, or as was asked for where that is all that is known", async () => {
+    it("lists each member's upgrade in order, from the observed version or else the configured one", async () => {
       deepEqual(await diff("orders", stored(all(members, "synced,is=10.11")), versioned("11.8")), {});
       deepEqual(fleet.printed.splice(0), expected);
       deepEqual(
@@ -423,7 +422,7 @@ describe("diff", () => {
       deepEqual(fleet.printed, expected);
     });
 
-    it("with no image, or with none that a vendor has tried, is refused, and so is an older one", async () => {
+    it("is refused without a new image, on an unsupported path, or as a downgrade", async () => {
       const now = stored(all(members, "synced,is=10.11"));
       await rejects(
         diff("orders", now, versioned("11.8", known.servers.image)),
@@ -439,7 +438,7 @@ describe("diff", () => {
       );
     });
 
-    it("comes to the canary alone first, whose version the others need not have", async () => {
+    it("upgrades only the canary first", async () => {
       deepEqual(
         await diff("orders", stored(all(members, "synced,is=10.11")), {
           ...versioned("11.8"),
@@ -458,7 +457,7 @@ describe("diff", () => {
     });
   });
 
-  it("says how large volumes are to be, and whose", async () => {
+  it("shows which volumes grow, and to what size", async () => {
     deepEqual(await diff("orders", healthy, { ...known, servers: { ...known.servers, volumeSize: 20 } }), {});
     deepEqual(fleet.printed, [
       "[orders] mount orders-1 orders-2 orders-3 (20 GiB)",
@@ -466,7 +465,7 @@ describe("diff", () => {
     ]);
   });
 
-  it("says of each setting how it comes to count, and whom it restarts", async () => {
+  it("shows how each setting is applied, and which members restart", async () => {
     const of = async (options: object) => {
       fleet.printed.length = 0;
       deepEqual(await diff("orders", healthy, { ...known, options: { ...known.options, ...options } }), {});
@@ -492,7 +491,7 @@ describe("diff", () => {
     ]);
   });
 
-  it("warns of a setting that is new, and that the version which members were seen to have does not know", async () => {
+  it("warns about a newly added setting that the observed version does not have", async () => {
     const wanting = (...settings: string[]) => ({
       ...known,
       options: { vendor: "mariadb", configuration: Object.fromEntries(settings.map((setting) => [setting, 500])) },
@@ -516,12 +515,12 @@ describe("diff", () => {
     );
   });
 
-  it("takes unknown members for no change, as `destroy --target` asks", async () => {
+  it("treats unknown members as unchanged, as `destroy --target` requires", async () => {
     for (const status of ["ready", "failed"] as const)
       deepEqual(await diffDocument("orders", stored({}, status), { ...known, members: runtime.unknownValue }), {});
   });
 
-  it("says of settings and servers that are not known yet that it does not know what follows from them", async () => {
+  it("says that the preview omits the steps for unknown settings and servers", async () => {
     const later = {
       ...known,
       options: { ...known.options, configuration: { max_connections: runtime.unknownValue } },
@@ -533,7 +532,7 @@ describe("diff", () => {
     ]);
   });
 
-  it("takes unknown values at any depth", () =>
+  it("accepts unknown values at any depth", () =>
     fc.assert(
       fc.asyncProperty(withUnknown(known, ["datastore", "owner"]), async (news) => {
         deepEqual(await diffDocument("orders", healthy, news as never), {});

@@ -41,14 +41,14 @@ const reasons = async (asked: object, told: unknown, olds: object = {}) =>
     ({ reason }) => reason,
   );
 
-describe("what a cluster needs of its cloud", () => {
+describe("a cluster's cloud requirements", () => {
   const noFlavor = (at: string) =>
     `${at}: cannot find the flavor "m1.huge" in this project. Run \`openstack flavor list\` to see the available ones`;
   const huge = with_({ flavors: { ...facts.flavors, "m1.huge": "none" } });
   for (const [name, asked, told, ...texts] of [
-    ["all of it is there", {}, facts],
-    ["a cloud that tells nothing is not judged", {}, { flavors: {}, images: {}, networks: {}, quotas: {} }],
-    ["what is not known yet is not judged", { servers: { ...servers, flavor: unknown } }, huge],
+    ["all requirements are met", {}, facts],
+    ["facts that the cloud does not report are not checked", {}, { flavors: {}, images: {}, networks: {}, quotas: {} }],
+    ["unknown values are not checked", { servers: { ...servers, flavor: unknown } }, huge],
     ["flavor", { servers: { ...servers, flavor: "m1.huge" } }, huge, noFlavor("flavor")],
     [
       "flavor of one member",
@@ -57,7 +57,7 @@ describe("what a cluster needs of its cloud", () => {
       noFlavor("memberOverrides.orders-2.flavor"),
     ],
     [
-      "flavor of a member that is not",
+      "flavor of a nonexistent member",
       { servers: { ...servers, memberOverrides: { "orders-9": { flavor: "m1.huge" } } } },
       huge,
     ],
@@ -74,7 +74,7 @@ describe("what a cluster needs of its cloud", () => {
       'image: cannot find the image "debian-12" in this project. Run `openstack image list` to see the available ones',
     ],
     [
-      "image that is two",
+      "ambiguous image name",
       {},
       with_({ images: { "debian-12": "several" } }),
       'image: must match exactly one image, but several are named "debian-12". Run `openstack image list` to see them',
@@ -98,12 +98,12 @@ describe("what a cluster needs of its cloud", () => {
       "flavor: cannot use m1.small, because it has 2048 MiB of memory and a member needs 3328 MiB (innodb_buffer_pool_size = 3G and 256 MiB of overhead). Choose a larger flavor, or lower the memory settings",
     ],
     [
-      "flavor with too little memory, where it is not known yet how much that is",
+      "flavor when the required memory is still unknown",
       { document: { ...document, options: { vendor: "mariadb", configuration: unknown } } },
       facts,
     ],
     [
-      "flavor in whose memory a new Redis cluster has no room to write its data anew",
+      "flavor with too little memory for a new Redis cluster to save its data",
       { document: { ...document, datastore: "redis", options: { vendor: "redis", maxMemory: "1500mb" } } },
       facts,
       "flavor: cannot use m1.small, because it has 2048 MiB of memory and a member needs 3000 MiB (maxMemory = 1500mb and the same amount for copy-on-write during saves). Choose a larger flavor, or lower the memory settings",
@@ -115,7 +115,7 @@ describe("what a cluster needs of its cloud", () => {
       "flavor: cannot use m1.small, because it has 2048 MiB of memory and a member needs 4608 MiB (heap = 4G and 512 MiB of off-heap memory). Choose a larger flavor, or lower the memory settings",
     ],
     [
-      "flavor in whose memory it has just that room",
+      "flavor with just enough memory for Redis to save its data",
       { document: { ...document, datastore: "redis", options: { vendor: "redis", maxMemory: "1gb" } } },
       facts,
     ],
@@ -132,13 +132,13 @@ describe("what a cluster needs of its cloud", () => {
       "members: cannot exceed the project's quota: the new members need 1 server groups (0 of 10 left). Ask for a higher quota, or delete unused resources",
     ],
     [
-      "quota of server groups, of which a cluster has several",
+      "quota of server groups for a sharded cluster",
       { groups },
       with_({ quotas: { "server groups": { limit: 10, used: 9 }, "members of a server group": { limit: 2 } } }),
       "shards: cannot exceed the project's quota: the new members need 2 server groups (1 of 10 left). Ask for a higher quota, or delete unused resources",
     ],
     [
-      "quota of a server group, of which a cluster has several",
+      "quota of a server group for a sharded cluster",
       { groups },
       with_({ quotas: { "members of a server group": { limit: 1 } } }),
       "shards: cannot put more than 1 members in a server group. Ask for a higher server_group_members quota",
@@ -156,7 +156,7 @@ describe("what a cluster needs of its cloud", () => {
       'network: cannot find the network "private" in this project. Run `openstack network list` to see the available ones',
     ],
     [
-      "network that the cloud does not answer for",
+      "network whose lookup fails",
       {},
       with_({ networks: { private: { unasked: "connection refused" } } }),
       'network: cannot look up the network "private": connection refused',
@@ -180,7 +180,7 @@ describe("what a cluster needs of its cloud", () => {
       'volume.type: cannot find the volume type "fsat". Run `openstack volume type list` to see the available ones',
     ],
     [
-      "volume type that is there",
+      "volume type that exists",
       { servers: { ...servers, volumeType: "fast" } },
       with_({ volumeTypes: ["fast", "slow"] }),
     ],
@@ -189,7 +189,7 @@ describe("what a cluster needs of its cloud", () => {
       { servers: { ...servers, volumeType: "8c1f2d5e-7f1c-4a57-9a5e-1d0f3f5f7e11" } },
       with_({ volumeTypes: ["fast", "slow"] }),
     ],
-    ["volume type of which the cloud does not tell", { servers: { ...servers, volumeType: "fsat" } }, facts],
+    ["volume type when the cloud lists no types", { servers: { ...servers, volumeType: "fsat" } }, facts],
     [
       "a member's further network",
       { servers: { ...servers, memberOverrides: { "orders-3": { networks: ["backup", "nix"] } } } },
@@ -221,7 +221,7 @@ describe("what a cluster needs of its cloud", () => {
       "members: cannot exceed the project's quota: the new members need 6 cores (5 of 20 left), 12288 MiB of RAM (12287 of 12287 left). Ask for a higher quota, or delete unused resources",
     ],
     [
-      "quota that tells no use",
+      "quota without usage figures",
       {},
       with_({ quotas: { volumes: { limit: 2 }, "GiB of volumes": { limit: 29 }, ports: { limit: 2 } } }),
       "members: cannot exceed the project's quota: the new members need 3 volumes (the limit is 2), 30 GiB of volumes (the limit is 29), 3 ports (the limit is 2). Ask for a higher quota, or delete unused resources",
@@ -235,10 +235,10 @@ describe("what a cluster needs of its cloud", () => {
   ] as [string, object, unknown, ...string[]][])
     it(name, async () => deepEqual(await reasons(asked, told), texts));
 
-  describe("of a server that is there", () => {
+  describe("for an existing server", () => {
     withAccess(anna);
 
-    it("is a disk that does not become smaller", async () => {
+    it("refuses a flavor with a smaller disk", async () => {
       const large = { ...fresh, servers: { ...servers, flavor: "m1.large" } };
       const small = { memberOverrides: { "orders-1": { flavor: "m1.small" } } };
       deepEqual(await reasons({}, facts, large), [
@@ -251,7 +251,7 @@ describe("what a cluster needs of its cloud", () => {
     });
   });
 
-  it("a Redis cluster that is there is not refused for a rule of new ones, whatever is done with its members", async () => {
+  it("does not apply the rules for new clusters to an existing Redis cluster", async () => {
     const asked = {
       members: members(4),
       replace: ["orders-1"],
@@ -260,7 +260,7 @@ describe("what a cluster needs of its cloud", () => {
     deepEqual(await reasons(asked, facts, fresh), []);
   });
 
-  describe("and only administrators could say", () => {
+  describe("host capacity, which only administrators can verify", () => {
     const said = async (locality: string | undefined, olds: object = {}, change: object = {}) => {
       const { mock: log } = mock.method(console, "log", () => undefined);
       await reasons({ servers: { ...servers, locality }, ...change }, facts, olds).finally(() => log.restore());
@@ -270,7 +270,7 @@ describe("what a cluster needs of its cloud", () => {
       'which only the cloud\'s administrators can verify. If a server ends up in ERROR and `openstack server show` reports "No valid host was found", ask for more hosts, then run `pulumi refresh` and `pulumi up`. Alternatively, reduce `members`';
     const anew = "or run `pulumi destroy` and start over with";
 
-    it("is named, with the way forward, where it is asked for", async () => {
+    it("is mentioned, with a remedy, for a strict locality", async () => {
       deepEqual(await said("anti-affinity"), [
         `orders: locality anti-affinity needs a separate host for each of its 3 members, ${hosts}, ${anew} soft-anti-affinity`,
       ]);
@@ -287,7 +287,7 @@ describe("what a cluster needs of its cloud", () => {
       );
     });
 
-    it("is not where none is needed, nobody comes, or something else is wrong", async () =>
+    it("is not mentioned without a strict locality, without new members, or if another check fails", async () =>
       deepEqual(
         [
           await said(undefined),
@@ -306,7 +306,7 @@ describe("what a cluster needs of its cloud", () => {
     quotas: { instances: { limit: 3, used: 3 } },
   });
 
-  it("is told beside what is wrong with the cluster itself, which else would be looked at when all servers are made", async () => {
+  it("also reports invalid cluster arguments, before any server is created", async () => {
     const wrong = { ...document, options: { vendor: "oracle" }, rootPassword: "short" };
     const texts = [
       'vendor: must be "mariadb" or "percona"',
@@ -325,10 +325,10 @@ describe("what a cluster needs of its cloud", () => {
     deepEqual(await reasons({ document: wrong }, facts, fresh), [], "whether it may go on is for the cluster to say");
   });
 
-  it("of a cluster that is there is not judged: its image may be long gone, and its quota used by itself", async () =>
+  it("skips an existing cluster, whose image may be gone and which uses up its own quota", async () =>
     deepEqual(await reasons({}, gone, fresh), []));
 
-  it("of members that come is judged, with room for them alone", async () => {
+  it("checks new members, and requires quota only for them", async () => {
     const [image, quota] = await reasons({ members: members(5) }, gone, fresh);
     deepEqual(
       [image?.split(" ")[0], quota],
@@ -339,7 +339,7 @@ describe("what a cluster needs of its cloud", () => {
     );
   });
 
-  it("of a member whose server is to be made again is judged, once, and needs no more room", async () => {
+  it("checks a replaced member once, and requires no additional quota", async () => {
     deepEqual(
       (await reasons({ replace: ["orders-2"] }, gone, fresh)).map((reason) => reason.split(" ")[0]),
       ["image:"],
@@ -348,12 +348,12 @@ describe("what a cluster needs of its cloud", () => {
     deepEqual(await reasons({}, gone, { ...fresh, replace: ["orders-2"] }), []);
   });
 
-  it("of a group that may have fewer members than there are keeps nobody from going on, or from shrinking", async () => {
+  it("lets a cluster that exceeds the server group limit stay as it is or shrink", async () => {
     const told = with_({ quotas: { "members of a server group": { limit: 2 } } });
     deepEqual([await reasons({}, told, fresh), await reasons({}, told, { ...fresh, members: members(5) })], [[], []]);
   });
 
-  it("is not judged again when a member leaves, and with it what it had of its own", async () => {
+  it("does not check again when a member leaves and its overrides are removed", async () => {
     const memberOverrides = { "orders-2": { zone: "az1" }, "orders-5": { flavor: "m1.huge" } };
     const before = { ...fresh, members: members(5), servers: { ...servers, memberOverrides } };
     deepEqual(
@@ -362,7 +362,7 @@ describe("what a cluster needs of its cloud", () => {
     );
   });
 
-  it("is kept without the facts, so that a cloud that changes shows no difference, and without the key", async () => {
+  it("stores neither the key nor the cloud's facts, so a changing cloud causes no diff", async () => {
     const provider = { __provider: "text" };
     const { inputs } = await requirements.check({}, { ...fresh, ...provider, document, facts, late: [] } as never);
     deepEqual(inputs, { ...fresh, ...provider });
@@ -370,7 +370,7 @@ describe("what a cluster needs of its cloud", () => {
     deepEqual(await requirements.update("orders", {}, inputs), { outs: inputs });
   });
 
-  describe("may not change once a run may have made of it what would ignore that:", () => {
+  describe("refuses changes that existing resources would ignore:", () => {
     const made = {
       ...fresh,
       servers: {
@@ -399,7 +399,7 @@ describe("what a cluster needs of its cloud", () => {
     ] as [string, object, ...string[]][])
       it(what, async () => deepEqual(await reasons(other(change), facts, made), texts));
 
-    it("and where the cluster runs the way forward is none that destroys it", async () => {
+    it("does not suggest destroying a running cluster", async () => {
       const running = {
         resource: "orders",
         servers: {},
@@ -410,7 +410,7 @@ describe("what a cluster needs of its cloud", () => {
       ]);
     });
 
-    it("of members that came in a grow that failed, of which the cluster knows nothing", async () => {
+    it("overrides of members that a failed grow created", async () => {
       const [one, two] = ["az1", "az2"].map((zone) => ({
         ...fresh,
         members: members(5),
@@ -422,7 +422,7 @@ describe("what a cluster needs of its cloud", () => {
       deepEqual([await reasons({}, facts, one), await reasons(two!, facts, fresh)], [[], []], "the way forward");
     });
 
-    it("a volume's type, while a member is named that was made again before: its server would stay", async () => {
+    it("a volume type, if `replace` only lists a member that was already replaced", async () => {
       const named = { ...made, replace: ["orders-1"] };
       const fast = { ...other({ volumeType: "fast" }), replace: ["orders-1"] };
       deepEqual(await reasons(fast, facts, named), [
@@ -439,7 +439,7 @@ describe("what a cluster needs of its cloud", () => {
       );
     });
 
-    it("in a preview and in the run itself, whatever else is not known yet, and what is unknown is no change", async () => {
+    it("even while other values are unknown, which do not count as changes", async () => {
       deepEqual(await reasons(other({ flavor: unknown, volumeSize: 5 }), facts, made), [
         refused("volume.size", "with 10"),
       ]);
@@ -450,13 +450,13 @@ describe("what a cluster needs of its cloud", () => {
       deepEqual(await reasons({ servers: unknown }, facts, made), []);
     });
 
-    it("what the cloud has not of what was asked for instead is not said, for it is not to be had", async () =>
+    it("does not also report that the refused value is missing from the cloud", async () =>
       deepEqual(await reasons(other({ network: "backup" }), with_({ networks: { backup: "none" } }), made), [
         refused("network", 'with "private"'),
       ]));
   });
 
-  describe("flavors of servers that are there", () => {
+  describe("flavors of existing servers", () => {
     const other = (flavor: string, memberOverrides?: object) => ({
       ...fresh,
       servers: { ...servers, flavor, ...(memberOverrides && { memberOverrides }) },
@@ -464,7 +464,7 @@ describe("what a cluster needs of its cloud", () => {
 
     describe("with access to Nova", () => {
       withAccess(anna);
-      it("may change, and so may the image, which must be there", async () => {
+      it("can change, and so can the image if it exists", async () => {
         const image = { servers: { ...servers, image: "debian-13" } };
         deepEqual(
           await reasons(image, with_({ images: { ...facts.images, "debian-13": { minRam: 0, minDisk: 2 } } }), fresh),
@@ -474,7 +474,7 @@ describe("what a cluster needs of its cloud", () => {
           'image: cannot find the image "debian-13" in this project. Run `openstack image list` to see the available ones',
         ]);
       });
-      it("may change, of all and of one", async () => {
+      it("can change for all members or for one", async () => {
         deepEqual(
           [
             await reasons(other("m1.large"), facts, fresh),
@@ -483,9 +483,9 @@ describe("what a cluster needs of its cloud", () => {
           [[], []],
         );
       });
-      it("are judged as those of new ones are", async () =>
+      it("are checked like those of new servers", async () =>
         deepEqual(await reasons(other("m1.huge"), huge, fresh), [noFlavor("flavor")]));
-      it("change beside what may not, which alone is refused", async () =>
+      it("are not refused along with an unsupported change", async () =>
         deepEqual(
           (await reasons({ servers: { ...servers, flavor: "m1.large", network: "backup" } }, facts, fresh)).map(
             (each) => each.split(":")[0],
@@ -496,11 +496,11 @@ describe("what a cluster needs of its cloud", () => {
 
     describe("without access to Nova", () => {
       withAccess();
-      it("are refused, with what gives access", async () =>
+      it("cannot change, and the refusal explains how to provide credentials", async () =>
         deepEqual(await reasons(other("m1.small", { "orders-2": { flavor: "m1.large" } }), facts, fresh), [
           "flavor: cannot be changed for orders-2 without access to Nova: provide OpenStack credentials where `pulumi` runs: OS_CLOUD with a clouds.yaml, OS_AUTH_URL and the related variables, or the `cloud` argument. Otherwise, revert the change",
         ]));
-      it("are none of a cluster's whose names are the same, or not known yet", async () => {
+      it("do not count as changed if their names are the same or still unknown", async () => {
         deepEqual(
           [
             await reasons(other("m1.small", { "orders-2": { flavor: "m1.small" } }), facts, fresh),
@@ -512,19 +512,19 @@ describe("what a cluster needs of its cloud", () => {
     });
   });
 
-  describe("may change where nothing ignores it:", () => {
+  describe("allows changes that no existing resource would ignore:", () => {
     const own = (memberOverrides?: object, count = 3) => ({
       members: members(count),
       servers: { ...servers, memberOverrides },
     });
     const large = { flavor: "m1.large" };
     for (const [what, olds, wanted] of [
-      ["nothing is there yet", {}, own({ "orders-1": large })],
-      ["a member comes, with what it has of its own", own(), own({ "orders-4": large }, 4)],
-      ["a member goes, with what it had of its own", own({ "orders-3": large }), own(undefined, 2)],
-      ["a member that went comes back with another server", own(undefined, 2), own({ "orders-3": large })],
-      ["a server is made again", own({ "orders-2": large }), { ...own({ "orders-2": large }), replace: ["orders-2"] }],
-      ["having nothing of its own is said in another way", own(), own({})],
+      ["nothing exists yet", {}, own({ "orders-1": large })],
+      ["a member is added with its overrides", own(), own({ "orders-4": large }, 4)],
+      ["a member is removed with its overrides", own({ "orders-3": large }), own(undefined, 2)],
+      ["a removed member returns with another server", own(undefined, 2), own({ "orders-3": large })],
+      ["a server is replaced", own({ "orders-2": large }), { ...own({ "orders-2": large }), replace: ["orders-2"] }],
+      ["omitted overrides become an empty object", own(), own({})],
     ] as const)
       it(what, async () =>
         deepEqual(await reasons(wanted, facts, "members" in olds ? { cluster: "orders", ...olds } : olds), []),
