@@ -1,12 +1,14 @@
 import { deepEqual, match, ok } from "node:assert/strict";
 import { secureAccounts } from "../../../../provider/datastores/galera/accounts/mariadb";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { fast } from "../../../support/clock";
 import { status } from "./look";
 
 describe("galera accounts, made on one member for all", () => {
   /** A member that lets root in, or that has other accounts and is in no cluster with the others. */
-  const guest = (name: string, letsIn: boolean, said: string[]): Guest => ({
+  const guest = (name: string, letsIn: boolean, said: string[]): GaleraGuest => ({
+    vendor: mariadb,
     name,
     log: (line) => said.push(`${name} ${line}`),
     run: async () => "",
@@ -26,7 +28,7 @@ describe("galera accounts, made on one member for all", () => {
         ["not-a-secret"],
       );
       ok(said.length > 1);
-      match(said.at(-1)!, /^db-2 it still lets nobody in, 60 s after another member was given accounts for all/);
+      match(said.at(-1)!, /^db-2 still rejects logins 60 s after the accounts were restored on another member/);
       deepEqual(
         said.filter((line) => line.startsWith("db-3")),
         [],

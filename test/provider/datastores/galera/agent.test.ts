@@ -12,7 +12,8 @@ import {
 import { renderOptionsFile } from "../../../../provider/datastores/galera/settings/configuration";
 import { pauseRecovery } from "../../../../provider/datastores/galera/recovery/pause";
 import { takeOverRecovery } from "../../../../provider/datastores/galera/recovery/promise";
-import { vendors, withVendor } from "../../../../provider/datastores/galera/vendors/vendor";
+import { vendors } from "../../../../provider/datastores/galera/vendors/vendor";
+import { galeraGuest, type GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import type { Guest } from "../../../../provider/guest/guest";
 import { sh } from "../../../../provider/guest/shell";
 import { cluster, member } from "../../../support/cluster";
@@ -54,7 +55,7 @@ for (const vendor of Object.values(vendors))
     this.timeout(120_000);
     before(needsRoot);
     let folder: string;
-    let guest: Guest;
+    let guest: GaleraGuest;
     const wanted = (count: number) =>
       cluster(["db-1", "db-2", "db-3", "db-4"].slice(0, count), { vendor: vendor.name }, async () => guest);
     const three = wanted(3);
@@ -71,7 +72,7 @@ for (const vendor of Object.values(vendors))
 
     beforeEach(async () => {
       folder = mkdtempSync(join(tmpdir(), "agent-"));
-      guest = withVendor(guestIn(folder), vendor.name);
+      guest = galeraGuest(guestIn(folder), vendor);
       await guest.write("/usr/local/bin/systemctl", systemctl, { mode: "0755" });
       await guest.write(vendor.optionsFile, renderOptionsFile(three.spec, self, three.authority));
       await guest.run(`mkdir -p ${data} /usr/local/lib/datastores /etc/systemd/system

@@ -141,7 +141,9 @@ describe("galera plan by a person's decision", () => {
       };
       throws(() => plan(spec, moved), {
         name: "Refused",
-        message: new RegExp(`a decision counts only for what was seen when it was made.*${hash(moved)}`),
+        message: new RegExp(
+          `cannot force a recovery, because .recovery.evidence. does not match the current state of the members.*${hash(moved)}`,
+        ),
       });
     }));
 
@@ -162,7 +164,7 @@ describe("galera plan by a person's decision", () => {
     const observed = of("whole@A:95", "synced@B/1,over=db-1=A:95");
     const remembered = recall(named(2), kept(observed));
     deepEqual(lines(plan({ members: named(2) }, remembered)), [
-      "clean db-1 (what is there is kept aside)",
+      "clean db-1 (moves its abandoned data aside)",
       "join db-1",
       "verify db-1 db-2",
     ]);

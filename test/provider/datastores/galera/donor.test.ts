@@ -22,7 +22,7 @@ describe("a real Galera donor", function () {
     await rejects(members.start("db-2"));
     match(
       await describeDonorErrors(members.guest("db-1"), 1),
-      /^\. db-1, which was to give the data, says: .*Too many open files.*Way forward: change `restartTrigger`/,
+      /^\. The donor db-1 logged: .*Too many open files.*Way forward: change `restartTrigger`/,
     );
     await members.stop("db-1");
     members.limitFiles("db-1");

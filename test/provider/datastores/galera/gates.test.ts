@@ -1,8 +1,8 @@
 import { rejects } from "node:assert/strict";
 import { waitUntilFlushed, diskActivityWaitOptions } from "../../../../provider/datastores/galera/actions/gates";
 import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
+import { guestOf, type GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { eventually } from "../../../../provider/eventually";
-import type { Guest } from "../../../../provider/guest/guest";
 import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running } from "./servers";
@@ -16,7 +16,8 @@ describe("galera: a wait for members that clients write to", () => {
       const { three } = guests(running("db-1", "db-2"), { traffic: written });
       await rejects(handlers.verify(three, member("db-1")), {
         name: "TimedOut",
-        message: /^waited 30\d s for db-1, db-2, db-3 to be one Synced cluster; last seen: .*db-3 does not answer yet$/,
+        message:
+          /^waited 30\d s for db-1, db-2, db-3 to be Synced in one cluster; last seen: .*db-3 is not responding yet$/,
       });
     }));
 
@@ -24,16 +25,16 @@ describe("galera: a wait for members that clients write to", () => {
     fast(async () => {
       const { three } = guests(running("db-1", "db-2", "db-3"), { traffic: written });
       await rejects(
-        eventually("the work", diskActivityWaitOptions(await three.guest("db-1")), async () => "it goes on"),
+        eventually("the work", diskActivityWaitOptions(await guestOf(three, "db-1")), async () => "it goes on"),
         { name: "TimedOut", message: /^waited 180\d s / },
       );
     }));
 
   describe("until what it received is on its disk", () => {
     /** A member whose start has not ended, and which has so many MiB in memory that are to be written. */
-    const settling = async (left: () => number): Promise<Guest> => {
-      const guest = await guests(running("db-1", "db-2", "db-3"), { traffic: written }).three.guest("db-1");
-      const probe: Guest["probe"] = async (command, input) =>
+    const settling = async (left: () => number): Promise<GaleraGuest> => {
+      const guest = await guestOf(guests(running("db-1", "db-2", "db-3"), { traffic: written }).three, "db-1");
+      const probe: GaleraGuest["probe"] = async (command, input) =>
         command.includes("-p ActiveState -p Job")
           ? "ActiveState=activating\nJob=\n"
           : command.includes("/proc/meminfo")
@@ -46,7 +47,7 @@ describe("galera: a wait for members that clients write to", () => {
       fast(async () => {
         await rejects(waitUntilFlushed(await settling(() => 5000 + (Date.now() % 7))), {
           name: "TimedOut",
-          message: /^waited 9[34]\d s .*: it is being written/,
+          message: /^waited 9[34]\d s .*: the flush is still running/,
         });
       }));
 
@@ -55,7 +56,7 @@ describe("galera: a wait for members that clients write to", () => {
         const began = Date.now();
         await rejects(waitUntilFlushed(await settling(() => Math.max(0, 5000 - (Date.now() - began) / 1000))), {
           name: "TimedOut",
-          message: /^waited 59\d\d s .*, 4992 MiB fewer in memory alone, and no more for 930 s$/,
+          message: /^waited 59\d\d s .*, 4992 MiB less to flush, with no progress for 930 s$/,
         });
       }));
   });

@@ -38,7 +38,8 @@ describe("a galera member that is held", () => {
       const { three, ran } = guests({ "db-1": synced(2), "db-2": synced(2) }, { marks: { "db-1": mark } });
       await rejects(handlers.hold(three, member("db-1")), {
         name: "TimedOut",
-        message: /waited 300 s for db-1, db-2, db-3 to be one Synced cluster; last seen: .*db-3 does not answer yet/,
+        message:
+          /waited 300 s for db-1, db-2, db-3 to be Synced in one cluster; last seen: .*db-3 is not responding yet/,
       });
       deepEqual(
         ran.filter((line) => !line.includes(" says ")),
@@ -65,7 +66,7 @@ describe("a galera member that is held", () => {
         const { three, at } = guests({}, { disk });
         await rejects(handlers.hold(three, member("db-2")), {
           name: "Refused",
-          message: /only a member whose own volume is mounted is kept stopped/,
+          message: /cannot mark a member as stopped unless its own volume is mounted/,
         });
         deepEqual([at("marked"), at(stopped)], [-1, -1]);
       }

@@ -2,14 +2,14 @@ import { deepEqual, equal, match, ok } from "node:assert/strict";
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { copyInitialData } from "../../../../provider/datastores/galera/join/initialCopy";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { loopback, type Loopback } from "./loopback";
 
 describe("the data of a real Galera member", function () {
   this.timeout(120_000);
   let members: Loopback;
   const said: string[] = [];
-  const guest = (name: string): Guest => ({ ...members.guest(name), log: (line) => void said.push(line) });
+  const guest = (name: string): GaleraGuest => ({ ...members.guest(name), log: (line) => void said.push(line) });
   const hasData = (name: string) => existsSync(join(members.folder(name), "data/ibdata1"));
   const copied = async () => {
     await copyInitialData(guest("db-1"), guest("db-2"));
@@ -44,7 +44,7 @@ describe("the data of a real Galera member", function () {
     const tool = join(members.folder("db-2"), "bin/mbstream");
     writeFileSync(tool, "#!/bin/sh\necho no room >&2; exit 1\n", { mode: 0o755 });
     equal(await copied(), false);
-    match(said.join(), /^the data of db-1 could not be copied, so MariaDB transfers them itself: .*no room/);
+    match(said.join(), /^cannot copy the data from db-1, so MariaDB will use its own state transfer: .*no room/);
     await members.guest("db-2").run(`rm ${tool}`);
   });
 

@@ -9,9 +9,12 @@ describe("an option that counts when data are first made", () => {
   it("of a cluster that has data is refused, by name and with what its data have", () => {
     match(
       change({}, { innodb_page_size: "32K" })!,
-      /^configuration\.innodb_page_size counts when data are first made, and these were made with 16384: set it back/,
+      /^configuration\.innodb_page_size cannot change, because the data was initialized with the value 16384\. Revert it/,
     );
-    match(change({ "lower-case-table-names": 1 }, {})!, /^configuration\.lower_case_table_names .* made with 1:/);
+    match(
+      change({ "lower-case-table-names": 1 }, {})!,
+      /^configuration\.lower_case_table_names .* initialized with the value 1\./,
+    );
   });
 
   it("may be said in other words", () => {

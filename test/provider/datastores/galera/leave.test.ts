@@ -71,7 +71,7 @@ describe("galera steps of members that go", () => {
           await rejects(handlers.leave(three, member("db-3")), {
             name: "TimedOut",
             message:
-              /waited 300 s for db-1, db-2(, db-3)? to be one Synced cluster; last seen: .*db-2 does not answer yet/,
+              /waited 300 s for db-1, db-2(, db-3)? to be Synced in one cluster; last seen: .*db-2 is not responding yet/,
           });
           deepEqual(
             ran.filter((line) => !line.includes(" says ")),
@@ -121,7 +121,7 @@ describe("galera steps of members that go", () => {
       );
       match(
         ran.join("\n"),
-        /db-2 says MariaDB was told to stop before it had started, and hangs since 30 s: it is killed/,
+        /db-2 says killing MariaDB, because it was asked to stop while starting and has hung for 30 s/,
       );
       await handlers.stop(three, member("db-2"));
       equal(ran.filter((line) => line.includes("systemctl kill")).length, 1);
@@ -143,7 +143,7 @@ describe("galera steps of members that go", () => {
         ran.filter((line) => line.includes(" runs ")),
         ["db-2 runs systemctl stop --no-block mariadb"],
       );
-      match(ran.join("\n"), /waiting for MariaDB on db-2 to stop: it is deactivating \(10 s\)/);
+      match(ran.join("\n"), /waiting for MariaDB on db-2 to stop: the server is deactivating \(10 s\)/);
     }));
 
   describe("a clean", () => {
@@ -160,7 +160,10 @@ describe("galera steps of members that go", () => {
           ran[at("mv -T")]!,
           /^db-2 runs \[ ! -e \/var\/lib\/datastore\/mysql \] \|\| { mv -T \/var\/lib\/datastore\/mysql \/var\/lib\/datastore\/mysql\.left-\d{14}; echo moved; }$/,
         );
-        match(ran[at("says")]!, /what db-2 held when it left is kept in \/var\/lib\/datastore\/mysql\.left-\d{14}$/);
+        match(
+          ran[at("says")]!,
+          /the data that db-2 had when it left the cluster is kept in \/var\/lib\/datastore\/mysql\.left-\d{14}$/,
+        );
         equal(ran.filter((line) => line.includes("marked")).at(-1), 'db-2 marked {"hasHadData":false,"left":false}');
         doesNotMatch(ran.join("\n"), /\brm\b/);
       }));

@@ -17,26 +17,26 @@ describe("galera options", () => {
     );
   });
 
-  const ours = "is set by the package itself: leave it out";
+  const reserved = (reason: string) => `cannot be set, because ${reason}. Remove it`;
   const value = "must be the option's value, as a string";
-  const size = 'must be a size such as "512M" or "2G", as a string: Galera\'s own words';
+  const size = 'must be a string in Galera\'s size notation, such as "512M" or "2G"';
   const version =
-    'must be a major version such as "10.11", as a string; left out, it is what the image\'s package sources offer';
-  const noName = "is not the name of a server option: give one as it stands in an option file, such as max_connections";
+    'must be a major version such as "10.11", as a string. Omit it to use the version that the image\'s package sources offer';
+  const noName = "must be the name of a server option as written in an option file, such as max_connections";
   const swallowed =
-    "has a NUL or a line break, which the database's tools do not take for a part of the value: write it in one line";
-  const long = "is longer than a line of an option file can be: 4000 bytes at most, quoted; shorten it";
+    "cannot contain a NUL or a line break, because the database's tools would end the value there. Write it on one line";
+  const long = "must be at most 4000 bytes when quoted, to fit on one line of an option file. Shorten it";
   for (const [wrong, property, reason] of [
     [{ gcacheSize: "lots" }, "gcacheSize", size],
     [
       { version: "11.8", configuration: { "max-tmp-tables": 32 } },
       "configuration.max-tmp-tables",
-      "is no option of MariaDB 11.8 any more, which would not start: leave it out",
+      reserved("MariaDB 11.8 no longer has this option and would not start"),
     ],
     [
       { version: "11.4", configuration: { old_alter_table: "INPLACE" } },
       "configuration.old_alter_table",
-      "is no option of MariaDB 11.4 any more, which would not start: leave it out",
+      reserved("MariaDB 11.4 no longer has this option and would not start"),
     ],
     [{ gcacheSize: "2gb" }, "gcacheSize", size],
     [{ gcacheSize: "0M" }, "gcacheSize", size],
@@ -48,42 +48,42 @@ describe("galera options", () => {
     [
       { configuration: { wsrep_cluster_address: "gcomm://" } },
       "configuration.wsrep_cluster_address",
-      `${ours}; members find each other by it`,
+      reserved("the members rely on it to find each other"),
     ],
     [
       { configuration: { binlog_format: "STATEMENT" } },
       "configuration.binlog_format",
-      `${ours}; Galera replicates rows`,
+      reserved("Galera needs row-based replication"),
     ],
     [
       { configuration: { plugin_load: "server_audit" } },
       "configuration.plugin_load",
-      `${ours}; it leaves out the plugins that Debian's own files load; give them as plugin_load_add`,
+      reserved("unlike plugin_load_add, it drops the plugins that Debian's option files load"),
     ],
     [
       { configuration: { "wsrep-provider-options": "gcs.fc_limit=256; gcache.size=1G" } },
       "configuration.wsrep-provider-options",
-      `has a part that cannot be: gcache.size ${ours}; \`gcacheSize\` sets it`,
+      `contains an invalid provider option: gcache.size ${reserved("`gcacheSize` sets it")}`,
     ],
     [
       { configuration: { wsrep_provider_options: "evs.keepalive_period=PT2S" } },
       "configuration.wsrep_provider_options",
-      "has a part that cannot be: evs.keepalive_period must be PT0.1S at least, and less than a third of evs.suspect_timeout",
+      "contains an invalid provider option: evs.keepalive_period must be at least PT0.1S, and less than a third of evs.suspect_timeout",
     ],
     [
       { configuration: { aria_block_size: "16K" } },
       "configuration.aria_block_size",
-      "must be 8K: no state transfer copies data with another one",
+      "must be 8K, because state transfers fail with any other size",
     ],
     [
       { configuration: { "innodb-page-size": "5000" } },
       "configuration.innodb-page-size",
-      "must be 4K, 8K, 16K, 32K or 64K: with another one no data can be made",
+      "must be 4K, 8K, 16K, 32K or 64K, because the data directory cannot be initialized with any other size",
     ],
     [
       { configuration: { wsrep_provider_options: "gcs.fc_limit=lots" } },
       "configuration.wsrep_provider_options",
-      'has a part that cannot be: gcs.fc_limit cannot be "lots": without a word it is 16',
+      'contains an invalid provider option: gcs.fc_limit cannot be "lots". Use the same format as its default, 16',
     ],
     [{ configuration: { "max connections": "5" } }, "configuration.max connections", noName],
     [{ configuration: { "max_connections\n[client]": "5" } }, "configuration.max_connections\n[client]", noName],
@@ -95,7 +95,7 @@ describe("galera options", () => {
     [{ configuration: { init_connect: `${"x".repeat(4080)}wsrep_on=OFF` } }, "configuration.init_connect", long],
     [{ configuration: { init_connect: '"'.repeat(2000) } }, "configuration.init_connect", long],
     [{ configuration: { ["x".repeat(81)]: "5" } }, `configuration.${"x".repeat(81)}`, noName],
-    [{ configuration: "max_connections = 5" }, "configuration", "must be an object with the names of options for keys"],
+    [{ configuration: "max_connections = 5" }, "configuration", "must be an object whose keys are option names"],
   ] as const)
     it(`${inspect(wrong, { breakLength: Infinity, maxStringLength: 40 })} is refused, with the argument, its rule and the way forward`, () =>
       deepEqual(problems(wrong), [{ property, reason }]));
@@ -185,10 +185,7 @@ describe("galera options", () => {
   for (const key of owned) it(`${key} is not`, () => ok(refused(key)));
 
   it("init_file is not, for what it does is not replicated", () =>
-    equal(
-      reservedSettingReason("init_file"),
-      "what it does stays on the member that starts, so members would come to differ",
-    ));
+    equal(reservedSettingReason("init_file"), "its statements are not replicated, so the members would diverge"));
 
   it("nor in any other spelling that MariaDB takes", () => {
     for (const key of [

@@ -8,14 +8,14 @@ const refusalOf = (given: object): string =>
 
 describe("the options of Percona XtraDB Cluster", () => {
   for (const [key, value, why] of [
-    ["binlog_format", "MIXED", "Galera replicates rows"],
-    ["default_storage_engine", "MyISAM", "InnoDB's tables"],
-    ["wsrep_replicate_myisam", "ON", "only InnoDB's tables"],
-    ["skip-pxc-encrypt-cluster-traffic", "", "cannot reach each other"],
-    ["pxc_maint_mode", "MAINTENANCE", "the state of one member"],
+    ["binlog_format", "MIXED", "Galera needs row-based replication"],
+    ["default_storage_engine", "MyISAM", "InnoDB tables"],
+    ["wsrep_replicate_myisam", "ON", "only InnoDB tables"],
+    ["skip-pxc-encrypt-cluster-traffic", "", "cannot connect to each other"],
+    ["pxc_maint_mode", "MAINTENANCE", "meant for a single member"],
     ["replica_skip_errors", "all", "would skip writes"],
-    ["log-output", "'table'", "give FILE"],
-    ["expire_logs_days", "7", "8.4 any more"],
+    ["log-output", "'table'", "Use FILE"],
+    ["expire_logs_days", "7", "8.4 no longer has this option"],
   ] as const)
     it(`refuse ${key} = ${value}, by name and with the reason`, () =>
       match(
@@ -24,7 +24,7 @@ describe("the options of Percona XtraDB Cluster", () => {
       ));
 
   it("refuse a version of MariaDB", () =>
-    equal(refusalOf({ version: "10.11" }), 'version must be "8.0" or "8.4" with Percona; it is "10.11"'));
+    equal(refusalOf({ version: "10.11" }), 'version must be "8.0" or "8.4" with Percona, but is "10.11"'));
 
   it("allow what the server starts with", () => {
     for (const given of [

@@ -3,7 +3,8 @@ import fc from "fast-check";
 import { plan } from "../../../../provider/datastores/galera/plan";
 import { observeMariadbAccounts } from "../../../../provider/datastores/galera/accounts/logins";
 import { handlers } from "../../../../provider/datastores/galera/actions/handlers";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { describeSteps as lines } from "../../../../provider/planning/step";
 import { cluster, member } from "../../../support/cluster";
 import { status, way } from "./look";
@@ -43,7 +44,8 @@ function guests() {
     [user, ...(user?.auth_or ?? [])].some(
       (each) => each?.authentication_string === way(password).authentication_string,
     );
-  const guest = (name: string): Guest => ({
+  const guest = (name: string): GaleraGuest => ({
+    vendor: mariadb,
     name,
     log: () => undefined,
     write: () => Promise.reject(new Error("nothing is written")),

@@ -7,7 +7,8 @@ import { unknownSettings } from "../../../../provider/datastores/galera/settings
 import type { Options } from "../../../../provider/datastores/galera/options";
 import { installUnitGuards, install } from "../../../../provider/datastores/galera/actions/prepare";
 import { baseOptionName } from "../../../../provider/datastores/galera/settings/spelling";
-import { withVendor } from "../../../../provider/datastores/galera/vendors/vendor";
+import { percona } from "../../../../provider/datastores/galera/vendors/vendor";
+import { galeraGuest } from "../../../../provider/datastores/galera/guest";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 
@@ -29,7 +30,7 @@ function guestOf(answer: (command: string, input: string) => string = () => "") 
     run: async (_, input = "") => (told.push(input), ""),
     write: async (path, content) => Boolean(files.set(path, content)),
   };
-  return { guest: withVendor(guest, "percona"), told, files };
+  return { guest: galeraGuest(guest, percona), told, files };
 }
 
 describe("a Galera member with Percona's server", () => {

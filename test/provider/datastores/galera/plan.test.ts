@@ -69,7 +69,7 @@ describe("galera plan", () => {
     delete observed["db-2"];
     throws(() => plan({ members: named(3) }, observed), {
       name: "Refused",
-      message: /db-2 cannot be seen \(not looked at\)/,
+      message: /db-2 is unreachable \(not observed\)/,
     });
   });
 });
@@ -133,7 +133,7 @@ describe("galera recall", () => {
       kept(Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)])));
     deepEqual(
       lines(plan({ members: named(2) }, recall(named(2), remembered("synced,knows=more", "synced,knows=few")))),
-      ["secure db-1 (accounts that not all members know)", "verify db-1 db-2"],
+      ["secure db-1 (synchronizes accounts that differ between members)", "verify db-1 db-2"],
     );
     ok(!("accounts" in remembered("synced,knows=all", "synced,knows=all")["db-1"]!));
   });
@@ -158,7 +158,7 @@ describe("galera recall", () => {
   it("keeps that the cluster has members who are not known", () => {
     throws(
       () => plan({ members: named(3) }, recalled("synced/5", "synced/5", "synced/5")),
-      /a cluster has no members but those that are known.*a run that was killed may have let others in/,
+      /cannot change a cluster that includes unknown members.*an interrupted run may have added them/,
     );
   });
 
@@ -172,7 +172,7 @@ describe("galera recall", () => {
     for (const inside of ["synced:90/1", "donor:90/1"])
       throws(
         () => plan({ members: named(3) }, remembered("whole:95", inside, "whole:95")),
-        /a cluster that runs on older data takes nobody in who holds newer/,
+        /cannot join a member that has newer writes than the running cluster/,
         inside,
       );
     const observed = remembered("synced:95/2", "synced:95/2", "whole:90");

@@ -60,7 +60,7 @@ describe("galera observe: a position that the data do not tell", () => {
   it("that is still not there after a quarter of an hour fails the look", async () => {
     await rejects(lookLong({ ...crashed, replays: Infinity }), {
       name: "TimedOut",
-      message: /waited 900 s for MariaDB to tell its position; last seen: it replays its log/,
+      message: /waited 900 s for MariaDB to recover its position; last seen: InnoDB is replaying its log/,
     });
   });
 

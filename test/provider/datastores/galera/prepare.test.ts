@@ -4,7 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import execa from "execa";
 import { installUnitGuards, throwIfOptionsAreInvalid } from "../../../../provider/datastores/galera/actions/prepare";
-import type { Guest } from "../../../../provider/guest/guest";
+import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
+import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { cluster } from "../../../support/cluster";
 
 describe("galera: what a member's unit is given", () => {
@@ -12,6 +13,7 @@ describe("galera: what a member's unit is given", () => {
     const files = new Map<string, string>();
     const ran: string[] = [];
     await installUnitGuards({
+      vendor: mariadb,
       name: "db-1",
       log: () => undefined,
       probe: async () => "",
@@ -101,7 +103,8 @@ describe("galera: a member that comes back with another major version", () => {
   const judged = async (version: string, plugins: string) => {
     const said: string[] = [];
     const versions: Record<string, string> = { "db-1": "10.11", "db-2": version };
-    const guest = (name: string): Guest => ({
+    const guest = (name: string): GaleraGuest => ({
+      vendor: mariadb,
       name,
       log: (line) => void said.push(line),
       probe: async (command, stdin = "") => {
@@ -134,7 +137,7 @@ describe("galera: a member that comes back with another major version", () => {
     const { answer } = await judged("11.8", "server_audit.so\n");
     match(
       answer,
-      /^MariaDB on db-2 would not start with this configuration: unknown variable 'max_tmp_tables=32'\. Mend it in `configuration`, or set `version` and `image` back: its data were not opened yet$/,
+      /^MariaDB on db-2 would not start with this configuration: unknown variable 'max_tmp_tables=32'\. Fix it in `configuration`\. Or revert `version` and `image`, because the new version has not opened the data yet$/,
     );
   });
 

@@ -470,7 +470,10 @@ describe("galera plan, whatever is seen", () => {
       fc.property(all, (it) => {
         const refused = refusal(it);
         if (refused)
-          ok(/^refused: .{20,}\. Seen: db-\d .+\. Way forward: .{20,}\.$/.test(refused.message), refused.message);
+          ok(
+            /^refused: .{20,}\. Seen: db-\d(, db-\d)* .+\. Way forward: .{20,}\.$/.test(refused.message),
+            refused.message,
+          );
       }),
       { numRuns: scaled(2000) },
     ));
