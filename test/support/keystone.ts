@@ -4,14 +4,15 @@ import type { AddressInfo } from "node:net";
 import type { TLSSocket } from "node:tls";
 
 /**
- * A cloud of two regions, each with three endpoints of each service, that lets everyone in and notes what it is asked.
+ * A fake cloud that accepts every login and records its requests. It has two regions, each with three endpoints per
+ * service.
  */
 export class Keystone {
   private server?: Server;
 
   constructor(readonly asked: object[] = []) {}
 
-  /** Where its Keystone is, without a version. */
+  /** Starts the server, and returns the Keystone URL without a version. */
   async start(tls?: ServerOptions): Promise<string> {
     const answer: RequestListener = (request, response) =>
       void this.answer(request).then(({ code, body }) =>

@@ -1,13 +1,13 @@
 /**
- * A folder, an environment and settings to log in with. KEYSTONE stands for the address of Keystone, without its
- * version, and SECURED for one with a certificate of AUTHORITY; for PEM stand that, SERVER, the certificate itself, and
- * those of a client.
+ * The files, environment and settings of a login. Strings may contain placeholders: KEYSTONE is Keystone's URL without
+ * a version, and SECURED is the same over TLS. AUTHORITY, SERVER, CERTIFICATE_OF_ANNA and KEY_OF_ANNA are the PEM of
+ * the CA, the server's certificate, and a client's certificate and key.
  */
 export interface Login {
   files?: Record<string, string>;
   environment?: Record<string, string>;
   settings?: Record<string, unknown>;
-  /** Of what is refused by both, a part of our own words. */
+  /** If both clients must refuse the login, a substring of this package's error message. */
   refused?: string;
 }
 
@@ -30,23 +30,23 @@ const securedClouds = (more = "") => ({ ...pems, ...clouds(more, auth.replace("K
 const regions = "regions: [one, {name: two, values: {auth: {project_name: other}, verify: false}}]";
 
 export const logins: Record<string, Login> = {
-  // Which file, and what is read of it.
+  // Finding and parsing clouds.yaml.
   "a cloud in clouds.yaml": { files: clouds("region_name: two"), environment: shop },
-  "a cloud that is not there": {
+  "an unknown cloud": {
     files: clouds(),
     environment: { OS_CLOUD: "other" },
     refused: 'cannot find the cloud "other"',
   },
-  "OS_CLIENT_CONFIG_FILE before the folder": {
+  "OS_CLIENT_CONFIG_FILE overrides the current directory": {
     files: { ...clouds(), "mine.yaml": `clouds: {shop: ${entry("", auth.replace("anna", "berta"))}}` },
     environment: { ...shop, OS_CLIENT_CONFIG_FILE: "mine.yaml" },
   },
-  "OS_CLIENT_CONFIG_FILE that is not there": {
+  "a missing OS_CLIENT_CONFIG_FILE": {
     files: clouds(),
     environment: { ...shop, OS_CLIENT_CONFIG_FILE: "none.yaml" },
   },
   "clouds.yml": { files: { "clouds.yml": clouds()["clouds.yaml"] }, environment: shop },
-  "HOME is not looked at": {
+  "HOME is ignored": {
     files: { "home/.config/openstack/clouds.yaml": clouds()["clouds.yaml"] },
     environment: { OS_CLOUD: "no-such-cloud", HOME: "home" },
     refused: "clouds.yaml",
@@ -58,11 +58,11 @@ export const logins: Record<string, Login> = {
     },
     environment: shop,
   },
-  "secure.yaml goes before clouds.yaml": {
+  "secure.yaml overrides clouds.yaml": {
     files: { ...clouds(), "secure.yaml": "clouds: {shop: {region_name: two, auth: {password: quiet}}}" },
     environment: shop,
   },
-  "OS_CLIENT_SECURE_FILE is not looked at": {
+  "OS_CLIENT_SECURE_FILE is ignored": {
     files: {
       ...clouds("", auth.replace("password: hush, ", "")),
       "mine.yaml": "clouds: {shop: {auth: {password: quiet}}}",
@@ -77,7 +77,7 @@ export const logins: Record<string, Login> = {
     },
     environment: shop,
   },
-  "a profile that is not there": { files: clouds("profile: big"), environment: shop, refused: "clouds-public.yaml" },
+  "an unknown profile": { files: clouds("profile: big"), environment: shop, refused: "clouds-public.yaml" },
   "a password that is a number": { files: clouds("", auth.replace("hush", "007")), environment: shop },
   "passwords that look like something else": {
     files: clouds("", auth.replace("hush", "0x1F").replace("anna", "yes").replace("shop,", "1e3,")),
@@ -117,19 +117,22 @@ export const logins: Record<string, Login> = {
     refused: "invalid YAML",
   },
 
-  // What the environment adds to a cloud.
+  // Environment variables combined with a clouds.yaml entry.
   "OS_REGION_NAME beside OS_CLOUD": {
     files: clouds("region_name: one"),
     environment: { ...shop, OS_REGION_NAME: "two" },
   },
   "a region by its other name": { files: clouds("region_name: TWO"), environment: shop },
-  "a region that is not there": {
+  "an unknown region": {
     files: clouds("region_name: three"),
     environment: shop,
     refused: "in the region three",
   },
-  "what a region sets": { files: clouds(regions), environment: { ...shop, OS_REGION_NAME: "two" } },
-  "what a region sets that only the entry names": { files: clouds(`${regions}, region_name: two`), environment: shop },
+  "per-region values": { files: clouds(regions), environment: { ...shop, OS_REGION_NAME: "two" } },
+  "per-region values of a region that only the entry names": {
+    files: clouds(`${regions}, region_name: two`),
+    environment: shop,
+  },
   "a password that only the environment has": {
     files: clouds("", auth.replace("password: hush, ", "")),
     environment: { ...shop, OS_PASSWORD: "quiet" },
@@ -169,7 +172,7 @@ export const logins: Record<string, Login> = {
   },
 
   // The environment alone.
-  "OS_AUTH_URL and its like": { environment: anna },
+  "OS_AUTH_URL and related variables": { environment: anna },
   "OS_AUTH_URL with an empty OS_CLOUD": { environment: { ...anna, OS_CLOUD: "" } },
   "a region, a tenant and domains": {
     environment: {
@@ -181,7 +184,7 @@ export const logins: Record<string, Login> = {
       OS_PROJECT_DOMAIN_ID: "shops",
     },
   },
-  "tenants go before projects": {
+  "tenant variables override project variables": {
     environment: { ...anna, OS_TENANT_ID: "1", OS_PROJECT_ID: "2", OS_TENANT_NAME: "old" },
   },
   "a domain for both": { environment: { ...anna, OS_DOMAIN_NAME: "staff" } },
@@ -193,7 +196,7 @@ export const logins: Record<string, Login> = {
   "the system as scope": {
     environment: { ...anna, OS_PROJECT_NAME: "", OS_SYSTEM_SCOPE: "true", OS_USER_DOMAIN_ID: "1" },
   },
-  "the system as scope in another word": {
+  "an invalid OS_SYSTEM_SCOPE": {
     environment: { ...anna, OS_PROJECT_NAME: "", OS_SYSTEM_SCOPE: "all", OS_USER_DOMAIN_ID: "1" },
     refused: "OS_SYSTEM_SCOPE must be true or false",
   },
@@ -206,10 +209,12 @@ export const logins: Record<string, Login> = {
   "no password": { environment: { ...anna, OS_PASSWORD: "" }, refused: "set password" },
   nothing: { refused: "nothing is given" },
 
-  // Other ways in.
+  // Other authentication methods.
   "a token": { environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one", OS_AUTH_TOKEN: "two", OS_PROJECT_ID: "1" } },
-  "a token for nothing": { environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one" }, refused: "project_name" },
-  "a token as it is": { environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one", OS_ALLOW_REAUTH: "false" } },
+  "a token without a scope": { environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one" }, refused: "project_name" },
+  "a token that is used directly": {
+    environment: { OS_AUTH_URL: "KEYSTONE/v3", OS_TOKEN: "one", OS_ALLOW_REAUTH: "false" },
+  },
   "auth_type token without one": {
     files: clouds("auth_type: v3token"),
     environment: shop,
@@ -239,22 +244,22 @@ export const logins: Record<string, Login> = {
     environment: { ...anna, OS_APPLICATION_CREDENTIAL_ID: "a", OS_APPLICATION_CREDENTIAL_SECRET: "hush" },
   },
 
-  // Where.
+  // Endpoints.
   "an address without a version": { environment: { ...anna, OS_AUTH_URL: "KEYSTONE" } },
   "an address with a slash": { environment: { ...anna, OS_AUTH_URL: "KEYSTONE/" } },
   "an address with a version and a slash": { environment: { ...anna, OS_AUTH_URL: "KEYSTONE/v3/" } },
   OS_ENDPOINT_TYPE: { environment: { ...anna, OS_ENDPOINT_TYPE: "internalURL" } },
-  "OS_ENDPOINT_TYPE that is no side": {
+  "an invalid OS_ENDPOINT_TYPE": {
     environment: { ...anna, OS_ENDPOINT_TYPE: "private" },
     refused: "public, internal or admin",
   },
-  "OS_INTERFACE is not looked at": { environment: { ...anna, OS_INTERFACE: "internal" } },
-  "interface in clouds.yaml is not looked at": { files: clouds("interface: internal"), environment: shop },
-  "endpoint_type in clouds.yaml is not looked at": { files: clouds("endpoint_type: adminURL"), environment: shop },
+  "OS_INTERFACE is ignored": { environment: { ...anna, OS_INTERFACE: "internal" } },
+  "interface in clouds.yaml is ignored": { files: clouds("interface: internal"), environment: shop },
+  "endpoint_type in clouds.yaml is ignored": { files: clouds("endpoint_type: adminURL"), environment: shop },
   OS_IDENTITY_API_VERSION: { environment: { ...anna, OS_IDENTITY_API_VERSION: "3" } },
 
-  // Settings: those of Pulumi's configuration, or of an explicit provider.
-  "settings before variables": {
+  // Settings from Pulumi's configuration or an explicit provider.
+  "settings override variables": {
     files: clouds(),
     settings: { cloud: "shop", region: "two", endpointType: "admin" },
     environment: { OS_CLOUD: "other", OS_REGION_NAME: "one", OS_ENDPOINT_TYPE: "internal" },
@@ -274,12 +279,12 @@ export const logins: Record<string, Login> = {
     environment: { ...anna, OS_REGION_NAME: "two" },
   },
   "an authUrl that is empty": { settings: { authUrl: "" }, environment: anna, refused: "nothing is given" },
-  "OS_CLOUD before authUrl in the settings": {
+  "OS_CLOUD overrides authUrl in the settings": {
     files: clouds(),
     settings: { authUrl: "http://127.0.0.1:1/v3" },
     environment: shop,
   },
-  "a password in the settings beside a cloud is not looked at": {
+  "a password in the settings is ignored if a cloud is named": {
     files: clouds("", auth.replace("password: hush, ", "")),
     settings: { cloud: "shop", password: "quiet" },
     refused: "set password",
@@ -304,10 +309,10 @@ export const logins: Record<string, Login> = {
   // Certificates.
   "a certificate of an unknown authority": { files: pems, environment: secured, refused: "cannot reach the cloud" },
   OS_CACERT: { files: pems, environment: { ...secured, OS_CACERT: "ca.pem" } },
-  "OS_CACERT in the home": { files: pems, environment: { ...secured, HOME: "home", OS_CACERT: "~/ca.pem" } },
+  "OS_CACERT in the home directory": { files: pems, environment: { ...secured, HOME: "home", OS_CACERT: "~/ca.pem" } },
   "OS_CACERT that is the certificate itself": { files: pems, environment: { ...secured, OS_CACERT: "AUTHORITY" } },
-  "OS_CACERT with what the cloud shows": { files: pems, environment: { ...secured, OS_CACERT: "server.pem" } },
-  "OS_CACERT that is not there": {
+  "OS_CACERT with the server's own certificate": { files: pems, environment: { ...secured, OS_CACERT: "server.pem" } },
+  "a missing OS_CACERT file": {
     files: pems,
     environment: { ...secured, OS_CACERT: "none.pem" },
     refused: "cacert (OS_CACERT) must be a PEM CERTIFICATE, or the path of a file",
@@ -319,13 +324,13 @@ export const logins: Record<string, Login> = {
   cacert: { files: securedClouds("cacert: ca.pem"), environment: shop },
   "an authority that the system trusts": { files: pems, environment: { ...secured, SSL_CERT_FILE: "ca.pem" } },
   "a folder that the system trusts": { files: pems, environment: { ...secured, SSL_CERT_DIR: "none:trusted" } },
-  "OS_CACERT before what the system trusts": {
+  "OS_CACERT overrides the system's CAs": {
     files: pems,
     environment: { ...secured, SSL_CERT_FILE: "ca.pem", OS_CACERT: "anna.pem" },
     refused: "cannot reach the cloud",
   },
   OS_INSECURE: { environment: { ...secured, OS_INSECURE: "true" } },
-  "OS_INSECURE in another word": {
+  "an invalid OS_INSECURE": {
     environment: { ...secured, OS_INSECURE: "yes" },
     refused: "OS_INSECURE must be true or false",
   },
@@ -354,7 +359,7 @@ export const logins: Record<string, Login> = {
     environment: { ...secured, OS_CACERT: "ca.pem", OS_CERT: "anna.pem", OS_KEY: "anna.key" },
   },
   "OS_CERT without OS_KEY": { files: pems, environment: { ...secured, OS_CACERT: "ca.pem", OS_CERT: "anna.pem" } },
-  "OS_KEY that is not there": {
+  "a missing OS_KEY file": {
     files: pems,
     environment: { ...secured, OS_CACERT: "ca.pem", OS_CERT: "anna.pem", OS_KEY: "none.key" },
     refused: "key (OS_KEY) must be a PEM PRIVATE KEY, or the path of a file",

@@ -1,7 +1,7 @@
-/** Lines of an answer, by their keys: those that are as on no machine that is well. `undefined` leaves one out. */
+/** Lines of probe output that differ from a healthy host's, by key. `undefined` omits a line. */
 export type Told = Record<string, string | undefined>;
 
-/** What a new server of Debian 12 tells that is well: on a network of its own, with a volume of 10 GiB. */
+/** The probe output of a new, healthy Debian 12 server with a 10 GiB volume. */
 export const well: Told = {
   begun: "",
   container: "",
@@ -40,8 +40,8 @@ export const well: Told = {
 };
 
 /**
- * What the machine of `self` answers to `command`, which is what provider/guest/machine.ts asks: of other members, what
- * is asked of them.
+ * Returns the output of the host `self` for `command`, the probe of provider/guest/machine.ts. It includes results for
+ * the other members that the command names.
  */
 export function answer(command: string, self: string, told: Told = {}): string {
   const asked = [...command.matchAll(/^named (\S+) & measured \S+ (\S+) &\nfor port in (.*); do/gm)];

@@ -1,19 +1,19 @@
 import { createServer, type IncomingMessage, type Server as Http } from "node:http";
 import type { AddressInfo } from "node:net";
 
-/** A server as the stand-in has it; `wish` is the flavor or image that it is on its way to. */
+/** A server in the fake cloud. `wish` is the flavor or image that it is changing to. */
 interface Instance {
   status: string;
   task: string | null;
   flavor: string;
   image: string;
-  /** The name of its key pair, and the public key that its disk was made with. */
+  /** The name of its key pair, and the public key that its disk was built with. */
   keyPair?: string;
   key?: string;
   wish?: string;
-  /** Its resize was confirmed so many looks ago: Nova does that behind its back. */
+  /** The number of lookups since its resize was confirmed. Nova completes the confirmation asynchronously. */
   confirmed?: number;
-  /** What its console shows: each boot of a new disk tells host keys of its own. */
+  /** The console log. Each boot of a new disk appends new host keys. */
   console?: string;
 }
 
@@ -23,33 +23,33 @@ interface Argument {
   imageRef?: string;
 }
 
-/** What cloud-init writes to the console of a new disk. */
+/** Returns the console output of cloud-init on a new disk. */
 export const keysOf = (boot: number): string =>
   `[ 9.1] cloud-init: -----BEGIN SSH HOST KEY KEYS-----\r\necdsa-sha2-nistp256 AAAAecdsa${boot} root@a\r\nssh-ed25519 AAAAed${boot} root@a\r\n-----END SSH HOST KEY KEYS-----\r\nlogin: `;
 
 /**
- * A strict stand-in for Keystone, Nova and Glance: it keeps their contract as far as the provider uses it (paths,
- * headers, states, refusals), and each look takes a resize or a rebuild one state further.
+ * A strict fake of Keystone, Nova and Glance. It follows their API as far as the provider uses it: paths, headers,
+ * states and errors. Each lookup of a server advances its resize or rebuild by one state.
  */
 export class StandIn {
   readonly servers: Record<string, Instance> = {};
   readonly flavors: Record<string, string> = { "flavor-1": "small", "flavor-2": "large" };
-  /** GiB of disk by the names of flavors. */
+  /** Disk sizes in GiB, by flavor name. */
   readonly disks: Record<string, number> = {};
   readonly images: Record<string, string> = { "image-12": "debian-12", "image-13": "debian-13" };
-  /** Public keys by the names of their pairs. */
+  /** Public keys, by key pair name. */
   readonly keyPairs: Record<string, string> = {};
-  /** Whether consoles tell host keys. */
+  /** Whether consoles show host keys. */
   talks = true;
-  /** With what it refuses to show a console. */
+  /** The HTTP status with which console requests fail, if any. */
   noConsole?: number;
-  /** What was asked of it, in order. */
+  /** The logins and mutating requests received, in order. */
   readonly asked: string[] = [];
-  /** How often it answers 503 before it answers. */
+  /** The number of upcoming requests that get a 503. */
   busy = 0;
-  /** Whether it refuses whatever is asked, as of a project that is disabled. */
+  /** Whether every request is refused, as for a disabled project. */
   closed = false;
-  /** Whether no host has room. */
+  /** Whether no host has capacity for a resize. */
   full = false;
   private logins = 0;
   private boots = 0;
@@ -74,7 +74,7 @@ export class StandIn {
     this.http?.close();
   }
 
-  /** Ends all tokens, as Keystone may. */
+  /** Revokes all tokens, as Keystone may at any time. */
   revoke(): void {
     this.valid = "";
   }
@@ -191,7 +191,7 @@ export class StandIn {
     );
   }
 
-  /** Nova changes no key pair: another key is another pair. */
+  /** Handles key pair requests. Nova cannot update a key pair, only delete and create it. */
   private keyPairsOf(
     what: string,
     text: string,
@@ -239,7 +239,7 @@ export class StandIn {
     return undefined;
   }
 
-  /** One state further. */
+  /** Advances a server by one state. */
   private pass(server: Instance): void {
     if (server.confirmed && server.confirmed++ > 2) {
       server.status = "ACTIVE";

@@ -11,11 +11,11 @@ import { buildPluginLogin } from "../../../tools/login";
 import { Keystone } from "../../support/keystone";
 import { logins, type Login } from "../../support/logins";
 
-describe("a setting that is withheld", () => {
+describe("a provider setting that is withheld as a secret", () => {
   const anna = { authUrl: "https://cloud/v3", userName: "anna", tenantName: "shop" };
   const elsewhere = { OS_CLOUD: "", OS_CLIENT_CONFIG_FILE: "/none" };
 
-  it("may come from the environment where it is the secret of a login", async () => {
+  it("can come from the environment if it is a login secret", async () => {
     await rejects(resolveCredentials(undefined, { ...anna, withheld: ["password"] }, elsewhere), {
       message:
         "cannot use the OpenStack provider's password, because it is a secret: set OS_PASSWORD where `pulumi` runs, or name a clouds.yaml entry in the `cloud` argument",
@@ -27,7 +27,7 @@ describe("a setting that is withheld", () => {
     );
   });
 
-  it("is refused where without it another cloud could be asked", async () => {
+  it("is refused if ignoring it could select a different cloud", async () => {
     await rejects(
       resolveCredentials(
         undefined,
@@ -46,16 +46,16 @@ describe("a setting that is withheld", () => {
     );
   });
 
-  it("is not missed where an entry of clouds.yaml says who logs in", async () => {
+  it("is not needed if a clouds.yaml entry provides the identity", async () => {
     for (const withheld of [["provider"], ["cloud"], ["password", "userName"]])
       await rejects(resolveCredentials("no-such-cloud", { withheld }, elsewhere), /"no-such-cloud"/);
   });
 });
 
-/** Both log in from the same folder, with the same environment and settings, to a cloud that notes what it is asked. */
-describe("a login is that of the OpenStack plugin", function () {
+/** Both clients log in with the same directory, environment and settings, to a fake cloud that records requests. */
+describe("logging in behaves as in the OpenStack plugin", function () {
   let plugin: string;
-  /** What stands for what in the table. */
+  /** The values of the placeholders in the `logins` table. */
   const words: Record<string, string> = {};
   const cloud = new Keystone();
   const secured = new Keystone(cloud.asked);

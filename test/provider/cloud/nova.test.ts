@@ -8,7 +8,7 @@ import { OpenStackClient } from "../../../provider/cloud/openstack";
 import { keysOf, StandIn } from "../../support/nova";
 import { shortPauses } from "../../support/clock";
 
-describe("the cloud", () => {
+describe("the Nova client", () => {
   shortPauses();
   const nova = new StandIn();
   let cloud: Cloud;
@@ -36,7 +36,7 @@ describe("the cloud", () => {
     nova.servers.a = { status: "ACTIVE", task: null, flavor: "small", image: "debian" };
   });
 
-  it("tells of a server, and logs in once for all questions", async () => {
+  it("describes a server, and logs in once for all requests", async () => {
     deepEqual(await cloud.server("a"), {
       status: "ACTIVE",
       task: undefined,
@@ -52,7 +52,7 @@ describe("the cloud", () => {
     deepEqual(nova.asked, ["login"]);
   });
 
-  it("logs in again when its token has ended, and asks again when the answer is that it is busy", async () => {
+  it("logs in again when its token has expired, and retries when the cloud is busy", async () => {
     await cloud.server("a");
     nova.revoke();
     nova.busy = 1;
@@ -60,7 +60,7 @@ describe("the cloud", () => {
     deepEqual(nova.asked, ["login", "login"]);
   });
 
-  it("says what it refuses in its own words, and nothing of a password", async () => {
+  it("reports the cloud's own error message, without the password", async () => {
     await rejects(cloud.server("b"), {
       name: "CloudFailed",
       message: "the cloud returned HTTP 404 for GET compute /servers/b: Instance b could not be found.",
@@ -72,8 +72,8 @@ describe("the cloud", () => {
     });
   });
 
-  describe("quotes what something before Keystone says", () => {
-    /** `quoting` makes the answer from the password that was sent, and from all that was. */
+  describe("quotes the error of a gateway in front of Keystone", () => {
+    /** `quoting` builds the response from the password and the whole request body. */
     const said = async (secret: string, quoting: (secret: string, sent: string) => string): Promise<string> => {
       const gateway = createServer(
         (request, response) => void text(request).then((sent) => response.writeHead(400).end(quoting(secret, sent))),
@@ -102,17 +102,17 @@ describe("the cloud", () => {
         "its message": inMessage,
         "a page": (_: string, sent: string) => `<p>${"-".repeat(100)} blocked: ${sent}</p>`,
       }))
-        it(`but not the password ${secret} in ${where}`, async () => {
+        it(`and redacts the password ${secret} in ${where}`, async () => {
           const message = await said(secret, quoting);
           match(message, /^the cloud returned HTTP 400 for a login at .*\[secret\]/);
           ok(!message.includes(secret) && !message.includes("hush"), message);
         });
 
-    it("whole, though a short password stands in its words", async () =>
+    it("and keeps words intact that contain a short password", async () =>
       match(await said("i", inMessage), /: Invalid input: \[secret\] is too long$/));
   });
 
-  it("says where it cannot be reached", async () => {
+  it("names the address that it cannot reach", async () => {
     const nowhere = new OpenStackClient({
       authUrl: "http://127.0.0.1:1/v3",
       interface: "public",
@@ -128,7 +128,7 @@ describe("the cloud", () => {
     deepEqual(nova.asked, ["login", "resize", "confirmResize"]);
   });
 
-  it("outlasts an outage in the middle of a resize, and of what it only asks for says what the cloud said last", async () => {
+  it("survives an outage during a resize, but fails a plain lookup with the cloud's last error", async () => {
     Object.assign(nova.servers.a!, { status: "RESIZE", task: "resize_finish", wish: "large" });
     nova.busy = 6;
     await resize();
@@ -141,11 +141,11 @@ describe("the cloud", () => {
   }).timeout(60_000);
 
   for (const [what, instance] of Object.entries({
-    "before Nova had begun": { task: "resize_prep", wish: "large" },
-    "while its disk is carried": { status: "RESIZE", task: "resize_finish", wish: "large" },
+    "before Nova had started it": { task: "resize_prep", wish: "large" },
+    "while the disk was being copied": { status: "RESIZE", task: "resize_finish", wish: "large" },
     "before it was confirmed": { status: "VERIFY_RESIZE", flavor: "large" },
   }))
-    it(`goes on with a resize that was cut ${what}, and asks for none anew`, async () => {
+    it(`resumes a resize that was interrupted ${what}, without requesting another`, async () => {
       Object.assign(nova.servers.a!, instance);
       await resize();
       deepEqual(
@@ -154,7 +154,7 @@ describe("the cloud", () => {
       );
     });
 
-  it("goes back on one that was cut before it was confirmed, and confirms both", async () => {
+  it("reverts an unconfirmed resize by confirming it and resizing back", async () => {
     Object.assign(nova.servers.a!, { status: "VERIFY_RESIZE", flavor: "large" });
     await resize("small");
     deepEqual(
@@ -169,12 +169,12 @@ describe("the cloud", () => {
     deepEqual([nova.servers.a!.status, nova.asked], ["ACTIVE", ["login", "os-start"]]);
   });
 
-  it("does nothing where the flavor is the wanted one", async () => {
+  it("does nothing if the server already has the desired flavor", async () => {
     await resize("small");
     deepEqual(nova.asked, ["login"]);
   });
 
-  it("says that no host has room, and that there is no such flavor, and that a server is in ERROR", async () => {
+  it("reports a lack of capacity, an unknown flavor and a server in ERROR", async () => {
     nova.full = true;
     await rejects(resize(), /Nova failed to resize the server to large, probably because no host has enough capacity/);
     await rejects(resize("huge"), /the cloud has no flavor "huge" that this project may use/);
@@ -185,7 +185,7 @@ describe("the cloud", () => {
   const rebuild = (image = "debian-13") => cloud.rebuild("a", image, (line) => said.push(line));
   const made = () => Object.assign(nova.servers.a!, { image: "image-12" });
 
-  it("rebuilds a server with another image, and tells the host keys that its console told last", async () => {
+  it("rebuilds a server with another image, and returns the latest host keys from its console", async () => {
     Object.assign(made(), { console: keysOf(0) });
     await rebuild();
     deepEqual(
@@ -200,14 +200,14 @@ describe("the cloud", () => {
     ok(!keys!.some((key) => key.endsWith("AAAAed0")));
   });
 
-  it("goes on with a rebuild that was cut, and does nothing where the image is the wanted one", async () => {
+  it("resumes an interrupted rebuild, and does nothing if the server already has the desired image", async () => {
     Object.assign(made(), { status: "REBUILD", task: "rebuild_spawning", image: "image-13" });
     await rebuild();
     await rebuild();
     deepEqual([nova.servers.a!.status, nova.asked], ["ACTIVE", ["login"]]);
   });
 
-  it("confirms a resize that was cut before it gives the server another image: Nova rebuilds none in its middle", async () => {
+  it("confirms an interrupted resize before a rebuild, because Nova cannot rebuild during a resize", async () => {
     Object.assign(made(), { status: "VERIFY_RESIZE", flavor: "large" });
     await rebuild();
     deepEqual(
@@ -216,7 +216,7 @@ describe("the cloud", () => {
     );
   });
 
-  it("has a key pair hold another public key, and what is rebuilt after that lets it in; the same key is left alone, with another comment too", async () => {
+  it("replaces a key pair's public key for later rebuilds, unless only its comment differs", async () => {
     const [first, second] = ["ssh-ed25519 AAAAfirst made", "ssh-ed25519 AAAAsecond made"] as const;
     Object.assign(made(), { keyPair: "shop", key: first });
     await cloud.setKeyPair("shop", first);
@@ -228,13 +228,13 @@ describe("the cloud", () => {
     equal(nova.servers.a!.key, second);
   });
 
-  it("gives a key that a run which was cut had taken from Nova and not given yet", async () => {
+  it("recreates a key pair that an interrupted run had deleted", async () => {
     delete nova.keyPairs.shop;
     await cloud.setKeyPair("shop", "ssh-ed25519 AAAAsecond");
     deepEqual(nova.keyPairs, { shop: "ssh-ed25519 AAAAsecond" });
   });
 
-  it("says that there is no such image, or that there are several, and no host keys where a console tells none", async () => {
+  it("reports a missing or ambiguous image, and returns no host keys if the console shows none", async () => {
     await rejects(rebuild("debian-9"), {
       message: 'the cloud has no image named "debian-9"; list the available images with `openstack image list`',
     });

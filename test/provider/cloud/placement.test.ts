@@ -3,7 +3,7 @@ import { findPlacementViolations, readPlacements, type ServerPlacement } from ".
 import { member } from "../../support/cluster";
 
 const names = ["db-1", "db-2", "db-3"];
-/** `a/az1` is on host a, in the zone az1. */
+/** `a/az1` means host a in zone az1. */
 const at = (...words: (string | undefined)[]): Record<string, ServerPlacement | undefined> =>
   Object.fromEntries(
     names.map((name, index) => {
@@ -12,47 +12,47 @@ const at = (...words: (string | undefined)[]): Record<string, ServerPlacement | 
     }),
   );
 
-describe("where the servers are", () => {
+describe("server placement", () => {
   for (const [what, places, asked, ...warnings] of [
     [
-      "on hosts of their own",
+      "accepts servers on separate hosts",
       at("a/az1", "b/az2", "c/az3"),
       { locality: "anti-affinity", availabilityZones: ["az1", "az2", "az3"] },
     ],
     [
-      "two on one host, though it was asked for others",
+      "warns of two servers on one host despite anti-affinity",
       at("a", "b", "a"),
       { locality: "soft-anti-affinity" },
       "locality soft-anti-affinity: db-1, db-3 are on one host: it takes all of them along when it fails",
     ],
     [
-      "two on one host, where nothing was said, for that is the default",
+      "warns of two servers on one host by default",
       at("a", "a", "b"),
       {},
       "locality soft-anti-affinity: db-1, db-2 are on one host: it takes all of them along when it fails",
     ],
-    ["on one host, as asked for", at("a", "a", "a"), { locality: "affinity" }],
+    ["accepts servers on one host with affinity", at("a", "a", "a"), { locality: "affinity" }],
     [
-      "on two hosts, where one was asked for",
+      "warns of servers on two hosts despite affinity",
       at("a", "b", "a"),
       { locality: "soft-affinity" },
       "locality soft-affinity: db-1, db-2, db-3 are on 2 hosts, not on one",
     ],
     [
-      "all in one zone, where they were to be dealt to two",
+      "warns of servers in one zone if two zones were requested",
       at("a/az1", "b/az1", "c/az1"),
       { availabilityZones: ["az1", "az2"] },
       "availabilityZones: db-1, db-2, db-3 are all in the zone az1",
     ],
-    ["all in the only zone", at("a/az1", "b/az1", "c/az1"), { availabilityZones: ["az1"] }],
+    ["accepts servers in the only requested zone", at("a/az1", "b/az1", "c/az1"), { availabilityZones: ["az1"] }],
     [
-      "of some not known",
+      "checks the known placements if some are unknown",
       at("a/az1", undefined, "a/az1"),
       { availabilityZones: ["az1", "az2"] },
       "locality soft-anti-affinity: db-1, db-3 are on one host: it takes all of them along when it fails",
     ],
-    ["of none known", at(undefined, undefined, undefined), {}],
-    ["not told by a server that has no host", at("", "", ""), {}],
+    ["does not warn if no placement is known", at(undefined, undefined, undefined), {}],
+    ["ignores servers that have no host", at("", "", ""), {}],
   ] as [string, Record<string, ServerPlacement>, object, ...string[]][])
     it(what, () =>
       deepEqual(
@@ -64,7 +64,7 @@ describe("where the servers are", () => {
       ),
     );
 
-  it("counts for each group by itself", () => {
+  it("is checked separately for each server group", () => {
     const on = (host: string) => ({ host });
     deepEqual(
       findPlacementViolations(
@@ -76,7 +76,7 @@ describe("where the servers are", () => {
     );
   });
 
-  it("is asked of each, and not known of who cannot be asked", async () => {
+  it("is read for each server, and is unknown if the lookup fails", async () => {
     deepEqual(
       await readPlacements([member("db-1"), member("db-2")], async (server) => {
         if (server === "server-of-db-2") throw new Error("404");

@@ -12,7 +12,7 @@ const member = (name: string, made: string) => ({
 const [known, members] = ["before", "now"].map((made) =>
   ["orders-1", "orders-2", "orders-3"].map((name) => member(name, made)),
 ) as [ReturnType<typeof member>[], ReturnType<typeof member>[]];
-/** A cloud that has these servers. */
+/** Returns a fake cloud in which only these servers exist. */
 const nova =
   (...there: string[]) =>
   () =>
@@ -23,14 +23,14 @@ const nova =
           : Promise.reject(new CloudFailed("GET compute", 404, "not found")),
     } as unknown as Cloud);
 
-describe("a cluster all of whose servers and volumes are new", () => {
-  it("is refused while one of the former servers is there", () =>
+describe("a cluster whose servers and volumes are all new", () => {
+  it("is refused while a previous server still exists", () =>
     rejects(
       refuseIfPreviousServersExist({ members, known }, nova("server-orders-2-before")),
       /the server server-orders-2-before of orders-2 still exists \(ACTIVE\).*restore the resource's previous name/,
     ));
 
-  it("is refused where nobody tells whether they are", async () => {
+  it("is refused if the previous servers cannot be looked up", async () => {
     await rejects(
       refuseIfPreviousServersExist({ members, known }, () => Promise.resolve(undefined)),
       /cannot look up the server server-orders-1-before of orders-1: provide OpenStack credentials.*OS_CLOUD/,
@@ -42,8 +42,9 @@ describe("a cluster all of whose servers and volumes are new", () => {
     );
   });
 
-  it("is begun once they are gone", () => doesNotReject(refuseIfPreviousServersExist({ members, known }, nova())));
-  it("is refused where members had no volume and have none: that makes nobody the same", () => {
+  it("is allowed once the previous servers are gone", () =>
+    doesNotReject(refuseIfPreviousServersExist({ members, known }, nova())));
+  it("is refused if members have no volumes, because two empty volume IDs are not a match", () => {
     const without = (some: typeof known) => some.map((each) => ({ ...each, volume: "" }));
     return rejects(
       refuseIfPreviousServersExist(
@@ -53,10 +54,11 @@ describe("a cluster all of whose servers and volumes are new", () => {
       /the server server-orders-2-before of orders-2 still exists/,
     );
   });
-  it("is begun where there never was one", () => doesNotReject(refuseIfPreviousServersExist({ members }, nova())));
+  it("is allowed if there was no previous cluster", () =>
+    doesNotReject(refuseIfPreviousServersExist({ members }, nova())));
 
   for (const kept of ["server", "volume", "address"] as const)
-    it(`is the same cluster where one has its former ${kept}`, () =>
+    it(`counts as the same cluster if a member keeps its ${kept}`, () =>
       doesNotReject(
         refuseIfPreviousServersExist(
           { members: [{ ...members[0]!, [kept]: known[0]![kept] }, ...members.slice(1)], known },

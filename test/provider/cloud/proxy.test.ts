@@ -9,14 +9,14 @@ import { proxyForUrl } from "../../../provider/cloud/proxy";
 import { buildPluginLogin } from "../../../tools/login";
 import { Keystone } from "../../support/keystone";
 
-describe("the proxy of an address is that of the OpenStack plugin", function () {
+describe("proxy selection matches the OpenStack plugin", function () {
   let plugin: string;
   before(async function () {
     this.timeout(1_800_000);
     plugin = await buildPluginLogin((line) => console.log(`    ${line}`));
   });
 
-  // None of them is asked.
+  // No request is sent to these URLs.
   const urls = [
     "http://cloud.test/v3",
     "https://cloud.test:5000/v3",
@@ -117,7 +117,7 @@ describe("a cloud behind a proxy", () => {
   const login = (authUrl: string, uri: string, tls?: Credentials["tls"]) =>
     new OpenStackClient({ authUrl, identity: {}, interface: "public", tls, proxy: () => uri, secrets: [] });
 
-  it("is asked through it", async () => {
+  it("receives its requests through the proxy", async () => {
     const url = await cloud.start();
     await login(`${url}/v3`, `http://${address}`).get("compute", "/flavors");
     deepEqual(through, [
@@ -126,7 +126,7 @@ describe("a cloud behind a proxy", () => {
     ]);
   });
 
-  it("has a certificate that is looked at, and a proxy that wants a password gets it", async () => {
+  it("has its certificate verified, and the proxy receives its own password", async () => {
     const authority = await newAuthority("cloud");
     const { certificate: cert, key } = await newLeafCertificate(authority, "cloud", "127.0.0.1");
     const url = await secured.start({ cert, key });
@@ -145,7 +145,7 @@ describe("a cloud behind a proxy", () => {
     );
   });
 
-  it("that cannot be reached is named without its password", async () => {
+  it("is reported with the proxy's address, but not its password, if the proxy is unreachable", async () => {
     await rejects(
       login("http://127.0.0.1:1/v3", "http://anna:hush@127.0.0.1:1").get("compute", "/flavors"),
       (error: Error) => {

@@ -2,7 +2,7 @@ import { equal } from "node:assert/strict";
 import { addAptSource } from "../../../provider/guest/aptSources";
 
 describe("a package source", () => {
-  it("counts only for what its key has signed, in each of its lines", async () => {
+  it("is restricted to its signing key on every line", async () => {
     const files = new Map<string, string>();
     const write = async (path: string, text: string) => Boolean(files.set(path, text));
     const guest = { name: "db-1", log: () => undefined, probe: async () => "", run: async () => "", write };

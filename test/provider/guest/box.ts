@@ -5,9 +5,7 @@ import execa from "execa";
 import type { Guest } from "../../../provider/guest/guest";
 import { requireLeaseScript } from "../../../provider/guest/lease";
 
-/**
- * A guest's shell on this machine: its commands run as root with a /run of their own, so that nothing is left behind.
- */
+/** A guest's shell on this machine. Commands run as root with a private /run, so that nothing is left behind. */
 export class Box {
   readonly folder = mkdtempSync(join(tmpdir(), "box-"));
   private readonly lease = join(this.folder, "run/datastores/lease");
@@ -16,7 +14,7 @@ export class Box {
     mkdirSync(join(this.folder, "run"));
   }
 
-  /** The argument vector that runs a command in here. */
+  /** Returns the program and arguments that run a command in this box. */
   inside(...command: string[]): [string, string[]] {
     return [
       "unshare",
@@ -33,7 +31,7 @@ export class Box {
     ];
   }
 
-  /** A guest of the run `run`, without SSH between. */
+  /** Returns a guest for the run `run` that executes commands directly, without SSH. */
   guest(run: string, said: string[] = []): Guest {
     const probe = async (command: string, input = "") =>
       (
@@ -54,7 +52,7 @@ export class Box {
     };
   }
 
-  /** The lines of the lease that lies here, or none. */
+  /** The lines of the lease file, or an empty list if there is none. */
   get held(): string[] {
     try {
       return readFileSync(this.lease, "utf8").trimEnd().split("\n");
@@ -63,7 +61,7 @@ export class Box {
     }
   }
 
-  /** Puts a lease here as another run would: it ends in so many seconds. */
+  /** Writes a lease for `run` that expires in `seconds`. */
   hold(run: string, seconds: number): void {
     const uptime = Math.floor(Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]));
     mkdirSync(join(this.folder, "run/datastores"), { recursive: true });
@@ -79,7 +77,7 @@ export class Box {
   }
 }
 
-/** Boxes are mount namespaces. */
+/** Skips the suite unless it runs as root, which mount namespaces require. */
 export function needsRoot(this: Mocha.Context): void {
   if (process.getuid?.() !== 0) this.skip();
 }

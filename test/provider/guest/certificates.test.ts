@@ -27,7 +27,7 @@ describe("a member's certificates", () => {
     [one, two, lost] = await Promise.all([newAuthority("db"), newAuthority("db", "2"), newAuthority("db", "2")]);
   });
 
-  /** A guest with these files; it tells in which order they were changed. */
+  /** Returns a fake guest with these files, which records the order of changes. */
   const guestWith = (files: Record<string, string>, answers: string[] = []) => {
     const changed: string[] = [];
     const guest: Guest = {
@@ -56,7 +56,7 @@ describe("a member's certificates", () => {
     return { "ca.pem": trustBundleOf(authority), "server.pem": leaf.certificate, "server.key": leaf.key };
   };
 
-  it("are seen to be missing, and written again, when its key or its certificate is gone", async () => {
+  it("are reported as missing and rewritten if the key or the certificate is gone", async () => {
     const folder = mkdtempSync(join(tmpdir(), "certificates-"));
     const shell = async (command: string) => (await execa("bash", ["-ec", command])).stdout;
     const write = async (path: string, text: string) => writeFileSync(path, text);
@@ -76,7 +76,7 @@ describe("a member's certificates", () => {
     }
   });
 
-  it("are written whom it trusts first, and never a certificate beside a key that is not its own", async () => {
+  it("are written CA bundle first, and never leave a certificate with the wrong key", async () => {
     const { guest, files, changed } = guestWith(await had(one));
     const { authority, anew } = await writeCertificates(
       guest,
@@ -97,7 +97,7 @@ describe("a member's certificates", () => {
     );
   });
 
-  it("stay as they are where it comes to trust another", async () => {
+  it("are kept when another CA is added to the bundle", async () => {
     const { guest, files, changed } = guestWith(await had(one));
     const { authority, anew } = await writeCertificates(
       guest,
@@ -109,7 +109,7 @@ describe("a member's certificates", () => {
     ok(signedBy(files, one));
   });
 
-  it("are verified by an authority that this run does not know until all have others", async () => {
+  it("keep trusting a CA that this run does not know until all members have new certificates", async () => {
     const { guest, files } = guestWith(await had(lost));
     const [first, second] = listAuthorities(
       (await writeCertificates(guest, self, { wanted: two, step: "trust" }, place)).authority,
@@ -129,7 +129,7 @@ describe("a member's certificates", () => {
     equal(files["ca.pem"], two.certificate);
   });
 
-  it("are waited for until the server shows them, and no longer than that is any use", () =>
+  it("are awaited until the server presents them, with a timeout", () =>
     fast(async () => {
       const wrong =
         "verify error:num=19:self-signed certificate in certificate chain\nVerification error: self-signed certificate in certificate chain\n";

@@ -23,23 +23,23 @@ describe("connect", () => {
     return (Date.now() - began) / 1000;
   };
 
-  it("at first contact says which host key it trusts from now on", async () => {
+  it("logs the host key that it trusts on first use", async () => {
     equal((await at.reach()).fingerprint, mine);
     deepEqual(at.said, [`db-1 shows the host key ${mine}; trusted on first use`]);
   });
 
-  it("with its pin connects and says nothing", async () => {
+  it("connects silently if the host key matches its pin", async () => {
     equal(await (await at.reach(mine)).guest.probe("echo in"), "in\n");
     deepEqual(at.said, []);
   });
 
-  it("by a host key that is not the first that the machine shows asks for that one", async () => {
+  it("requests the pinned host key if the host offers another one first", async () => {
     const known = fingerprintOf(publicHalf(rsaKey).line);
     const { fingerprint, guest } = await at.reach(known);
     deepEqual([fingerprint, await guest.probe("echo in"), at.said], [known, "in\n", []]);
   });
 
-  it("with another pin stops at once, says both keys and what to do, and logs in nowhere", async () => {
+  it("fails at once on a pin mismatch, reports both keys and a remedy, and runs no command", async () => {
     const call = at.reach(fingerprintOf(other));
     ok((await seconds(call)) < 2);
     await rejects(call, {
@@ -48,7 +48,7 @@ describe("connect", () => {
     equal(at.sshd.commands.length, 0);
   });
 
-  it("reads a key in PKCS#8 as any other, and stops at once at what is none, of which it shows nothing", async () => {
+  it("accepts a PKCS#8 key, and rejects an invalid key at once without quoting it", async () => {
     const privateKey = createPrivateKey(at.session.access.privateKey).export({
       type: "pkcs8",
       format: "pem",
@@ -62,7 +62,7 @@ describe("connect", () => {
     });
   });
 
-  it("comes in by a former key where the present one is not let in yet, and says which it was", async () => {
+  it("falls back to a previous key if the current one is rejected, and reports that", async () => {
     const stranger = { access: { user: "root", privateKey: newKey() } };
     const { guest, byFormer } = await at.reach(mine, { ...stranger, former: [newKey(), at.key] });
     deepEqual([await guest.probe("echo in"), byFormer], ["in\n", true]);
@@ -81,7 +81,7 @@ describe("connect", () => {
     equal(await (await call).guest.probe("echo up"), "up\n");
   });
 
-  it("gives a guest that never answers its time, and says what it last saw", async () => {
+  it("times out on a guest that never answers, and reports the last error", async () => {
     await rejects(connect({ name: "db-9", address: "127.198.18.99" }, { ...at.session, seconds: 1 }), {
       name: "TimedOut",
       message:
@@ -90,30 +90,30 @@ describe("connect", () => {
     });
   });
 
-  it("gives a guest that does not know the key its time: cloud-init may still bring it", async () => {
+  it("retries a rejected key until the timeout, because cloud-init may still install it", async () => {
     await rejects(at.reach(undefined, { seconds: 1, access: { user: "root", privateKey: newKey() } }), {
       name: "TimedOut",
       message:
         `waited 1 s for SSH to db-1 (${host}); last seen: All configured authentication methods failed. ` +
         "Check that access.user is the image's default user, and that the server was created with the public key of access.privateKey",
     });
-    deepEqual(at.said, [], "a host that did not let us in is not yet trusted");
+    deepEqual(at.said, [], "a host that rejected the login is not yet trusted");
   });
 
-  it("a public key in the form of ssh-keyscan is read, anything else refused", () => {
+  it("parses a public key in ssh-keyscan format, and refuses anything else", () => {
     equal(fingerprintOf(`${host} ${other} comment`), fingerprintOf(other));
     notEqual(fingerprintOf(other), mine);
     match(mine, /^SHA256:[A-Za-z0-9+/]{43}$/);
     throws(() => fingerprintOf("ssh-ed25519"), /access\.hostKeys must be a public host key, as printed by ssh-keyscan/);
   });
 
-  it("what is no public key is not shown: it may be a private one", () => {
+  it("does not quote an invalid public key, because it may be a private one", () => {
     throws(() => fingerprintsOf(at.key, "access.hostKeys.db-1"), {
       message: "access.hostKeys.db-1 must be a public host key, as printed by ssh-keyscan",
     });
   });
 
-  it("of the several lines that ssh-keyscan prints, each key counts", async () => {
+  it("reads every key in multi-line ssh-keyscan output", async () => {
     deepEqual(fingerprintsOf(`${host} ${other}\n${host} ${publicHalf(at.sshd.hostKey).line}\n`, "access.hostKeys"), [
       fingerprintOf(other),
       mine,
@@ -133,7 +133,7 @@ describe("connect", () => {
         },
       });
 
-    it("are dialled once each, whoever asks", async () => {
+    it("get one connection each, however often they are requested", async () => {
       const all = guests();
       await Promise.all([all.reach("db-1"), all.reach("db-1"), all.reach("db-1").then((guest) => guest.probe("true"))]);
       await all.reach("db-1");
@@ -141,7 +141,7 @@ describe("connect", () => {
       await all.close();
     });
 
-    it("that could not be reached are not dialled again, and hinder no other", async () => {
+    it("are not dialled again if unreachable, and do not block the others", async () => {
       const all = guests();
       const first = all.reach("db-2");
       await Promise.all([rejects(first, /db-2/), all.reach("db-1")]);
@@ -149,14 +149,14 @@ describe("connect", () => {
       await all.close();
     });
 
-    it("are pinned by server: what they showed now, or before when not reached", async () => {
+    it("are pinned by server ID, and keep their old pin if not reached", async () => {
       const all = guests({ "server-2": "SHA256:before", "server-gone": "SHA256:gone" });
       await all.reach("db-1");
       deepEqual(await all.pinsToStore([member, gone]), { "server-1": mine, "server-2": "SHA256:before" });
       await all.close();
     });
 
-    it("that show another key than before are refused; a new server starts anew; a given key beats both", async () => {
+    it("are refused if their host key changed, unless the server is new; a configured key takes precedence", async () => {
       for (const [pins, hostKeys, connects] of [
         [{ "server-1": fingerprintOf(other) }, undefined, false],
         [{ "server-0": fingerprintOf(other) }, undefined, true],
@@ -180,7 +180,7 @@ describe("connect", () => {
       let bastion: Sshd;
       let port: number;
       let shown: string;
-      /** Two guests behind it. */
+      /** Two guests behind the bastion. */
       const both = [member, { ...member, name: "db-3", server: "server-3" }];
       const jump = "127.198.18.1";
       beforeEach(async () => {
@@ -205,7 +205,7 @@ describe("connect", () => {
         return results;
       };
 
-      it("are reached by one connection to it, whose key is trusted on first use, said once, and pinned by its place", async () => {
+      it("share one bastion connection, whose key is trusted on first use, logged once, and pinned by host and port", async () => {
         const all = through();
         deepEqual(await reached(all), ["in\n", "in\n"]);
         deepEqual(
@@ -219,7 +219,7 @@ describe("connect", () => {
         deepEqual(await all.pinsToStore(both), { "server-1": mine, "server-3": mine, [`${jump}:${port}`]: shown });
       });
 
-      it("are not reached when it shows another key than before, or than the given one, which says the argument", async () => {
+      it("are not reached if the bastion's key differs from the pinned or configured one, and the error names the argument", async () => {
         for (const all of [
           through({ [`${jump}:${port}`]: fingerprintOf(other) }),
           through({ [`${jump}:${port}`]: shown }, other),
@@ -236,7 +236,7 @@ describe("connect", () => {
         deepEqual([bastion.forwarded, at.said], [[], []]);
       });
 
-      it("are reached by its pin, by a given key whatever is pinned, and by the pin of another place not at all: it is trusted anew", async () => {
+      it("use the bastion's configured key, or else its pin, and ignore a pin for another port", async () => {
         const place = `${jump}:${port}`;
         for (const [all, trusts] of [
           [through({ [place]: shown }), false],
@@ -253,14 +253,14 @@ describe("connect", () => {
         }
       });
 
-      it("keep its pin in a run that could not reach it", async () => {
+      it("keep the bastion's pin if it is unreachable", async () => {
         await bastion.end();
         const all = through({ [`${jump}:${port}`]: shown });
         for (const message of await reached(all)) match(message, /^waited 1 s for SSH to bastion/);
         deepEqual(await all.pinsToStore(both), { [`${jump}:${port}`]: shown });
       });
 
-      it("say what may keep them out where it is the bastion, and where it is behind it", async () => {
+      it("get different hints for failures at the bastion and behind it", async () => {
         const stranger = newKey();
         const silent = through({}, publicHalf(bastion.hostKey).line);
         await at.sshd.end();
@@ -293,7 +293,7 @@ describe("connect", () => {
         await all.close();
       });
 
-      it("are checked by their own pins behind it", async () => {
+      it("are still checked against their own pins", async () => {
         const [refusal, well] = await reached(through({ "server-1": fingerprintOf(other) }));
         match(refusal!, /^db-1 .* shows the host key .*set the new key in access\.hostKeys$/);
         equal(well, "in\n");

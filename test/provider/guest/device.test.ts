@@ -7,7 +7,7 @@ const [volume, other] = ["3f9c0011-2233-4455-8677-8899aabbccdd", "3f9c0011-2233-
 describe("the device of a volume", () => {
   before(needsRoot);
 
-  /** Where a guest finds the volume that has these names in /dev/disk/by-id and these files in /sys/block. */
+  /** Returns the device that a guest finds, given these links in /dev/disk/by-id and these files in /sys/block. */
   const found = async (links: string[], files: Record<string, string> = {}, id = volume): Promise<string> => {
     const [made, written] = [
       links.map((name) => `touch '/dev/disk/by-id/${name}'`),
@@ -53,10 +53,10 @@ describe("the device of a volume", () => {
       equal(await found(others), "");
     });
 
-  it("is none where a member has no volume, whatever disks there are", async () =>
+  it("is empty if the member has no volume, whatever disks exist", async () =>
     equal(await found(["virtio-root", `virtio-${other}`], { "vda/serial": "root" }, ""), ""));
 
-  it("is found by its serial number where udev has no name for it", async () => {
+  it("is found by its serial number if udev has no link for it", async () => {
     equal(
       await found([], { "vda/serial": "root", "vdb/serial": other.slice(0, 20), "vdc/serial": volume.slice(0, 20) }),
       "/dev/vdc",

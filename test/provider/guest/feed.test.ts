@@ -7,7 +7,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { acquireLeases } from "../../../provider/guest/lease";
 import { Reachable } from "./sshd";
 
-describe("what a command is fed", () => {
+describe("input streamed to a command", () => {
   const at = new Reachable("127.198.18.23");
   const fed = async (command: string, from: Readable) => {
     const told: string[] = [];
@@ -26,16 +26,16 @@ describe("what a command is fed", () => {
     return told;
   };
 
-  it("arrives whole, of any length", async () => {
+  it("arrives complete at any length", async () => {
     const parts = Array.from({ length: 640 }, (_, index) => randomBytes(100_000 + index));
     const hash = createHash("sha256");
     for (const part of parts) hash.update(part);
     deepEqual(await fed("sha256sum; echo done", Readable.from(parts)), [`${hash.digest("hex")}  -\n`, "done\n"]);
   });
 
-  it("may be nothing", async () => deepEqual(await fed("wc -c", Readable.from([])), ["0\n"]));
+  it("may be empty", async () => deepEqual(await fed("wc -c", Readable.from([])), ["0\n"]));
 
-  it("is not done by half where the connection is cut: half of a statement may be one", async () => {
+  it("kills the command if the connection drops, because a truncated statement may still be valid", async () => {
     const file = join(at.box.folder, "did");
     const part = `${file}.part`;
     async function* half() {
@@ -53,7 +53,7 @@ describe("what a command is fed", () => {
     deepEqual([existsSync(file), readFileSync(part, "utf8")], [false, "DELETE FROM orders"]);
   });
 
-  it("is left where the command wants no more of it, which says why", async () => {
+  it("stops when the command exits early, and the command's error is reported", async () => {
     const endless = function* () {
       for (;;) yield randomBytes(50_000);
     };
@@ -64,7 +64,7 @@ describe("what a command is fed", () => {
     });
   });
 
-  it("is refused without the lease of its run", async () => {
+  it("is refused unless the run holds the lease", async () => {
     const { feed } = await at.reach();
     await rejects(feed("touch /run/changed", Readable.from(["x"]), new Writable()), {
       code: 75,

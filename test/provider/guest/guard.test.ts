@@ -9,16 +9,16 @@ import {
 import type { Guest } from "../../../provider/guest/guest";
 import { needsRoot, withPrivateMounts } from "./box";
 
-/** What a guest that was just booted has below its data volume's mount point. */
+/** The state of a guest and its data volume just after boot. */
 interface Booted {
   configured?: boolean;
-  /** A run lets it start, since the guest booted. */
+  /** Whether a run has allowed the server to start since the boot. */
   let?: boolean;
   marker?: Record<string, unknown> | string;
   data?: boolean;
-  /** The major version that opened the data last, and the package that is installed. */
+  /** The major version that last opened the data, and the installed package version. */
   written?: [by: string, installed: string];
-  /** Of the last state transfer: whether it was on the disk in whole. */
+  /** Whether the last state transfer was completely written to disk. */
   transfer?: "whole" | "cut" | "begun";
 }
 
@@ -59,7 +59,7 @@ describe("the guard of a datastore's unit", () => {
       "TimeoutStopSec=900",
     ])
       ok(unit.includes(`\n${line}\n`), line);
-    // Before anything reads the data.
+    // This must run before anything reads the data.
     match(
       unit,
       new RegExp(
@@ -69,7 +69,7 @@ describe("the guard of a datastore's unit", () => {
     );
   });
 
-  /** The guard's exit code and words on a guest whose /var/lib is so. */
+  /** Returns the guard's exit code and output on a guest in this state. */
   const started = async ({
     configured = true,
     let: isLet = false,
@@ -108,7 +108,7 @@ exec setpriv --reuid=65534 --regid=65534 --clear-groups /bin/sh -c "$0"`,
     return `${exitCode} ${stdout}`.trim();
   };
 
-  it("that is told what is on the disk keeps what it knew when there is no room to write it, and does so in any time zone", async () => {
+  it("records a completed transfer independently of the time zone, and keeps the old record if the disk is full", async () => {
     const { stdout } = await withPrivateMounts([
       "/bin/bash",
       "--norc",
@@ -128,33 +128,33 @@ told UTC; touch data/another 2>/dev/null; mv data/another data/space; told UTC; 
 
   for (const [what, booted, says] of [
     [
-      "starts a new member on its marked volume when it is let",
+      "starts a new member on its marked volume if a run allows it",
       { let: true, marker: { hasHadData: false, left: false } },
       "0",
     ],
     [
-      "does not start by itself what was not verified, whatever it holds",
+      "does not start an unverified member automatically, even with data",
       { marker: { hasHadData: false, left: false }, data: true },
       "1 not started: this member was not verified yet: the next pulumi up starts it",
     ],
-    ["starts on the data that it had", { marker: { hasHadData: true, left: false }, data: true }, "0"],
+    ["starts on its existing data", { marker: { hasHadData: true, left: false }, data: true }, "0"],
     [
-      "starts on what a state transfer brought",
+      "starts after a complete state transfer",
       { marker: { hasHadData: true, left: false }, data: true, transfer: "whole" },
       "0",
     ],
     [
-      "does not start by itself on what a state transfer brought that was not on the disk",
+      "does not start automatically after an incomplete state transfer",
       { marker: { hasHadData: true, left: false }, data: true, transfer: "cut" },
       "1 not started: its last state transfer was not whole on the disk when it lost power: the next pulumi up starts it",
     ],
     [
-      "starts by itself where a state transfer begins anew anyway",
+      "starts automatically if it will request a new state transfer anyway",
       { marker: { hasHadData: true, left: false }, data: true, transfer: "begun" },
       "0",
     ],
     [
-      "starts on that when it is let: it gets all anew",
+      "starts after an incomplete state transfer if a run allows it",
       { let: true, marker: { hasHadData: true, left: false }, data: true, transfer: "cut" },
       "0",
     ],
@@ -179,22 +179,22 @@ told UTC; touch data/another 2>/dev/null; mv data/another data/space; told UTC; 
       "1 not started: this member left the cluster",
     ],
     [
-      "does not start when its cluster was stopped, though it is let",
+      "does not start while its cluster is stopped, even if a run allows it",
       { let: true, marker: { hasHadData: true, left: false, held: true }, data: true },
       "1 not started: its cluster was stopped: the pulumi up that starts it again does",
     ],
     [
-      "does not start on what a later version has opened",
+      "does not start on data that a later version has opened",
       { marker: { hasHadData: true, left: false }, data: true, written: ["11.8", "1:10.11.19-0+deb12u1"] },
       "1 not started: its data were opened by version 11.8, which 10.11 may not read: version and image say which it is to be",
     ],
     [
-      "starts on what the same or an earlier version has opened",
+      "starts on data that the same or an earlier version has opened",
       { marker: { hasHadData: true, left: false }, data: true, written: ["10.11", "1:11.8.6-0+deb13u1"] },
       "0",
     ],
     [
-      "reads a marker that a person wrote",
+      "reads a handwritten marker",
       { marker: `{ "hasHadData" : true,\n"left" : true }`, data: true },
       "1 not started: this member left the cluster",
     ],
@@ -202,7 +202,7 @@ told UTC; touch data/another 2>/dev/null; mv data/another data/space; told UTC; 
     it(what, async () => equal(await started(booted), says));
 });
 
-describe("what takes a member's data", () => {
+describe("the script that takes ownership of a member's data", () => {
   before(needsRoot);
   let take: string;
   beforeEach(async () => {
@@ -223,7 +223,8 @@ describe("what takes a member's data", () => {
     });
   });
   /**
-   * Who owns what after it, and what is written down, where the installed package is `version`; `first` comes before.
+   * Runs `first` and then the script, with the package `version` installed. Returns the owners of the files and the
+   * recorded version.
    */
   const taken = async (first: string, version = "1:11.8.6-0+deb13u1") =>
     (
@@ -241,12 +242,12 @@ ${first}
     ).stdout.split("\n");
   const all = ["daemon data", "daemon data/below", "daemon data/below/table", "by 11.8"];
 
-  it("makes them the service's own, its group's too, and writes down who opens them", async () => {
+  it("gives the data to the service's user and group, and records the version that opens it", async () => {
     deepEqual(await taken("chown -R 4242:4242 data"), all);
     deepEqual(await taken("echo 10.11 >.written-by; chown -R daemon:4242 data"), all);
   });
 
-  it("writes down before another version comes who opens them now, unless it is written down already: who is installed then may never have opened them", async () => {
+  it("records the current version before an upgrade, but keeps an existing record, because the installed version may never have run", async () => {
     const written = async (before: string) =>
       (
         await withPrivateMounts([
@@ -263,12 +264,12 @@ eval "$0"; cat .written-by`,
     deepEqual([await written(":"), await written("echo 10.11 >.written-by")], ["11.8", "10.11"]);
   });
 
-  it("has their root last, so that one that was cut is gone on with, and what is right is not looked through", async () => {
+  it("changes the top directory last, so an interrupted change resumes and a finished one is not scanned again", async () => {
     deepEqual(await taken("chown -R 4242:4242 data; chown daemon:daemon data/below/table"), all);
     deepEqual((await taken("chown -R daemon:daemon data; chown 4242 data/below/table"))[2], "UNKNOWN data/below/table");
   });
 
-  it("does nothing more where all is right, also on a full disk, and opens nothing for a version that it cannot write down", async () => {
+  it("succeeds on a full disk if nothing has to change, and fails if it cannot record a new version", async () => {
     const full =
       "chown -R daemon:daemon data; rm -rf data; mkdir old; mount -t tmpfs -o size=16k none /var/lib/datastore; cd /var/lib/datastore; mkdir -p data/below; touch data/below/table; chown -R daemon:daemon data";
     deepEqual(await taken(`${full}; echo 11.8 >.written-by; dd if=/dev/zero of=full bs=4k 2>/dev/null || true`), all);

@@ -20,7 +20,7 @@ describe("keys on a guest", () => {
     box.hold("run-1", 60);
     written = [];
     const its = box.guest("run-1");
-    // Only its home is another than this machine's root has.
+    // Overrides only root's home directory.
     const inHome = (command: string) => `getent() { echo "root:x:0:0:root:${home}:/bin/bash"; }; ${command}`;
     guest = {
       ...its,
@@ -36,7 +36,7 @@ describe("keys on a guest", () => {
   afterEach(() => box?.end());
   const file = () => join(home, ".ssh/authorized_keys");
 
-  it("come beside those that are there, and are not written again", async () => {
+  it("are added and revoked without affecting other lines, and only once", async () => {
     mkdirSync(join(home, ".ssh"));
     writeFileSync(file(), `# of the cloud\n${first}`);
     await authorizeKey(guest, "root", second);
@@ -49,13 +49,13 @@ describe("keys on a guest", () => {
     equal(written.length, 2);
   });
 
-  it("come to a user who has none yet, in a folder of their own alone", async () => {
+  it("are written to a new private directory if the user has none", async () => {
     await authorizeKey(guest, "root", second);
     equal(readFileSync(file(), "utf8"), `${second} pulumi-openstack-datastores\n`);
     equal(statSync(join(home, ".ssh")).mode & 0o777, 0o700);
   });
 
-  it("stay where the present one is not among them", async () => {
+  it("are not revoked if the current key is missing", async () => {
     await rejects(revokeKeys(guest, "root", [first], second), /cannot remove the previous SSH key/);
     equal(existsSync(file()), false);
   });

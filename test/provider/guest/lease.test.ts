@@ -15,7 +15,7 @@ describe("lease", () => {
   const now = Date.now;
   beforeEach(() => {
     box = new Box();
-    // The renewal comes when the test says so, not every 10 s.
+    // The test triggers renewals, instead of a 10 s timer.
     Object.assign(timers, {
       setInterval: (act: () => void) => {
         renew = act;
@@ -34,7 +34,7 @@ describe("lease", () => {
     for (let waited = 0; waited < 500 && !holds(); waited++) await sleep(10);
   };
 
-  it("a run that holds it may change a guest, another may only look", async () => {
+  it("lets its holder change a guest, and other runs only probe it", async () => {
     const [first, second] = [box.guest("run-1"), box.guest("run-2")];
     await rejects(first.run("true"), /this run no longer holds the lease/);
     await acquireLeases([first], "run-1", "shop/test: create 3 members");
@@ -44,7 +44,7 @@ describe("lease", () => {
     deepEqual(readdirSync(`${box.folder}/run`), ["datastores"]);
   });
 
-  it("says whose it is, what that run does, on which host, and since when", async () => {
+  it("records the run, its title, its host and its start time", async () => {
     await acquireLeases([box.guest("run-1")], "run-1", "shop/test: create 3 members");
     const [run, until, title] = box.held;
     equal(run, "run-1");
@@ -52,7 +52,7 @@ describe("lease", () => {
     match(title!, /^shop\/test: create 3 members, on \S+, since \d{4}-\d\d-\d\dT/);
   });
 
-  it("tells who only looks whose it is, for as long as that run lives", async () => {
+  it("reports its holder to a reader until it expires", async () => {
     const guest = box.guest("run-2");
     equal(await readLeaseHolder(guest), "");
     deepEqual(readdirSync(`${box.folder}/run`), []);
@@ -74,7 +74,7 @@ describe("lease", () => {
     equal(box.held[0], "run-2");
   });
 
-  it("a run that comes second is told whose turn it is, waits, and is refused when that run lives", async () => {
+  it("makes a second run log the holder and wait, and refuses it if the holder stays alive", async () => {
     const said: string[] = [];
     box.hold("run-1", 30);
     const taken = acquireLeases([box.guest("run-2", said)], "run-2", "second");
@@ -94,13 +94,13 @@ describe("lease", () => {
     equal(box.held[0], "run-1");
   });
 
-  it("that of a dead run ends by itself", async () => {
+  it("expires if its run has died", async () => {
     box.hold("run-1", 1);
     await acquireLeases([box.guest("run-2")], "run-2", "second");
     equal(box.held[0], "run-2");
   });
 
-  it("is renewed while the run lives", async () => {
+  it("is renewed while the run is alive", async () => {
     await acquireLeases([box.guest("run-1")], "run-1", "first");
     box.hold("run-1", 3);
     const [, before] = box.held;
@@ -109,7 +109,7 @@ describe("lease", () => {
     ok(Number(box.held[1]) > Number(before) + 20);
   });
 
-  it("once lost stays lost: it is not renewed, nor taken again when the other run has ended", async () => {
+  it("is neither renewed nor reacquired once lost, even after the other run has ended", async () => {
     const said: string[] = [];
     const guest = box.guest("run-1", said);
     await acquireLeases([guest], "run-1", "first");
@@ -126,7 +126,7 @@ describe("lease", () => {
     match(said[0]!, /lease not renewed: /);
   });
 
-  it("a release leaves the lease of another run", async () => {
+  it("is not removed by the release of a run that has lost it", async () => {
     const held = await acquireLeases([box.guest("run-1")], "run-1", "first");
     box.hold("run-2", 30);
     await held.release();
@@ -140,7 +140,7 @@ describe("lease", () => {
       asked.length = gone.length = 0;
       held = {};
     });
-    /** Answers as one that another run holds for so many tries, or fails. */
+    /** Returns a fake guest that another run holds for `held[name]` attempts. It fails if that is below -100. */
     const named = (name: string) => ({
       ...box.guest("run-1"),
       name,
@@ -157,7 +157,7 @@ describe("lease", () => {
     });
     const three = () => ["db-1", "db-2", "db-3"].map(named);
 
-    it("is taken side by side", async () => {
+    it("is acquired in parallel", async () => {
       const taken = acquireLeases(three(), "run-1", "first");
       deepEqual(asked, ["db-1", "db-2", "db-3"]);
       await (await taken).release();
@@ -170,14 +170,14 @@ describe("lease", () => {
       );
     });
 
-    it("is taken in the order given when another run holds one, and what was taken before is given back", async () => {
+    it("is released and reacquired in order if another run holds one guest", async () => {
       held = { "db-2": 2 };
       await acquireLeases(three(), "run-1", "first");
       deepEqual(asked, ["db-1", "db-2", "db-3", "db-1", "db-2", "db-2", "db-3"]);
       deepEqual(gone, ["db-1", "db-3"]);
     });
 
-    it("is renewed of those that have it while another is slow to answer", async () => {
+    it("is renewed on acquired guests while another is slow to answer", async () => {
       let answer: (said: string) => void = () => undefined;
       const [first, second] = three() as [ReturnType<typeof named>, ReturnType<typeof named>];
       const taken = acquireLeases(
@@ -202,7 +202,7 @@ describe("lease", () => {
       deepEqual(gone, ["db-1", "db-1", "db-2"]);
     });
 
-    it("is given back when one of them fails", async () => {
+    it("is released if one guest fails", async () => {
       held = { "db-3": -200 };
       await rejects(acquireLeases(three(), "run-1", "first"), /db-3 is gone/);
       deepEqual(gone, ["db-1", "db-2"]);
@@ -220,7 +220,7 @@ describe("lease", () => {
     equal(box.held[0], "run-1");
   });
 
-  it("words of the title are words, not shell", async () => {
+  it("does not interpret its title as shell code", async () => {
     await acquireLeases([box.guest("run-1")], "run-1", "$(touch /run/evil); `id` 'x' \"y\"");
     match(box.held[2]!, /^\$\(touch \/run\/evil\); `id` 'x' "y", on /);
     deepEqual(readdirSync(`${box.folder}/run`), ["datastores"]);

@@ -5,7 +5,7 @@ import { readLockHolder, forceUnlock } from "../../../provider/guest/lockHolder"
 import { acquireLeases, requireLeaseScript } from "../../../provider/guest/lease";
 import { Box, needsRoot } from "./box";
 
-describe("the grip on a guest", function () {
+describe("the lock holder of a guest", function () {
   this.timeout(30_000);
   before(needsRoot);
   let box: Box;
@@ -15,14 +15,14 @@ describe("the grip on a guest", function () {
   });
   afterEach(async () => {
     for (const each of begun.splice(0)) {
-      // With its children, which outlive a shell that is killed.
+      // Kill the whole process group, because children outlive a killed shell.
       if (each.exitCode === null && each.signalCode === null) process.kill(-each.pid!, "SIGKILL");
       await each;
     }
     box.end();
   });
 
-  /** A command of a run that holds the lease, once it has begun: it prints a line then. */
+  /** Starts a command as the run that holds the lease, and waits for its first line of output. */
   const runs = async (command: string) => {
     const child = execa(
       ...box.inside(
@@ -40,12 +40,12 @@ describe("the grip on a guest", function () {
     return { ended: () => child };
   };
 
-  it("is nobody's where no run ever was", async () => {
+  it("is empty if no run has held the lease", async () => {
     deepEqual(await readLockHolder(box.guest("run-2")), { commands: [] });
     deepEqual(box.held, []);
   });
 
-  it("is told, and stays: the lease, and the commands of that run with their own words", async () => {
+  it("is reported with its lease and commands, without changing them", async () => {
     box.hold("run-1", 20);
     await runs("sleep 20; true");
     const { lease: of, commands } = await readLockHolder(box.guest("run-2"));
@@ -62,7 +62,7 @@ describe("the grip on a guest", function () {
     equal((await readLockHolder(box.guest("run-2"))).commands.length, 2);
   });
 
-  it("is that of a dead run for as long as a command of it runs", async () => {
+  it("is still reported after its lease expires, while one of its commands runs", async () => {
     box.hold("run-1", 20);
     await runs("sleep 20; true");
     box.hold("run-1", -7);
@@ -70,7 +70,7 @@ describe("the grip on a guest", function () {
     deepEqual([of!.seconds <= -7, commands.length], [true, 2]);
   });
 
-  it("is ended with its commands and no other process, and the run is refused its next", async () => {
+  it("loses its lease and commands on a forced unlock, which spares other processes", async () => {
     const bystander = execa("sleep", ["20"], { reject: false, detached: true });
     begun.push(bystander);
     box.hold("run-1", 20);
@@ -87,7 +87,7 @@ describe("the grip on a guest", function () {
     await acquireLeases([box.guest("run-3")], "run-3", "next").then(({ release }) => release());
   });
 
-  it("kills what does not end when it is told to", async () => {
+  it("has its commands killed if they ignore SIGTERM", async () => {
     box.hold("run-1", 20);
     await runs("trap '' TERM; sleep 40; true");
     deepEqual(
@@ -97,7 +97,7 @@ describe("the grip on a guest", function () {
     deepEqual(await readLockHolder(box.guest("run-2")), { commands: [] });
   });
 
-  it("is ended twice as well as once", async () => {
+  it("can be force-unlocked twice", async () => {
     await forceUnlock(box.guest("run-2"));
     deepEqual(await forceUnlock(box.guest("run-2")), { commands: [] });
   });

@@ -11,7 +11,7 @@ import { member } from "../../support/cluster";
 import { answer } from "../../support/machine";
 import { Box, needsRoot } from "./box";
 
-describe("a look at a machine, in a real shell", function () {
+describe("probing a machine in a real shell", function () {
   this.timeout(40_000);
   before(needsRoot);
   let box: Box;
@@ -26,7 +26,7 @@ describe("a look at a machine, in a real shell", function () {
     box.end();
   });
 
-  /** Programs that stand in front of the machine's own, by their names: shell scripts. */
+  /** Puts these shell scripts, by program name, first on the PATH. */
   const programs = (scripts: Record<string, string>) => {
     const folder = join(box.folder, "bin");
     mkdirSync(folder);
@@ -37,7 +37,7 @@ describe("a look at a machine, in a real shell", function () {
     process.env.PATH = `${folder}:${path}`;
   };
   const galera = hostRequirements({ vendor: "mariadb", configuration: {} });
-  /** `before` is done in the guest, on a network of its own, before it is looked at. */
+  /** Probes the machine. If `before` is given, it runs first, and both run in a private network namespace. */
   const probe = async (asked: Partial<MachineProbeOptions> = {}, before = "") => {
     const guest: Guest = {
       ...box.guest("run-1"),
@@ -56,7 +56,7 @@ describe("a look at a machine, in a real shell", function () {
     });
   };
 
-  it("asks for nothing else than the simulated machines answer, and they answer nothing else", async () => {
+  it("prints the same keys as the simulated machines", async () => {
     programs({
       systemctl:
         "case $* in *LoadState*) printf 'LoadState=not-found\\nLimitNOFILE=524288\\n';; *failed*) echo 'srv.mount loaded failed failed /srv';; *) echo degraded;; esac",
@@ -110,12 +110,12 @@ END`,
     deepEqual(calls, { localhost: { 9: "refused" } });
   });
 
-  it("tells the clock as no further from ours than it is", async () => {
+  it("does not overstate the clock offset", async () => {
     const { ahead: [least, most] = [NaN, NaN] } = await probe();
     ok(least <= 1 && most >= -1, `${least} to ${most}`);
   });
 
-  it("ends soon where a resolver hangs, and says so", async () => {
+  it("finishes quickly and reports a hanging resolver", async () => {
     programs({ getent: "sleep 60" });
     const began = Date.now();
     const { resolver, names } = await probe({ others: [{ name: "db-2", address: "127.0.0.1", ports: [] }] });
@@ -123,7 +123,7 @@ END`,
     deepEqual({ resolver, names }, { resolver: "hangs", names: { "db-2": [] } });
   });
 
-  it("ends soon whatever hangs, also what does not let itself be ended, and tells the rest", async () => {
+  it("finishes quickly even if programs hang and ignore SIGTERM, and reports the rest", async () => {
     const stubborn = "trap '' TERM; sleep 60; sleep 60";
     programs(
       Object.fromEntries(
@@ -144,7 +144,7 @@ END`,
     ok(memory!.total > 0);
   });
 
-  it("tells who listens on the ports, and of others whether they are there", async () => {
+  it("reports the listeners on its ports, and whether other members' ports are open", async () => {
     const server = createServer().listen(0, "127.0.0.1");
     await once(server, "listening");
     const { port } = server.address() as AddressInfo;
@@ -160,7 +160,7 @@ END`,
     }
   });
 
-  it("tells which way gives no answer, and the size of packets on the member's own link", async () => {
+  it("reports silent and unreachable members, and the MTU of its own link", async () => {
     const quiet = `ip link add near type veth peer name far; ip link set near mtu 1450 up; ip link set far up
 ip address add 198.51.100.1/24 dev near; ip neighbour add 198.51.100.2 lladdr 02:00:00:00:00:02 dev near nud permanent`;
     const { calls, mtu, cut } = await probe(
@@ -179,7 +179,7 @@ ip address add 198.51.100.1/24 dev near; ip neighbour add 198.51.100.2 lladdr 02
     );
   });
 
-  it("tells who holds apt", async () => {
+  it("reports the process that holds the apt lock", async () => {
     const held = `mkdir -p /run/fake; touch /run/fake/lock-frontend; mount --bind /run/fake /var/lib/dpkg
 echo "1: POSIX  ADVISORY  WRITE $$ 00:29:$(stat -c %i /run/fake/lock-frontend) 0 EOF" >/run/locks; mount --bind /run/locks /proc/locks`;
     const { apter } = await probe({}, held);

@@ -18,7 +18,7 @@ import {
   listUnheldPackagesScript,
 } from "../../../provider/guest/packages";
 
-/** What is written to spare packages, and where. */
+/** Returns the file that excludes packages with these prefixes from unattended upgrades. */
 async function written(beginnings: string[]): Promise<[path: string, content: string]> {
   const files: [string, string][] = [];
   const guest: Pick<Guest, "write"> = {
@@ -45,15 +45,12 @@ ${printCandidateVersionScript("mariadb-server")}`,
       ])
     ).stdout;
 
-  it("is the candidate of apt, and nothing where there is none", async () =>
+  it("is apt's candidate, or empty if there is none", async () =>
     deepEqual([await offered("1:10.11.19-0+deb12u1"), await offered("(none)")], ["1:10.11.19-0+deb12u1", ""]));
 });
 
-describe("packages that are held", () => {
-  /**
-   * What dpkg knows of packages whose names match, as `dpkg-query` prints it, and apt-mark, which prints what it is
-   * told.
-   */
+describe("held packages", () => {
+  /** The packages that a fake `dpkg-query` reports. The fake `apt-mark` prints its arguments. */
   const known =
     "ii mariadb-server 1:10.11.19-0+deb12u1\nhi galera-4 26.4.22-0+deb12u1\nrc mariadb-client-10.5 1:10.5.1\nun galera-3\nii socat 1.7";
   const dpkg = `dpkg-query() { format=$3; shift 3
@@ -63,7 +60,7 @@ apt-mark() { echo "$@" >&2; }`;
   const shell = async (command: string) =>
     execa("bash", ["--norc", "-euo", "pipefail", "-c", `${dpkg}\n${command}`], { all: true });
 
-  it("are installed, as others are", async () => {
+  it("count as installed", async () => {
     deepEqual(
       [
         (await shell(printInstalledVersionScript("galera-4"))).stdout,
@@ -80,7 +77,7 @@ apt-mark() { echo "$@" >&2; }`;
     );
   });
 
-  it("are told from those that are not, and these are held alone", async () => {
+  it("are skipped, so that only the remaining packages are put on hold", async () => {
     deepEqual((await shell(listUnheldPackagesScript(["mariadb", "galera", "valkey"]))).stdout, "mariadb-server");
     let told = "";
     await holdPackages(
@@ -96,10 +93,10 @@ apt-mark() { echo "$@" >&2; }`;
   });
 });
 
-describe("what is fetched for an installation", () => {
+describe("the download for an installation", () => {
   /**
-   * The installation's own words for fetching, and how often and with which end they ran `command`, given so many
-   * seconds each time.
+   * Runs `command` through the installation's `fetch` function, with a timeout of `seconds` per attempt. Returns the
+   * number of attempts and the exit code.
    */
   async function fetched(seconds: number, command: string): Promise<[tries: number, ended: number]> {
     let script = "";
@@ -121,7 +118,7 @@ describe("what is fetched for an installation", () => {
     return [stdout.split("tried").length - 1, Number(/ended (\d+)/.exec(stdout)![1])];
   }
 
-  it("is fetched once where it comes, and where it is refused", async () =>
+  it("is tried once if it succeeds or fails outright", async () =>
     deepEqual(
       [await fetched(5, "true"), await fetched(5, "exit 100")],
       [
@@ -129,11 +126,11 @@ describe("what is fetched for an installation", () => {
         [1, 100],
       ],
     ));
-  it("is asked for three times where the source hangs", async () => deepEqual(await fetched(0.2, "sleep 5"), [3, 1]));
+  it("is tried three times if the source hangs", async () => deepEqual(await fetched(0.2, "sleep 5"), [3, 1]));
 });
 
-describe("packages that unattended-upgrades is to leave alone", () => {
-  it("are known to apt by patterns that hold the database's own and no others, as Python matches them: from the start", async function () {
+describe("packages excluded from unattended-upgrades", () => {
+  it("are given to apt as prefix patterns that match only the database's packages", async function () {
     if ((await execa("apt-config", ["--version"], { reject: false })).failed) this.skip();
     const folder = mkdtempSync(join(tmpdir(), "packages-"));
     try {
@@ -160,7 +157,7 @@ describe("packages that unattended-upgrades is to leave alone", () => {
     }
   });
 
-  it("are the same that a person is told to spare on a member that was made before", async () => {
+  it("are the same as in the preflight's advice for an existing member", async () => {
     const machine = {
       needs: hostRequirements({ vendor: "mariadb", configuration: {} }),
       sight: { upgrades: true, reboots: false, spared: "" },
@@ -174,8 +171,8 @@ describe("packages that unattended-upgrades is to leave alone", () => {
   });
 });
 
-describe("a unit that needrestart is to leave running", () => {
-  it("is the datastore's own alone, as needrestart reads its settings", async () => {
+describe("the needrestart exclusion", () => {
+  it("matches only the datastore's unit", async () => {
     let text = "";
     await excludeFromNeedrestart(
       {
@@ -187,7 +184,7 @@ describe("a unit that needrestart is to leave running", () => {
       } as unknown as Guest,
       "redis-server.service",
     );
-    // As needrestart goes by them: what is 0 it only tells of.
+    // Mimics needrestart, which does not restart a unit whose override is 0.
     const reader = `my %nrconf = (override_rc => { qr(^dbus) => 0 }); eval $ENV{TEXT}; die $@ if $@;
 for my $unit (@ARGV) { my ($first) = grep { $unit =~ /$_/ } keys %{$nrconf{override_rc}}; print "$unit\\n" if !defined $first || $nrconf{override_rc}{$first} }`;
     const { stdout } = await execa(

@@ -7,10 +7,10 @@ const words = async (command: string) =>
   (await execa("/bin/bash", ["--norc", "-c", command], { stripFinalNewline: false })).stdout.split("\0").slice(0, -1);
 
 describe("shell", () => {
-  it("any strings come back from a shell as they went in", () =>
+  it("passes any strings through a shell unchanged", () =>
     fc.assert(
       fc.asyncProperty(
-        // A program's arguments end at NUL, and a lone surrogate is no character.
+        // Arguments cannot contain NUL, and a lone surrogate is not a character.
         fc
           .array(
             fc.oneof(
@@ -25,21 +25,21 @@ describe("shell", () => {
       { numRuns: 60 },
     ));
 
-  it("a value beside a text is part of its word", async () =>
+  it("joins a value with adjacent text into one word", async () =>
     deepEqual(await words(sh`printf '%s\\0' a${"b c"}d ${5}`), ["ab cd", "5"]));
 
-  it("an empty string is a word, an empty list is none", async () => {
+  it("turns an empty string into one word, and an empty list into none", async () => {
     deepEqual(await words(sh`printf '%s\\0' ${""} x`), ["", "x"]);
     equal(sh`echo ${[]}`, "echo ");
   });
 
-  it("plain words stay readable", () =>
+  it("leaves plain words unquoted", () =>
     equal(sh`cat ${"/etc/mysql/my.cnf"} ${["a=b", "10%"]}`, "cat /etc/mysql/my.cnf a=b 10%"));
 
-  it("an escape that JavaScript does not know makes no command", () =>
+  it("rejects an escape sequence that is invalid in JavaScript", () =>
     throws(() => sh`sed 's/\(a\)/\1/' ${"file"}`, /a backslash in a shell command must be doubled: sed 's/));
 
-  it("assignments are read up to the first equals sign, other lines are left out", () => {
+  it("splits assignments at the first equals sign, and ignores other lines", () => {
     deepEqual(parseKeyValues("a=1\n  b=x=y \nnoise\nc=\n"), { a: "1", b: "x=y", c: "" });
     deepEqual(parseKeyValues(""), {});
   });

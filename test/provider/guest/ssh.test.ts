@@ -26,24 +26,24 @@ describe("ssh", () => {
     return it;
   };
 
-  describe("commands that are kept", () => {
+  describe("persistent commands", () => {
     const keep = { keep: true };
     const counting = `n=0; while read -r line; do [ "$line" != fail ] || { echo s3cr3t >&2; exit 3; }; echo "$((n += 1)) $line"; done`;
 
-    it("answer all looks from one process, also those that come at the same time", async () => {
+    it("answer all probes from one process, including concurrent ones", async () => {
       const it = await guest();
       equal(await it.probe(counting, "ä\n", keep), "1 ä\n");
       equal(await it.probe(counting, "b\n", keep), "2 b\n");
       deepEqual(await Promise.all(["c\n", "d\n"].map((line) => it.probe(counting, line, keep))), ["3 c\n", "4 d\n"]);
     });
 
-    it("fail like others, without secrets, and start again for the next look", async () => {
+    it("fail with secrets redacted, and restart for the next probe", async () => {
       const it = await guest();
       await rejects(it.probe(counting, "fail\n", keep), /exit code 3\): \[secret\]/);
       equal(await it.probe(counting, "a\n", keep), "1 a\n");
     });
 
-    it("give no look the answer to another", async () => {
+    it("never give a probe the answer to another", async () => {
       const it = await guest();
       const twice = `while read -r line; do printf '%s\\n' "$line" unasked; done`;
       equal(await it.probe(twice, "a\n", keep), "a\n");
@@ -51,7 +51,7 @@ describe("ssh", () => {
       equal(await it.probe(twice, "b\n", keep), "b\n");
     });
 
-    it("give up on an answer after a minute, and start again for the next look", async () => {
+    it("time out after a minute, and restart for the next probe", async () => {
       const it = await guest();
       const slow = `while read -r line; do [ "$line" != slow ] || sleep 2; echo "$line"; done`;
       await rejects(
@@ -74,7 +74,7 @@ describe("ssh", () => {
   });
 
   describe("commands", () => {
-    it("give back their output as it was, blanks, many bytes and all", async () => {
+    it("return their output unchanged, including whitespace and large multibyte text", async () => {
       const it = await guest();
       equal(await it.probe("printf '  a\\n\\nb \\n'"), "  a\n\nb \n");
       equal(await it.probe("for i in $(seq 20000); do printf 'ä€😀'; done"), "ä€😀".repeat(20_000));
@@ -87,7 +87,7 @@ describe("ssh", () => {
         await rejects(it.probe(command), { name: "CommandFailed" }, command);
     });
 
-    it("get their stdin whole, and it is in no command", async () => {
+    it("receive their complete stdin, which never appears on a command line", async () => {
       const it = await guest();
       const secret = `${"x".repeat(2_000_000)} 'é" $s3cr3t \\ \n`;
       equal(await it.probe("cat", secret), secret);
@@ -95,7 +95,7 @@ describe("ssh", () => {
       ok(at.sshd.commands.every((command) => !command.includes("s3cr3t") || command.includes("[s]3cr3t")));
     });
 
-    it("whose connection was cut in the middle of their stdin do nothing: half of it may mean something else", async () => {
+    it("do nothing if the connection drops during their stdin, because truncated input may mean something else", async () => {
       const it = await held();
       await it.write(join(at.box.folder, "file"), "new content");
       await it.run("tee /run/input >/dev/null", "DROP USER one, two;\n\n");
@@ -116,7 +116,7 @@ describe("ssh", () => {
       equal(readdirSync(at.box.folder).filter((name) => name.includes("file.")).length, 0);
     });
 
-    it("go out as soon as they are written: the kernel holds back none of their packets", async () => {
+    it("are sent without delay (TCP_NODELAY)", async () => {
       const asked = mock.method(Socket.prototype, "setNoDelay");
       try {
         equal(await (await guest()).probe("echo done"), "done\n");
@@ -129,9 +129,9 @@ describe("ssh", () => {
       }
     });
 
-    it("without stdin see its end at once", async () => equal(await (await guest()).probe("wc -c"), "0\n"));
+    it("get end of file at once if they have no stdin", async () => equal(await (await guest()).probe("wc -c"), "0\n"));
 
-    it("that fail say where, what, the exit code and the end of the errors", async () => {
+    it("fail with the guest, the command, the exit code and the end of stderr", async () => {
       await rejects((await guest()).probe("echo one >&2; echo two >&2; exit 7"), {
         name: "CommandFailed",
         code: 7,
@@ -139,7 +139,7 @@ describe("ssh", () => {
       });
     });
 
-    it("that fail show no secret: not in the command, not in the errors, not in the kept ones", async () => {
+    it("redact secrets from the message, stderr and stack of a failure", async () => {
       await rejects(
         (await guest()).probe("echo 's3cr3t and line one\nline two' >&2; exit 1 # s3cr3t"),
         (error: CommandFailed) => {
@@ -151,7 +151,7 @@ describe("ssh", () => {
       );
     });
 
-    it("that change something need the lease of their run; others do not", async () => {
+    it("need the run's lease only if they change something", async () => {
       const it = await guest();
       await rejects(it.run("touch /run/changed"), {
         code: 75,
@@ -170,7 +170,7 @@ describe("ssh", () => {
       match(at.sshd.commands[0]!, /^sudo -n timeout 60 \/bin\/bash --norc -euo pipefail -c true$/);
     });
 
-    it("whose connection is cut say so", async () => {
+    it("report a dropped connection", async () => {
       const it = await guest();
       const slow = it.probe("sleep 30");
       setTimeout(() => at.sshd.cut(), 300);
@@ -182,7 +182,7 @@ describe("ssh", () => {
       await rejects(it.probe("true"), { name: "CommandFailed", code: null, message: /the connection was lost/ });
     });
 
-    it("that nothing ends on their guest are given up with it, half a minute after their time", async () => {
+    it("close the connection 30 s after their timeout if the guest cannot kill them", async () => {
       const it = await guest();
       const began = performance.now();
       await fast(() =>
@@ -195,7 +195,7 @@ describe("ssh", () => {
       ok(performance.now() - began < 5000);
     });
 
-    it("say so too when the connection was cut between two of them, which harms nobody else", async () => {
+    it("report a connection that dropped between two commands, without crashing", async () => {
       const it = await guest();
       await it.probe("true");
       at.sshd.cut();
@@ -204,7 +204,7 @@ describe("ssh", () => {
     });
   });
 
-  describe("what is followed", () => {
+  describe("followed output", () => {
     const follow = async (
       command: string,
       act: (told: string[]) => void = () => undefined,
@@ -231,7 +231,7 @@ describe("ssh", () => {
       deepEqual(told, ["one\n", "ä😀\n", "[secret]\n", "end\n"]);
     });
 
-    it("shows of a secret of several lines none that could tell it, and leaves words that only look like a part", async () => {
+    it("has the lines of a multi-line secret redacted, but not short words that resemble them", async () => {
       const key = newKey();
       const lines = key.trim().split("\n");
       ok(lines.length > 3);
@@ -242,7 +242,7 @@ describe("ssh", () => {
       deepEqual(told, [...lines.map(() => "[secret]\n"), "key: [secret] ends\n", "one two\n"]);
     });
 
-    it("ends on its guest too when it is to end", async () => {
+    it("stops the command on the guest when it is aborted", async () => {
       let end = () => undefined as void;
       const { until, ended } = await follow(
         `echo begun; while sleep 0.1; do echo on; done; touch ${join(at.box.folder, "never")}`,
@@ -256,7 +256,7 @@ describe("ssh", () => {
       equal(await leftIn(at.box.folder), false);
     });
 
-    it("waits for a reader that is slow", async () => {
+    it("waits for a slow reader", async () => {
       const { follow: over } = await at.reach();
       let count = 0;
       await over(
@@ -273,7 +273,7 @@ describe("ssh", () => {
       equal(count, 5000);
     });
 
-    it("that fails says so as any other command", async () => {
+    it("reports a failure like any other command", async () => {
       await rejects((await follow("echo one; echo s3cr3t >&2; exit 7")).ended, {
         name: "CommandFailed",
         code: 7,
@@ -281,7 +281,7 @@ describe("ssh", () => {
       });
     });
 
-    it("whose connection is cut says so, before and in the middle", async () => {
+    it("reports a connection that drops before or during the command", async () => {
       const { ended } = await follow("echo one; sleep 30", () => at.sshd.cut());
       await rejects(ended, { name: "CommandFailed", code: null, message: /the connection was lost/ });
       const { follow: over } = await at.reach();
@@ -298,14 +298,14 @@ describe("ssh", () => {
   describe("write", () => {
     const file = (name = "file") => join(at.box.folder, name);
 
-    it("makes a file with its content, mode and owner", async () => {
+    it("creates a file with its content, mode and owner", async () => {
       const it = await held();
       equal(await it.write(file(), "a'b\"c\\d$e\n\n", { mode: "600", owner: "nobody:nogroup" }), true);
       const { mode, uid, gid } = statSync(file());
       deepEqual([readFileSync(file(), "utf8"), mode & 0o7777, uid, gid], ["a'b\"c\\d$e\n\n", 0o600, 65534, 65534]);
     });
 
-    it("says false and touches nothing when content, mode and owner are so already", async () => {
+    it("returns false and changes nothing if content, mode and owner already match", async () => {
       const it = await held();
       equal(await it.write(file(), "content"), true);
       const { ino } = statSync(file());
@@ -320,7 +320,7 @@ describe("ssh", () => {
         equal(await it.write(file(), content, how), true, JSON.stringify(how));
     });
 
-    it("repairs a mode that was changed by hand, and leaves no file of its own", async () => {
+    it("repairs a mode that was changed by hand, and leaves no temporary file", async () => {
       const it = await held();
       await it.write(file(), "content", { mode: "600" });
       chmodSync(file(), 0o644);
@@ -329,7 +329,7 @@ describe("ssh", () => {
       deepEqual(readdirSync(at.box.folder).sort(), ["file", "run"]);
     });
 
-    it("replaces in one move: who reads sees the old or the new", async () => {
+    it("replaces a file atomically", async () => {
       const it = await held();
       await it.write(file(), "old");
       const { ino } = statSync(file());
@@ -337,7 +337,7 @@ describe("ssh", () => {
       ok(statSync(file()).ino !== ino);
     });
 
-    it("needs the lease, and its content is in no command", async () => {
+    it("needs the lease, and never puts the content on a command line", async () => {
       const it = await guest();
       await rejects(it.write(file(), "s3cr3t"), { code: 75 });
       ok(!at.sshd.commands.join().includes("s3cr3t"));

@@ -7,7 +7,7 @@ import type { Session } from "../../../provider/guest/session";
 import { connect, type Connection as Reached } from "../../../provider/guest/ssh";
 import { Box, needsRoot } from "./box";
 
-/** A private key in PEM; ssh2's own generator makes one in a thousand that it cannot read. */
+/** Generates a private key in PEM. ssh2 cannot read about one in a thousand keys from its own generator. */
 export const newKey = (): string =>
   generateKeyPairSync("ec", {
     namedCurve: "P-256",
@@ -15,7 +15,7 @@ export const newKey = (): string =>
     publicKeyEncoding: { type: "spki", format: "pem" },
   }).privateKey;
 
-/** The public half as `ssh-keyscan` prints it, and as it goes over the wire. */
+/** Returns the public key in `ssh-keyscan` format and in wire format. */
 export function publicHalf(privateKey: string): { line: string; wire: Buffer } {
   const key = utils.parseKey(privateKey);
   if (key instanceof Error) throw key;
@@ -23,19 +23,19 @@ export function publicHalf(privateKey: string): { line: string; wire: Buffer } {
   return { line: `${key.type} ${wire.toString("base64")}`, wire };
 }
 
-/** The RSA key of every host: to make one takes long. */
+/** One RSA host key for all hosts, because generating one is slow. */
 export const rsaKey = generateKeyPairSync("rsa", {
   modulusLength: 2048,
   privateKeyEncoding: { type: "pkcs1", format: "pem" },
   publicKeyEncoding: { type: "spki", format: "pem" },
 }).privateKey;
 
-/** A real SSH server of one user key, whose commands run in a box; and what it was asked. */
+/** A real SSH server that accepts one user key, runs commands in a box, and records its requests. */
 export class Sshd {
   readonly commands: string[] = [];
   readonly connections: Connection[] = [];
   readonly hostKey = newKey();
-  /** To where it forwards instead of where it was asked to: port 22 of a guest, in truth. */
+  /** Overrides the destination of forwarded connections. */
   forwardTo?: AddressInfo;
   readonly forwarded: string[] = [];
   private readonly server: Server;
@@ -71,7 +71,7 @@ export class Sshd {
     return this.server.address() as AddressInfo;
   }
 
-  /** Every connection is reset, as by a machine that went down and came back. */
+  /** Resets every connection, as a rebooted machine would. */
   cut(): void {
     for (const connection of this.connections) (connection as unknown as { _sock: Socket })._sock.resetAndDestroy();
   }
@@ -82,9 +82,7 @@ export class Sshd {
   }
 }
 
-/**
- * One guest behind an SSH server of its own, anew for each test of the suite, and what was said while it was reached.
- */
+/** A guest with its own SSH server, recreated for each test of the suite. `said` collects its log lines. */
 export class Reachable {
   box!: Box;
   sshd!: Sshd;

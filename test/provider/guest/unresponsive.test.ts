@@ -2,7 +2,7 @@ import { deepEqual } from "node:assert/strict";
 import type { Guest } from "../../../provider/guest/guest";
 import { appliedSettingsWithoutRestart } from "../../../provider/guest/unresponsive";
 
-describe("settings of a server that was to answer nobody", () => {
+describe("the settings of an unresponsive server", () => {
   const took = async (told: Promise<boolean>): Promise<[took: boolean, words: string]> => {
     let words = "";
     const guest = {
@@ -13,7 +13,7 @@ describe("settings of a server that was to answer nobody", () => {
     return [await appliedSettingsWithoutRestart(guest, told), words];
   };
 
-  it("count where it was told them, and else from its restart on: also where it answered before it was told, and no more when it was", async () => {
+  it("count as applied only if the server accepted them, and otherwise need a restart", async () => {
     deepEqual(await took(Promise.resolve(true)), [
       true,
       "the server responds again and has applied its settings; skipping the restart",

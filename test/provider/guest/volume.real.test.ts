@@ -23,7 +23,7 @@ describe("the usage of a volume", () => {
       ).stdout,
   });
 
-  it("is told in bytes", async () =>
+  it("is reported in bytes", async () =>
     deepEqual(
       await readVolumeUsage(
         within(
@@ -33,6 +33,5 @@ describe("the usage of a volume", () => {
       { used: 262144, size: 1048576 },
     ));
 
-  it("is not that of the disk below while it is not mounted", async () =>
-    equal(await readVolumeUsage(within(":")), undefined));
+  it("is unknown while the volume is not mounted", async () => equal(await readVolumeUsage(within(":")), undefined));
 });

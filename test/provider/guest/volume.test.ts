@@ -5,7 +5,7 @@ import { fast } from "../../support/clock";
 import { cluster, member } from "../../support/cluster";
 
 describe("a mount", () => {
-  it("of a volume whose marker is wrong is refused, names the file and the way forward, and changes nothing", async () => {
+  it("refuses a volume with a wrong marker, names the file and a remedy, and changes nothing", async () => {
     const done: string[] = [];
     const guest = {
       name: "db-1",
@@ -26,8 +26,8 @@ describe("a mount", () => {
   });
 
   /**
-   * A volume that is mounted, of so many GiB as its guest sees it once these seconds have passed, with a file system of
-   * so many blocks.
+   * Fakes a mounted volume whose file system has `blocks` blocks. The guest sees `before` GiB at first, and `gib` GiB
+   * after `after` seconds.
    */
   const grown = (gib: number, blocks: number | "unknown", { after = 0, before = 1 } = {}) => {
     const began = Date.now();
@@ -60,21 +60,21 @@ describe("a mount", () => {
 
   for (const [what, gib, blocks, wanted, ready] of [
     ["a file system that fills its volume", 10, 10 * GiB, 10, true],
-    ["one that leaves a piece too small for a group of its own", 10, 10 * GiB - 60, 10, true],
+    ["a file system whose remaining space is too small for an allocation group", 10, 10 * GiB - 60, 10, true],
     ["a volume that was extended", 20, 10 * GiB, 20, false],
-    ["one that a person extended", 20, 10 * GiB, 10, false],
-    ["one of which the guest is still to see that it was extended", 10, 10 * GiB, 20, false],
-    ["an encrypted one, whose header is its own", 9.98, Math.floor(9.98 * GiB), 10, true],
-    ["one of which nobody asked a size", 10, 10 * GiB, undefined, true],
-    ["one of which nothing tells how large its file system is", 20, "unknown", 20, true],
+    ["a volume that was extended by hand", 20, 10 * GiB, 10, false],
+    ["an extended volume whose new size the guest does not see yet", 10, 10 * GiB, 20, false],
+    ["an encrypted volume that is smaller by its header", 9.98, Math.floor(9.98 * GiB), 10, true],
+    ["a volume without a requested size", 10, 10 * GiB, undefined, true],
+    ["a file system of unknown size", 20, "unknown", 20, true],
   ] as const)
-    it(`is ${ready ? "done" : "to be done"} of ${what}`, async () => {
+    it(`is ${ready ? "done" : "to be done"} for ${what}`, async () => {
       const { guest, owner } = grown(gib, blocks);
       const [status] = await observeDataVolume(guest, owner, member("db-1"), ":");
       equal(isVolumeReady(status, wanted), ready);
     });
 
-  it("lets the file system grow once the guest sees that its volume did, and not before", () =>
+  it("grows the file system only after the guest sees the larger volume", () =>
     fast(async () => {
       const { guest, done, owner } = grown(20, 10 * GiB, { after: 5, before: 10 });
       const began = Date.now();
@@ -83,7 +83,7 @@ describe("a mount", () => {
       equal(Math.round((Date.now() - began) / 1000), 5);
     }));
 
-  it("of a volume that stays as it was says what its guest sees, and where to look", () =>
+  it("times out if the volume does not grow, and reports its size and how to check it", () =>
     fast(async () => {
       const { guest, owner } = grown(10, 10 * GiB);
       await rejects(mountVolume(guest, owner, member("db-1"), 20), {
@@ -93,7 +93,7 @@ describe("a mount", () => {
       });
     }));
 
-  it("lets a file system be that is as large as its volume", () =>
+  it("does not grow a file system that already fills its volume", () =>
     fast(async () => {
       const { guest, done, owner } = grown(10, 10 * GiB);
       await mountVolume(guest, owner, member("db-1"), 10);

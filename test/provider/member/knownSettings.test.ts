@@ -18,7 +18,7 @@ describe("the names of settings", function () {
   this.timeout(60_000);
 
   for (const datastore of ["galera", "redis"])
-    it(`of ${datastore}: none is another one with typing errors, so a new one will hardly be`, () => {
+    it(`of ${datastore} never look like misspellings of each other, so a new setting is unlikely to`, () => {
       const names = [
         ...new Set(Object.values(readKnownSettings(join(__dirname, "../../../provider/datastores", datastore))).flat()),
       ];
@@ -34,7 +34,7 @@ describe("the names of settings", function () {
       deepEqual(pairs, []);
     });
 
-  it("are refused with a letter missing, too many or another, with two in each other's place, and with other dashes", () => {
+  it("are refused if a letter is missing, extra, wrong or transposed, or if the separators are wrong", () => {
     const wrong = {
       max_conections: "max_connections",
       maxx_connectons: "max_connections",
@@ -66,7 +66,7 @@ describe("the names of settings", function () {
     ]);
   });
 
-  it("are in no doubt in any spelling that the server takes", () => {
+  it("are accepted in every spelling that the server accepts", () => {
     deepEqual(
       doubts("galera", [
         "MAX-Connections",
@@ -100,7 +100,7 @@ describe("the names of settings", function () {
     );
   });
 
-  it("that no server knows are only warned of, for a plugin or a later release may have them", () => {
+  it("cause only a warning if unknown, because a plugin or a later release may provide them", () => {
     deepEqual(doubts("galera", ["rocksdb_block_cache_size"], { version: "11.8" }), [
       {
         setting: "rocksdb_block_cache_size",
@@ -113,7 +113,7 @@ describe("the names of settings", function () {
     ]);
   });
 
-  it("that only other versions know are warned of where the version is known", () => {
+  it("cause a warning if only other versions have them and the version is known", () => {
     const setting = "max_tmp_total_space_usage";
     deepEqual(doubts("galera", [setting], { version: "10.11" }), [
       {

@@ -2,8 +2,8 @@ import { deepEqual } from "node:assert/strict";
 import { oncePerStep } from "../../../provider/member/runContext";
 import { cluster, member } from "../../support/cluster";
 
-describe("a step that is one act on several members", () => {
-  it("is done once, for those that it is on, also where one of them leaves", async () => {
+describe("oncePerStep", () => {
+  it("runs the action once for all members of the step, including leaving ones", async () => {
     const db = {
       ...cluster(["db-1", "db-2"], {}, () => Promise.reject(new Error("nobody"))),
       leaving: [member("db-3")],

@@ -3,8 +3,8 @@ import { runOneAtATime, memoizePerStep } from "../../../provider/member/stepCoor
 
 const step = () => ({ do: "restart", on: ["a", "b", "c"] });
 
-describe("what members of a step share", () => {
-  it("is asked once for all of them, each question by itself, and of another step anew", async () => {
+describe("coordination between the members of a step", () => {
+  it("memoizes a result per step and per key", async () => {
     let asked = 0;
     const ask = () => Promise.resolve(++asked);
     const [one, another] = [step(), step()];
@@ -17,7 +17,7 @@ describe("what members of a step share", () => {
     deepEqual(await Promise.all(questions.map(([of, question]) => memoizePerStep(of, question, ask))), [1, 1, 2, 3]);
   });
 
-  it("is a turn: one after another", async () => {
+  it("runs the members one at a time", async () => {
     const [told, one]: [string[], ReturnType<typeof step>] = [[], step()];
     await Promise.all(
       one.on.map((name) =>
@@ -34,7 +34,7 @@ describe("what members of a step share", () => {
     );
   });
 
-  it("is a failure: nobody's turn comes after it, and each says so", async () => {
+  it("skips the remaining members after a failure, and fails each of them", async () => {
     const one = step();
     let begun = 0;
     const turns = one.on.map((name) =>

@@ -12,7 +12,7 @@ const spec = (configuration: Record<string, string | number | boolean> = {}) =>
 const authority = { certificate: "a certificate" };
 const nasty = "a\"b\\c&d'e#f;g\nwsrep_on=OFF\n[client]";
 
-/** Reads a value as MariaDB's option files are read: quotes go, escapes are undone. */
+/** Parses a value as MariaDB parses option files: removes the quotes and resolves the escapes. */
 function mariadb(written: string): string {
   match(written, /^"[^\n]*"$/);
   return written
@@ -21,13 +21,13 @@ function mariadb(written: string): string {
 }
 
 describe("template", () => {
-  it("an option's value is one quoted line, whatever it holds", () => {
+  it("writes any option value as one quoted line", () => {
     equal(escapeMariadbValue(nasty), String.raw`"a\"b\\c&d'e#f;g\nwsrep_on=OFF\n[client]"`);
     equal(escapeMariadbValue(4096), '"4096"');
     equal(escapeMariadbValue(true), '"true"');
   });
 
-  it("an option's value is read back as it was given", () =>
+  it("escapes an option value so that it parses back unchanged", () =>
     fc.assert(
       fc.property(fc.string({ unit: "binary" }), (value) => {
         equal(mariadb(escapeMariadbValue(value)), value);
@@ -35,19 +35,19 @@ describe("template", () => {
       }),
     ));
 
-  it("a plain word is itself, anything else is refused", () => {
+  it("accepts a plain word and refuses anything else", () => {
     equal(requirePlainWord("198.18.0.11"), "198.18.0.11");
     for (const text of ["", "two words", "a\nb", 'a"b', "a'b", "a\\b", "a&b", "a;b", "$(a)", "a#b", "a\n"])
       throws(() => requirePlainWord(text), /cannot write .* to a configuration file/, text);
   });
 
-  it("a member's options file", () =>
+  it("renders a member's options file", () =>
     golden(
       join(__dirname, "../datastores/galera/datastore.cnf"),
       renderOptionsFile(spec({ max_connections: 500, "slow-query-log": true }), member("db-2"), authority),
     ));
 
-  it("no string of the user adds a line or a section to the options file", () => {
+  it("does not let user input add a line or a section to the options file", () => {
     const shape = (text: string) =>
       text
         .split("\n")
@@ -61,12 +61,12 @@ describe("template", () => {
     );
   });
 
-  it("what the user sets comes after what is set for him, so that it holds", () => {
+  it("puts the user's settings after the defaults, so that they take precedence", () => {
     const text = renderOptionsFile(spec({ innodb_flush_log_at_trx_commit: 2 }), member("db-1"), authority);
     match(text, /innodb_flush_log_at_trx_commit = 1\n[^]*\ninnodb_flush_log_at_trx_commit = "2"\n[^]*\[sst\]/);
   });
 
-  it("each member is told all members", () => {
+  it("lists all members in each member's files", () => {
     match(
       renderOptionsFile(spec(), member("db-1"), authority),
       /wsrep_cluster_address = "gcomm:\/\/198\.18\.0\.11,198\.18\.0\.12,198\.18\.0\.13"/,
@@ -74,13 +74,13 @@ describe("template", () => {
     match(renderHostsFile(spec()), /^198\.18\.0\.11 db-1\n198\.18\.0\.12 db-2\n198\.18\.0\.13 db-3$/m);
   });
 
-  it("a hosts file holds no name that is more than a name", () => {
+  it("refuses a member name that would inject entries into the hosts file", () => {
     throws(
       () => renderHostsFile({ ...spec(), members: [{ ...member("db-1"), name: "db-1 localhost\n1.2.3.4 evil" }] }),
       /cannot write .* to a configuration file/,
     );
   });
 
-  it("nothing that was written starts a cluster", () =>
+  it("never writes an option that bootstraps a cluster", () =>
     doesNotMatch(renderOptionsFile(spec(), member("db-1"), authority), /new.cluster|gcomm:\/\/"/));
 });

@@ -6,7 +6,7 @@ import { fetchUpgrade, isUpgraded } from "../../../provider/member/upgrade";
 const own = { server: { name: "cassandra", title: "Cassandra" }, families: ["cassandra"], unit: "cassandra.service" };
 const member = { name: "db-1", address: "198.18.0.1" } as Member;
 
-/** A member with Cassandra 5.0.8. `fails`: what apt does not do. `offered`: the release that it is offered. */
+/** Fakes a member with Cassandra 5.0.8. `fails` is the apt action that fails, and `offered` is apt's candidate. */
 function clusterOf({ upgradeTrigger, fails = "", offered = "5.0.9", source }: Record<string, string | undefined>) {
   const ran: string[] = [];
   const files: { fetched?: string; upgraded?: string } = {};
@@ -40,7 +40,7 @@ function clusterOf({ upgradeTrigger, fails = "", offered = "5.0.9", source }: Re
 }
 
 describe("an upgrade of a member's packages", () => {
-  it("is none where nobody asked for one", async () => {
+  it("does nothing without an upgradeTrigger", async () => {
     for (const upgradeTrigger of [undefined, ""]) {
       const { cluster, ran } = clusterOf({ upgradeTrigger });
       equal(await (await fetchUpgrade(cluster, member, own))(), undefined);
@@ -49,7 +49,7 @@ describe("an upgrade of a member's packages", () => {
     }
   });
 
-  it("is fetched before its server stops, installed once it is down, and done once for each text", async () => {
+  it("is downloaded before the server stops, installed afterwards, and done once per trigger value", async () => {
     const { cluster, options, ran, files } = clusterOf({ upgradeTrigger: "today" });
     equal(isUpgraded({ upgraded: "" }, cluster), false);
     const install = await fetchUpgrade(cluster, member, own);
@@ -64,7 +64,7 @@ describe("an upgrade of a member's packages", () => {
     equal(isUpgraded(files, cluster), false);
   });
 
-  it("comes from the source that is wanted", async () => {
+  it("uses the configured package source", async () => {
     const { cluster, written } = clusterOf({ upgradeTrigger: "today", source: "deb https://mirror.example 50x main" });
     await fetchUpgrade(cluster, member, own);
     deepEqual(written, [
@@ -73,19 +73,19 @@ describe("an upgrade of a member's packages", () => {
     ]);
   });
 
-  it("fails before a server is stopped where the packages cannot be had", () =>
+  it("fails before the server is stopped if the packages cannot be downloaded", () =>
     rejects(
       fetchUpgrade(clusterOf({ upgradeTrigger: "today", fails: "fetch" }).cluster, member, own),
       /could not upgrade cassandra, cassandra-tools: E: Failed to fetch it\. Way forward: make sure that db-1 can reach a package source/,
     ));
 
-  it("never brings another major version", () =>
+  it("refuses another major version", () =>
     rejects(
       fetchUpgrade(clusterOf({ upgradeTrigger: "today", offered: "5.1.0" }).cluster, member, own),
       /must run the same major version.*db-1 is offered Cassandra 5\.1\.0, but 5\.0 is required/,
     ));
 
-  it("says that it failed, and has the server start all the same", async () => {
+  it("returns an installation failure instead of throwing it, so that the server still starts", async () => {
     const { cluster, files } = clusterOf({ upgradeTrigger: "today", fails: "install" });
     const failure = await (await fetchUpgrade(cluster, member, own))();
     match(failure!.message, /could not upgrade cassandra/);

@@ -2,7 +2,7 @@ import { equal } from "node:assert/strict";
 import { matchesMajorVersion } from "../../../provider/member/versions";
 
 describe("a member's version", () => {
-  it("is known by that of its package", () => {
+  it("is matched against the version of its Debian package", () => {
     for (const [version, debian, is] of [
       ["7.0", "5:7.0.15-1~deb12u5", true],
       ["7.0", "5:7.2.4-1", false],

@@ -36,7 +36,7 @@ describe("the host key of a member after an interrupted rebuild", () => {
     const rebuild = (image = "image-13", key = at.sshd.hostKey) =>
       Object.assign(nova.servers[first.server]!, { image, console: onConsole(key) });
 
-    /** Returns what the member answers or why it does not, and the pin that would be stored. */
+    /** Returns the member's answer or the connection error, and the pin that would be stored. */
     async function contact(state: Outputs, pinned = pin): Promise<[string, string]> {
       const members = [{ ...first, address: at.address }];
       const pins = { [first.server]: pinned };

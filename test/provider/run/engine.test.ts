@@ -20,7 +20,7 @@ describe("the provider process", function () {
     other.close();
   });
 
-  /** Works for so many seconds under the engine at `address`, as a run does after its `kill -9`. */
+  /** Starts a process that watches the engine at `address` and stays busy for `seconds`, like an orphaned run. */
   const works = (seconds: number, address: string) =>
     execa(
       "node",
@@ -35,7 +35,7 @@ describe("the provider process", function () {
     );
   const address = (server: Server) => `127.0.0.1:${(server.address() as AddressInfo).port}`;
 
-  it("ends itself soon after its engine is gone, and works on while it is there or none is to be found", async () => {
+  it("exits soon after its engine is gone, but keeps running if the engine is alive or has no valid address", async () => {
     const orphan = works(20, address(engine));
     orphan.stdout!.once("data", () => engine.close());
     const began = Date.now();

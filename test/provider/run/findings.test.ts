@@ -14,7 +14,7 @@ import { observeMachine } from "../../../provider/guest/machine";
 import { member } from "../../support/cluster";
 import { answer, well, type Told } from "../../support/machine";
 
-/** Three machines: what each tells otherwise than one that is well, and which are not new. */
+/** Three hosts. `told` has their differences from a healthy host, and `run` names those that are not new. */
 interface Membership {
   told: Record<string, Told>;
   run?: string[];
@@ -63,18 +63,18 @@ const all = (told: Told, more: Partial<Membership> = {}): Membership => ({
   told: Object.fromEntries(names.map((name) => [name, told])),
   ...more,
 });
-/** Of two that run and a new one, which tells this. */
+/** Returns two running members and a new one with these differences. */
 const grown = (told: Told): Membership => ({ told: { "db-3": told }, run: ["db-1", "db-2"] });
 const now = Date.UTC(2026, 0, 1);
-/** A clock that is so many seconds ahead. */
+/** Returns the probe output of a clock that is `seconds` ahead. */
 const ahead = (seconds: number): Told => ({ began: String(now / 1000 + seconds), ended: String(now / 1000 + seconds) });
 
 const upgraded = (who: string) =>
   `members should restart only on request, one at a time. Seen: ${who}: unattended-upgrades automatically upgrades MariaDB. Way forward: run \`echo 'Unattended-Upgrade::Package-Blacklist { "mariadb"; "galera"; };' | sudo tee /etc/apt/apt.conf.d/99-datastore\`.`;
 
 const cases: Record<string, [Membership, ...string[]]> = {
-  "machines that are well": [{ told: {} }],
-  "machines that tell nothing are judged by nobody": [
+  "healthy hosts": [{ told: {} }],
+  "hosts that report nothing": [
     all(Object.fromEntries(Object.keys(well).map((key) => [key, undefined])), { newcomer: "warning" }),
   ],
   "a system without apt": [
@@ -91,7 +91,7 @@ const cases: Record<string, [Membership, ...string[]]> = {
     all({ release: "debian 13", title: "Debian GNU/Linux 13 (trixie)" }),
     "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-1, db-2, db-3: Debian GNU/Linux 13 (trixie) on amd64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
-  "Ubuntu, which has AppArmor and unattended-upgrades, and whose user is its own": [
+  "Ubuntu with AppArmor and unattended-upgrades": [
     all({
       release: "ubuntu 24.04",
       title: "Ubuntu 24.04.3 LTS",
@@ -105,7 +105,7 @@ const cases: Record<string, [Membership, ...string[]]> = {
     }),
     "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-1, db-2, db-3: Ubuntu 24.04.3 LTS on amd64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
-  "a first boot that failed under the names that newer versions of cloud-init have": [
+  "a failed first boot, with the unit names of newer cloud-init versions": [
     second({ state: "degraded", failed: "cloud-init-main.service cloud-init-network.service" }),
     "warning: a host should boot without failures in its disk, network or cloud-init units. Seen: db-2: cloud-init-main.service, cloud-init-network.service failed. Way forward: find the cause with `systemctl status cloud-init-main.service cloud-init-network.service`.",
   ],
@@ -113,33 +113,31 @@ const cases: Record<string, [Membership, ...string[]]> = {
     all({ architecture: "arm64" }),
     "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-1, db-2, db-3: Debian GNU/Linux 12 (bookworm) on arm64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
-  "a newcomer of another release than those that run": [
+  "a new member with a different OS release than the running members": [
     grown({ release: "debian 13", title: "Debian GNU/Linux 13 (trixie)" }),
     "error: must run the same OS release on all members, because the release determines the database version. Seen: db-3: Debian GNU/Linux 13 (trixie), but db-1 runs Debian GNU/Linux 12 (bookworm). Way forward: make the image name refer to the image that the other members use. Then delete this server with `openstack server delete`, and run `pulumi refresh` and `pulumi up`.",
     "warning: MariaDB has been tested only on Debian 12 on amd64. Seen: db-3: Debian GNU/Linux 13 (trixie) on amd64. Way forward: use a Debian 12 image for amd64, or try this image on a disposable cluster first.",
   ],
-  "a machine that is going down": [
+  "a host that is shutting down": [
     second({ state: "stopping" }),
     "error: cannot use a host that is shutting down or in maintenance mode. Seen: db-2: systemd reports the state stopping. Way forward: wait until it has booted, then run `pulumi up` again.",
   ],
-  "units that failed, of which some matter": [
+  "failed units, some of which matter": [
     second({ state: "degraded", failed: "apt-daily.service cloud-final.service srv.mount" }),
     "warning: a host should boot without failures in its disk, network or cloud-init units. Seen: db-2: cloud-final.service, srv.mount failed. Way forward: find the cause with `systemctl status cloud-final.service srv.mount`.",
   ],
-  "units that failed, of which none matters": [
-    second({ state: "degraded", failed: "apt-daily.service man-db.service" }),
-  ],
+  "failed units that do not matter": [second({ state: "degraded", failed: "apt-daily.service man-db.service" })],
   "another host name": [
     second({ hostname: "debian" }),
     "warning: a member's host name should match its member name. Seen: db-2: its host name is debian. Way forward: run `sudo hostnamectl set-hostname db-2`.",
   ],
   "a host name with its domain": [second({ hostname: "db-2.novalocal" })],
-  "ports that are held": [
+  "ports that are in use": [
     second({ "listener.3306": "mysqld (pid 812)", "listener.4567": "nc (pid 77)" }),
     "error: cannot use a host on which the ports of MariaDB are already in use. Seen: db-2: port 3306 is used by mysqld (pid 812); port 4567 is used by nc (pid 77). Way forward: stop and disable that program, or give the member a dedicated server.",
   ],
   "a port that a socket unit holds": [second({ "listener.3306": "systemd (pid 1)" })],
-  "ports of a member that runs": [
+  "ports in use on a running member": [
     {
       told: { "db-1": { "listener.3306": "mariadbd (pid 812)", process: "mariadbd (pid 812)" } },
       run: ["db-1", "db-2"],
@@ -149,11 +147,11 @@ const cases: Record<string, [Membership, ...string[]]> = {
     second({ rivals: "mysql-server 8.0.36-1,mysql-server-8.0 8.0.36-1" }),
     "error: must not have another database server on a host that runs MariaDB. Seen: db-2: apt would remove mysql-server 8.0.36-1, mysql-server-8.0 8.0.36-1. Way forward: back up its data, then run `sudo apt-get remove mysql-server mysql-server-8.0`.",
   ],
-  "a server from elsewhere that runs": [
+  "another running database server": [
     second({ process: "mysqld (pid 812)" }),
     "warning: must not have another database server on a host that runs MariaDB. Seen: db-2: mysqld (pid 812) is running. Way forward: move it to another machine.",
   ],
-  "a foreign profile of AppArmor": [
+  "a third-party AppArmor profile": [
     second({ profile: "/usr/sbin/mysqld (enforce)" }),
     "warning: MariaDB should not be confined by a security policy that was not written for it. Seen: db-2: AppArmor enforces /usr/sbin/mysqld. Way forward: run `sudo aa-disable /usr/sbin/mysqld`, or make the profile allow reading and writing /var/lib/datastore.",
   ],
@@ -169,15 +167,15 @@ const cases: Record<string, [Membership, ...string[]]> = {
     second({ MemAvailable: "900000" }, { configuration: { innodb_buffer_pool_size: "1G" } }),
     "warning: must have enough memory for MariaDB. Seen: db-2: 878 of 1967 MiB are free, but 1280 MiB are needed (innodb_buffer_pool_size = 1G and 256 MiB of overhead). Way forward: lower the memory settings in `configuration`, stop other processes that use memory, or recreate the cluster with a larger flavor.",
   ],
-  "more files than the packaged unit lets open": [
+  "more open files than the packaged unit allows": [
     second({}, { configuration: { open_files_limit: "1048577" } }),
     "warning: the open file limit should be as high as the database needs. Seen: db-1, db-2, db-3: mariadb.service may open 1048576 files, but needs 1048577 (max_connections, table_open_cache and open_files_limit). Way forward: lower the settings in `configuration`, or run `sudo systemctl edit mariadb.service` and set LimitNOFILE=1048577. Also raise fs.nr_open to at least that value.",
   ],
-  "more files than a unit on the image lets open": [
+  "more open files than a unit in the image allows": [
     second({ LoadState: "loaded", LimitNOFILE: "4096" }),
     "warning: the open file limit should be as high as the database needs. Seen: db-2: mariadb.service may open 4096 files, but needs 4161 (max_connections, table_open_cache and open_files_limit). Way forward: lower the settings in `configuration`, or run `sudo systemctl edit mariadb.service` and set LimitNOFILE=4161.",
   ],
-  "fewer files than systemd itself may give": [
+  "more open files than the kernel allows": [
     second({ files: "4096" }),
     "warning: the open file limit should be as high as the database needs. Seen: db-2: mariadb.service may open 4096 files, but needs 4161 (max_connections, table_open_cache and open_files_limit). Way forward: lower the settings in `configuration`, or run `sudo systemctl edit mariadb.service` and set LimitNOFILE=4161. Also raise fs.nr_open to at least that value.",
   ],
@@ -185,7 +183,7 @@ const cases: Record<string, [Membership, ...string[]]> = {
     second({ volume: "10737418240 1" }),
     "error: cannot use a read-only data volume. Seen: db-2: its volume is read-only. Way forward: run `openstack volume set --read-write volume-of-db-2-0123456789`, then `openstack server reboot --hard`.",
   ],
-  "a volume smaller than asked for": [
+  "a volume smaller than requested": [
     second({ volume: "5368709120 0" }),
     "error: cannot use a data volume that is smaller than `volume.size`. Seen: db-2: 5120 MiB instead of 10240 MiB. Way forward: compare `openstack volume show volume-of-db-2-0123456789` with `lsblk` on the guest.",
   ],
@@ -194,7 +192,7 @@ const cases: Record<string, [Membership, ...string[]]> = {
     second({ xfs: "no" }),
     "error: cannot use a host whose kernel does not support XFS. Seen: db-2: XFS is neither built in nor available as a module. Way forward: recreate the cluster with an image that has the distribution's standard kernel, not a minimal one.",
   ],
-  "a newcomer whom the others do not reach": [
+  "a new member that the others cannot reach": [
     {
       told: {
         "db-1": { "call.db-3.4567": "silent", "call.db-3.4444": "silent" },
@@ -204,17 +202,17 @@ const cases: Record<string, [Membership, ...string[]]> = {
     },
     "error: cannot use a host whose ports the other members cannot reach. Seen: db-3: db-1 cannot reach port 4444 (no answer), 4567 (no answer); db-2 cannot reach port 4444 (No route to host). Way forward: allow traffic between the members. Check the security groups of their ports (`openstack port show`) and the guest's firewall (`sudo nft list ruleset`, `sudo ufw status`).",
   ],
-  "a call whose outcome tells nothing of the way": [second({ "call.db-1.4567": "Too many open files" })],
-  "one that holds apt for long": [
+  "a connection error that is unrelated to the network": [second({ "call.db-1.4567": "Too many open files" })],
+  "a process that holds the apt lock for long": [
     second({ apter: "431 unattended-upgr (pid 812)" }),
     "warning: no process should hold the apt lock for long. Seen: db-2: unattended-upgr (pid 812) holds the lock and has been running for 7 min. Way forward: check whether the process is waiting for input, and answer or stop it. The installation waits up to ten minutes for the lock.",
   ],
-  "one that holds apt for a moment": [second({ apter: "20 apt-get (pid 812)" })],
+  "a process that holds the apt lock briefly": [second({ apter: "20 apt-get (pid 812)" })],
   "a full root file system": [
     second({ space: "204800 /var" }),
     "error: must have 700 MiB free on the root file system. Seen: db-2: 200 MiB free on /var. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
-  "a full root file system of a member that runs": [
+  "a full root file system on a running member": [
     { told: { "db-1": { space: "204800 /" } }, run: ["db-1", "db-2"] },
     "warning: must have 500 MiB free on the root file system. Seen: db-1: 200 MiB free on /. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
@@ -222,11 +220,11 @@ const cases: Record<string, [Membership, ...string[]]> = {
     second({ readonly: "/etc /usr" }),
     "error: cannot use a host whose root file system is read-only. Seen: db-2: /etc /usr is read-only. Way forward: find the cause with `findmnt /` and `sudo dmesg`. Images with a read-only root are not supported.",
   ],
-  "a clock before the certificates": [
+  "a clock so far behind that certificates are not yet valid": [
     second(ahead(-3 * 24 * 3600)),
     "error: cannot use a host whose clock is a day or more behind, because its certificate would not be valid yet. Seen: db-2: 3 days behind the local clock. Way forward: run `sudo timedatectl set-ntp true`, or fix the installed time service.",
   ],
-  "clocks that are not ours": [
+  "clocks that differ from the local clock": [
     all(ahead(45.5)),
     "warning: members' clocks should be within 30 s of the local clock. Seen: db-1, db-2, db-3: 45.5 s ahead of the local clock. Way forward: run `sudo timedatectl set-ntp true`, or fix the installed time service. If all members are affected, fix the clock of the machine that runs `pulumi`.",
   ],
@@ -243,18 +241,18 @@ const cases: Record<string, [Membership, ...string[]]> = {
     "warning: a time service should synchronize each member's clock. Seen: db-2: the service is running, but has not reached a time server in 10 min. Way forward: allow traffic to its time servers (UDP port 123), or configure servers that it can reach.",
   ],
   "a time service that was just started": [second({ NTPSynchronized: "no" })],
-  "a container, whose host keeps the time and swaps": [
+  "a container, whose host manages time and swap": [
     second({ container: "systemd-nspawn", NTP: undefined, NTPSynchronized: undefined, SwapTotal: "2097152" }),
   ],
   "another time zone": [
     second({ zone: "CEST +0200" }),
     "warning: all members should have the same time zone. Seen: db-2: CEST +0200, but db-1 has UTC +0000. Way forward: run `sudo timedatectl set-timezone Etc/UTC` on all members. A running database picks up the change when it restarts.",
   ],
-  "names that stand for others": [
+  "member names that resolve to other addresses": [
     second({ "name.db-1": "203.0.113.7", "name.db-3": "203.0.113.9 198.18.0.13" }),
     "warning: member names should resolve to the members' addresses, or not at all. Seen: db-2: db-1 resolves to 203.0.113.7, but its address is 198.18.0.11. Way forward: fix the DNS records, or give the cluster a different name.",
   ],
-  "a name that stands for nobody": [second({ "name.db-1": "" })],
+  "a member name that does not resolve": [second({ "name.db-1": "" })],
   "a resolver that hangs": [
     all({ resolver: "hangs" }),
     "warning: DNS should respond promptly, even for unknown names. Seen: db-1, db-2, db-3: a lookup took longer than 2 s. Way forward: find the unresponsive name server in `resolvectl dns` or /etc/resolv.conf, and fix or remove it.",
@@ -263,7 +261,7 @@ const cases: Record<string, [Membership, ...string[]]> = {
     second({ mtu: "1500" }),
     "warning: all members should have the same MTU. Seen: db-2: MTU 1500, but db-1 has 1450. Way forward: put the members on networks with the same MTU, or set the MTU on the guests with `sudo ip link set dev … mtu …`.",
   ],
-  "a network narrower than its members send": [
+  "a network with a smaller MTU than its members": [
     second({ mtu: "1500", "cut.db-1": "yes", "cut.db-3": "yes" }),
     "warning: the network should carry packets as large as the members' MTU. Seen: db-2: packets of 1500 bytes do not reach db-1, db-3. Way forward: read the network's MTU with `openstack network show -c mtu …`, and set it on the guest with `sudo ip link set dev … mtu …`.",
   ],
@@ -271,31 +269,33 @@ const cases: Record<string, [Membership, ...string[]]> = {
     second({ SwapTotal: "2097152" }),
     "warning: the kernel should not swap out database memory while other memory is available. Seen: db-2: 2048 MiB of swap, vm.swappiness = 60. Way forward: run `echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf`, then `sudo sysctl --system`.",
   ],
-  "swap that is used last": [second({ SwapTotal: "2097152", swappiness: "1" })],
-  "unattended upgrades, which new members will be told to leave": [all({ upgrader: "/usr/bin/unattended-upgrade" })],
-  "unattended upgrades of members that run, and not of one that is new": [
+  "swap with a low swappiness": [second({ SwapTotal: "2097152", swappiness: "1" })],
+  "unattended upgrades on new members, which get an exclusion during installation": [
+    all({ upgrader: "/usr/bin/unattended-upgrade" }),
+  ],
+  "unattended upgrades on running members, and on a new one that has the packages": [
     all({ upgrader: "/usr/bin/unattended-upgrade", LoadState: "loaded" }, { run: ["db-1", "db-2"] }),
     `warning: ${upgraded("db-1, db-2")}`,
   ],
-  "unattended upgrades of members that run, beside a new one": [
+  "unattended upgrades on running members, and on a new one without the packages": [
     all({ upgrader: "/usr/bin/unattended-upgrade" }, { run: ["db-1", "db-2"] }),
     `warning: ${upgraded("db-1, db-2")}`,
   ],
-  "unattended upgrades of a new member whose image has the packages, which the installation ends": [
+  "unattended upgrades on a new member whose image already has the packages": [
     second({ upgrader: "/usr/bin/unattended-upgrade", LoadState: "loaded" }),
   ],
-  "unattended upgrades that leave the database, and not its library": [
+  "unattended upgrades that exclude the database but not its library": [
     all({ upgrader: "/usr/bin/unattended-upgrade", spared: "mariadb-" }, { run: names }),
     `warning: ${upgraded("db-1, db-2, db-3")}`,
   ],
-  "unattended upgrades that leave the database, by expressions": [
+  "unattended upgrades that exclude the database by regular expression": [
     all({ upgrader: "/usr/bin/unattended-upgrade", spared: "^mariadb galera.*" }, { run: names }),
   ],
-  "unattended upgrades that leave all but the server itself": [
+  "unattended upgrades that exclude everything except the server": [
     all({ upgrader: "/usr/bin/unattended-upgrade", spared: "libmariadb3 mariadb-client galera" }, { run: names }),
     `warning: ${upgraded("db-1, db-2, db-3")}`,
   ],
-  "unattended upgrades that leave the database": [
+  "unattended upgrades that exclude the database": [
     all({ upgrader: "/usr/bin/unattended-upgrade", spared: "linux- mariadb galera" }, { run: names }),
   ],
   "unattended reboots": [
@@ -306,19 +306,19 @@ const cases: Record<string, [Membership, ...string[]]> = {
     { told: { "db-1": { upgrader: "/usr/bin/unattended-upgrade", reboots: "true" } }, run: ["db-1"] },
     `warning: ${upgraded("db-1").replace("MariaDB.", "MariaDB and reboots the machine.").replace(/\.$/, "")} and \`echo 'Unattended-Upgrade::Automatic-Reboot "false";' | sudo tee /etc/apt/apt.conf.d/99-no-reboot\`.`,
   ],
-  "one that a run began to change may go on": [
+  "a host on which installation has begun gets only warnings": [
     second({ begun: "/usr/local/lib/datastores/may-start", space: "204800 /", xfs: "no" }),
     "warning: cannot use a host whose kernel does not support XFS. Seen: db-2: XFS is neither built in nor available as a module. Way forward: recreate the cluster with an image that has the distribution's standard kernel, not a minimal one.",
     "warning: must have 700 MiB free on the root file system. Seen: db-2: 200 MiB free on /. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
-  "a new server over data that are wanted back": [
+  "a new server with existing data gets only warnings": [
     second({ space: "204800 /", xfs: "no" }, { newcomer: "warning", run: ["db-1", "db-3"] }),
     "warning: cannot use a host whose kernel does not support XFS. Seen: db-2: XFS is neither built in nor available as a module. Way forward: recreate the cluster with an image that has the distribution's standard kernel, not a minimal one.",
     "warning: must have 700 MiB free on the root file system. Seen: db-2: 200 MiB free on /. Way forward: free up space with `sudo apt-get clean` and `sudo journalctl --vacuum-size=100M`. Or recreate the cluster with a flavor that has a larger root disk.",
   ],
 };
 
-describe("what is found of machines", () => {
+describe("preflight findings", () => {
   const used = new Set<PreflightCheck>();
   beforeEach(() => mock.timers.enable({ apis: ["Date"], now }));
   afterEach(() => mock.timers.reset());
@@ -345,7 +345,7 @@ describe("what is found of machines", () => {
       );
     });
 
-  it("holds each demand in a case", () =>
+  it("has a case for every check", () =>
     deepEqual(
       [...newHostChecks, ...allHostChecks].filter((demand) => !used.has(demand)).map(({ name }) => name),
       [],

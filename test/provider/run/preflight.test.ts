@@ -6,7 +6,7 @@ import { Stack } from "../../support/stack";
 const [three, five] = [of(1, 2, 3), of(1, 2, 3, 4, 5)];
 const members = three.members.map(({ name }) => name);
 const everyone = five.members.map(({ name }) => name);
-/** An error of a machine that is new, and warnings of any. */
+/** Host properties that cause an error on a new host, and warnings on any host. */
 const full = { space: "204800 /", swappiness: "60", SwapTotal: "2097152" };
 const swaps = (...names: string[]) =>
   `warning: the kernel should not swap out database memory while other memory is available. Seen: ${names.join(", ")}: 2048 MiB of swap, vm.swappiness = 60. Way forward: run \`echo vm.swappiness = 1 | sudo tee /etc/sysctl.d/99-swappiness.conf\`, then \`sudo sysctl --system\`.`;
@@ -26,12 +26,12 @@ describe("a preflight", () => {
       (error) => (error as { reasons: string[] }).reasons,
     );
 
-  it("of machines that are well says nothing, and looks at each once", async () => {
+  it("inspects each host once, and reports nothing if all are healthy", async () => {
     await stack.up(three);
     deepEqual([stack.fleet.inspected.sort(), warnings(), stack.outs.status], [members, [], "ready"]);
   });
 
-  it("holds a create up before its first act, with all that was found of all; mended, the same `up` goes on", async () => {
+  it("stops a create before its first step with all findings, and lets it continue once they are fixed", async () => {
     stack.fleet.machines["orders-1"] = full;
     stack.fleet.machines["orders-3"] = { ...full, xfs: "no" };
     const reasons = await failure(three);
@@ -49,7 +49,7 @@ describe("a preflight", () => {
     equal(stack.outs.status, "ready");
   });
 
-  it("warns of what is no error, and the run goes on", async () => {
+  it("prints warnings before the first step, and continues", async () => {
     stack.fleet.machines["orders-2"] = { SwapTotal: "2097152" };
     await stack.up(three);
     deepEqual([warnings(), stack.outs.status], [[swaps("orders-2")], "ready"]);
@@ -59,7 +59,7 @@ describe("a preflight", () => {
     );
   });
 
-  it("previews and refreshes ask no machine", async () => {
+  it("does not run during a preview or a refresh", async () => {
     await stack.preview(three);
     await stack.up(three);
     stack.fleet.inspected.length = 0;
@@ -68,7 +68,7 @@ describe("a preflight", () => {
     deepEqual(stack.fleet.inspected, []);
   });
 
-  it("compares a volume with the size that was asked for", async () => {
+  it("compares a volume with the requested size", async () => {
     stack.fleet.machines["orders-2"] = { volume: "5368709120 0" };
     deepEqual(
       (await failure(three)).map((reason) => reason.replace(/ Way forward.*/, "")),
@@ -78,7 +78,7 @@ describe("a preflight", () => {
     );
   });
 
-  it("of a machine that cannot be looked at says so, and the run goes on", async () => {
+  it("warns of a host that it cannot inspect, and continues", async () => {
     stack.fleet.machines["orders-2"] = new Proxy(
       {},
       {
@@ -94,7 +94,7 @@ describe("a preflight", () => {
     );
   });
 
-  it("is no hindrance once a member's first package was begun: the step that fails says why", async () => {
+  it("only warns once package installation has begun on a member", async () => {
     stack.fleet.beforeStep = (step) => {
       if (step === "install") throw new Error("no mirror");
     };
@@ -106,13 +106,13 @@ describe("a preflight", () => {
     equal(warnings().length, 2);
   });
 
-  describe("of a cluster that runs", () => {
+  describe("of a running cluster", () => {
     beforeEach(async () => {
       await stack.up(three);
       stack.fleet.inspected.length = 0;
     });
 
-    it("warns of members that run, and holds up what would make a new one of a machine that cannot be one", async () => {
+    it("warns about running members, and refuses unsuitable new hosts", async () => {
       for (const name of everyone) stack.fleet.machines[name] = full;
       deepEqual(
         (await failure(five)).map((reason) => reason.replace(/ Way forward.*/, "")),
@@ -128,14 +128,14 @@ describe("a preflight", () => {
       deepEqual(stack.fleet.inspected.sort(), everyone);
     });
 
-    it("does not keep it from growing, whatever is found of those that run", async () => {
+    it("does not block a scale-out because of findings on running members", async () => {
       for (const name of members)
         stack.fleet.machines[name] = { ...full, xfs: "no", apt: "", state: "stopping", readonly: "/etc" };
       await stack.up(five);
       equal(stack.outs.status, "ready");
     });
 
-    it("asks nobody when nobody is new: not for a shrink, and not for members that come back", async () => {
+    it("inspects no host during a scale-in or when members rejoin", async () => {
       await stack.up(five);
       stack.fleet.inspected.length = 0;
       await stack.up(three);
@@ -145,7 +145,7 @@ describe("a preflight", () => {
       deepEqual(stack.fleet.inspected, []);
     });
 
-    it("only warns of a new server below data", async () => {
+    it("only warns about a new server with existing data", async () => {
       const replaced = {
         ...three,
         members: three.members.map((each) => (each.name === "orders-2" ? { ...each, server: "another" } : each)),
@@ -159,7 +159,7 @@ describe("a preflight", () => {
       deepEqual([stack.outs.status, warnings().length], ["ready", 2]);
     });
 
-    it("asks nobody in a recovery, though a server is new and its volume too", async () => {
+    it("inspects no host during a recovery, even if a server and its volume are new", async () => {
       stack.fleet.seen = { ...all(members, "whole:9"), "orders-3": sight("blank", 3) };
       stack.fleet.machines["orders-3"] = full;
       await stack.refresh();

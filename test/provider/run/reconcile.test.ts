@@ -32,8 +32,8 @@ const wordsOf = (observed: Record<string, Status>) =>
   Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, wordOf(status)]));
 
 /**
- * A datastore in memory: members are prepared together, then join one by one, and who is not wanted leaves.
- * It writes down what is done to it.
+ * Returns an in-memory datastore that logs its actions. Members are prepared in parallel and join one at a time.
+ * Members that are no longer desired leave.
  */
 function memory(start: Record<string, Word>) {
   const observed = structuredClone(start);
@@ -110,7 +110,7 @@ function memory(start: Record<string, Word>) {
 const members = ["db-1", "db-2", "db-3"];
 const guest = () => Promise.reject(new Error("no guest"));
 const three = cluster(members, {}, guest);
-/** Of four members the last is to leave. */
+/** Four members, of which the last is leaving. */
 const four = cluster(members, {}, guest, ["db-4"]);
 const looks = members.map((name) => `look at ${name}`);
 
@@ -122,7 +122,7 @@ describe("reconcile", () => {
     said.length = 0;
   });
 
-  it("looks, does the steps in order, and looks again", async () => {
+  it("observes, runs the steps in order, and observes again", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "new", "db-3": "new" });
     deepEqual(await run(it), { "db-1": "in", "db-2": "in", "db-3": "in" });
     deepEqual(log, [
@@ -139,7 +139,7 @@ describe("reconcile", () => {
     ]);
   });
 
-  it("does a step on its members side by side", async () => {
+  it("runs a step on its members in parallel", async () => {
     const { it, log } = memory({ "db-1": "new", "db-2": "new", "db-3": "new" });
     let inside = 0;
     it.beforeEnd = async (step) => {
@@ -152,14 +152,14 @@ describe("reconcile", () => {
     deepEqual(log.slice(3, 6), ["prepare db-1", "prepare db-2", "prepare db-3"]);
   });
 
-  it("an empty plan does nothing and says nothing", async () => {
+  it("does and logs nothing for an empty plan", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "in" });
     deepEqual(await run(it), { "db-1": "in", "db-2": "in", "db-3": "in" });
     deepEqual(log, looks);
     deepEqual(said, []);
   });
 
-  it("tells the plan, and each step with its place and its time", async () => {
+  it("logs the plan, and each step with its position and duration", async () => {
     await run(memory({ "db-1": "in", "db-2": "in", "db-3": "new" }).it);
     deepEqual(
       said.map((line) => line.replace(/\d+\.\d s$/, "N s")),
@@ -173,7 +173,7 @@ describe("reconcile", () => {
     );
   });
 
-  it("stops at the first step that fails, lets its other members end, and names every failure", async () => {
+  it("stops at the first failed step, lets its other members finish, and reports every failure", async () => {
     const { it, log } = memory({ "db-1": "new", "db-2": "new", "db-3": "new" });
     it.beforeEnd = async (_, name) => {
       if (name !== "db-2") throw new Error(`no disk on ${name}`);
@@ -189,7 +189,7 @@ describe("reconcile", () => {
     deepEqual(log.slice(3), ["prepare db-1", "prepare db-2", "prepare db-3", "prepare db-2 done"]);
   });
 
-  it("a member that cannot be looked at is seen as such, and the others all the same", async () => {
+  it("marks a member as unreachable if observing it fails, and still observes the others", async () => {
     const { it } = memory({ "db-1": "in", "db-3": "in" });
     deepEqual(wordsOf(await observe<Options, Status, Action>(it, three)), {
       "db-1": "in",
@@ -198,7 +198,7 @@ describe("reconcile", () => {
     });
   });
 
-  it("refuses an unannounced grave step before the first change, with both plans", async () => {
+  it("refuses an unapproved disruptive step before any change, and shows both plans", async () => {
     const { it, log } = memory({ "db-1": "in", "db-3": "new" });
     await rejects(run(it, ["clean db-1", "join db-2"]), ({ name, message }: Error) => {
       equal(name, "Refused");
@@ -212,35 +212,35 @@ describe("reconcile", () => {
     deepEqual(log, looks);
   });
 
-  it("does an announced grave step, and unannounced steps that are not grave", async () => {
+  it("runs an approved disruptive step, and unlisted steps that need no approval", async () => {
     const { it } = memory({ "db-1": "in", "db-3": "new" });
     it.actions.handlers.clean = async () => undefined;
     await run(it, ["clean db-2"]).catch(() => undefined);
     ok(said.includes("step 2/4 prepare db-3"), said.join());
   });
 
-  it("looks at a member that is to leave, too, and lets it", async () => {
+  it("observes a leaving member and removes it", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "in", "db-4": "in" });
     deepEqual(await run(it, ["leave db-4"], four), { "db-1": "in", "db-2": "in", "db-3": "in", "db-4": "gone" });
     deepEqual(log, [...looks, "look at db-4", "leave db-4", "leave db-4 done", ...looks, "look at db-4"]);
   });
 
-  it("lets nobody leave unannounced", async () => {
+  it("does not remove a member that the preview did not list", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "in", "db-4": "in" });
     await rejects(run(it, ["leave db-3"], four), /now need \[leave db-4\]/);
     deepEqual(log, [...looks, "look at db-4"]);
   });
 
-  it("tells the planner who may be forgotten", async () => {
+  it("passes `forget` to the planner", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "in" });
     await run(it, [], { ...four, spec: { ...four.spec, forget: ["db-4"] } });
     deepEqual(log, [...looks, "look at db-4"]);
   });
 
-  describe("again and again", () => {
+  describe("over several rounds", () => {
     const prepared = { "db-1": "prepared", "db-2": "prepared", "db-3": "prepared" } as const;
 
-    it("plans from what is seen after the last plan, until nothing is left to do", async () => {
+    it("replans from a new observation until nothing is left to do", async () => {
       const { it, log } = memory(prepared);
       deepEqual(await run({ ...it, plan: (spec, observed) => it.plan(spec, observed).slice(0, 1) }), {
         "db-1": "in",
@@ -254,7 +254,7 @@ describe("reconcile", () => {
       );
     });
 
-    it("looks at new machines in the first round that knows of some, and once", async () => {
+    it("runs the preflight checks once, in the first round that has new hosts", async () => {
       const { it, seen: observed } = memory(prepared);
       // From the second round on, the member that joins next shows a new host.
       const observe: typeof it.observe = async (cluster, member) =>
@@ -273,7 +273,7 @@ describe("reconcile", () => {
       );
     });
 
-    it("a plan that a second look found too grave is not done", async () => {
+    it("refuses a later plan that has an unapproved disruptive step", async () => {
       const { it, log, seen: observed } = memory({ "db-1": "in", "db-2": "in", "db-3": "prepared" });
       it.beforeEnd = async () => {
         observed["db-1"] = "unreachable: cut";
@@ -285,7 +285,7 @@ describe("reconcile", () => {
       );
     });
 
-    it("gives up after three plans, and says what there is still to do", async () => {
+    it("gives up after three plans, and lists the remaining steps", async () => {
       const { it, log, seen: observed } = memory(prepared);
       it.beforeEnd = async () => {
         observed["db-1"] = "prepared";
@@ -301,7 +301,7 @@ describe("reconcile", () => {
     });
   });
 
-  it("a step on nobody is told and not done", async () => {
+  it("logs a step without members, but does not run it", async () => {
     const { it, log } = memory({ "db-1": "in", "db-2": "in", "db-3": "prepared" });
     const thenClean = (steps: Step<Action>[]) => (steps.length > 0 ? [...steps, { do: "clean" as const, on: [] }] : []);
     await run({ ...it, plan: (spec, observed) => thenClean(it.plan(spec, observed)) }, ["clean"]);
@@ -312,7 +312,7 @@ describe("reconcile", () => {
     );
   });
 
-  it("what the planner refuses is changed by nobody", async () => {
+  it("changes nothing if the planner refuses", async () => {
     const { it, log } = memory({ "db-1": "new", "db-2": "new", "db-3": "new" });
     await rejects(
       run({

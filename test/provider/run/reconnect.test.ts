@@ -119,7 +119,7 @@ describe("a run whose SSH connection drops", () => {
   const whileLogExists = "for i in $(seq 300); do [ -e /run/log ] || break; sleep 0.1; done";
   const logOf = (name: string) => readFileSync(join(boxes[name]!.folder, "run/log"), "utf8").trim().split("\n");
 
-  it("during a command waits for that command, does not send it again, and finishes the change", async () => {
+  it("waits for a running command, does not send it again, and finishes the change", async () => {
     hooks["restart orders-2"] = [
       (guest) =>
         Promise.all([
@@ -155,13 +155,13 @@ describe("a run whose SSH connection drops", () => {
     );
   });
 
-  it("during an observation does not plan from it", async () => {
+  it("discards an interrupted observation", async () => {
     hooks["observe orders-3"] = [dropAndLook];
     await up();
     deepEqual([restarts(), reconnections().length], [everyRestart, 1]);
   });
 
-  it("during a wait that mistakes the drop for a slow database stops waiting", async () => {
+  it("abandons a wait that mistakes the drop for a slow database", async () => {
     hooks["restart orders-1"] = [
       async (guest) => {
         await drop("orders-1");
@@ -174,7 +174,7 @@ describe("a run whose SSH connection drops", () => {
     deepEqual([restarts(), reconnections().length], [everyRestart, 1]);
   });
 
-  it("while idle or renewing its lease finishes the step under way, reconnects before the next, and renews again", async () => {
+  it("finishes the current step if an idle connection drops, then reconnects and renews its lease", async () => {
     hooks["restart orders-1"] = [
       async () => {
         await drop("orders-3");
@@ -200,7 +200,7 @@ describe("a run whose SSH connection drops", () => {
     ok(fleet.printed.some((line) => line.startsWith("[orders/orders-3] lease not renewed")));
   });
 
-  it("refuses commands of the interrupted attempt that come late", async () => {
+  it("refuses late commands from the interrupted attempt", async () => {
     let late: { id: string; cluster: RunContext };
     hooks["restart orders-1"] = [
       (guest, cluster) => {
@@ -267,7 +267,7 @@ describe("a run whose SSH connection drops", () => {
     deepEqual([commands, properties.pins[members[1]!.server]], [[], pinned]);
   });
 
-  it("stops if the member stays away, and leaves the lease on a member whose command still runs", async () => {
+  it("stops if the member stays unreachable, and keeps the lease on a member whose command is still running", async () => {
     limits.seconds = 1;
     hooks["restart orders-2"] = [
       async (guest, cluster) => {
@@ -303,20 +303,20 @@ describe("a run whose SSH connection drops", () => {
     ["before the canary is chosen", "observe orders-1"],
     ["after the canary has changed", "verify orders-1"],
   ] as const)
-    it(`${when} changes only the canary`, async () => {
+    it(`changes only the canary if the drop comes ${when}`, async () => {
       hooks[key] = [dropAndLook];
       await up({ rollout: { canary: true } });
       deepEqual([restarts(), reconnections().length], [["restart orders-3"], 1]);
     });
 
-  it("in the run that follows the canary changes all other members", async () => {
+  it("changes all other members in the run that follows the canary", async () => {
     const afterCanary = await up({ rollout: { canary: true } });
     hooks["restart orders-1"] = [dropAndLook];
     await up({ rollout: { canary: true } }, afterCanary);
     deepEqual([restarts().slice(1), reconnections().length], [["restart orders-1", "restart orders-2"], 1]);
   });
 
-  it("may need a step that the preview did not list, but only after it has begun one", async () => {
+  it("may run a step that the preview did not list, but only after it has begun a step", async () => {
     const dropOut: Hook = (guest, cluster) => {
       fleet.seen["orders-2"] = sight("synced,unconfigured,old", 3);
       return dropAndLook(guest, cluster);
@@ -331,7 +331,7 @@ describe("a run whose SSH connection drops", () => {
     deepEqual(restarts(), ["restart orders-2"]);
   });
 
-  it("while it waits for the lease of a dead run takes the lease after reconnecting", async () => {
+  it("acquires the lease after reconnecting if it was waiting for a dead run's lease", async () => {
     boxes["orders-1"]!.hold("run-0", 30);
     const interfere = async () => {
       await untilPrinted("held by another run");
@@ -342,7 +342,7 @@ describe("a run whose SSH connection drops", () => {
     deepEqual([restarts(), reconnections().length], [everyRestart, 1]);
   });
 
-  it("at the bastion reconnects to the bastion once, and to all members through it", async () => {
+  it("reconnects to a dropped bastion once, and to all members through it", async () => {
     const bastion = (servers.bastion = new Sshd(boxes["orders-1"]!, privateKey));
     const { address: host, port } = await bastion.listen("127.198.18.40", 0);
     const access = { ...program.access, bastion: { host, port, user: "jump" } };
@@ -370,7 +370,7 @@ describe("a run whose SSH connection drops around a change in the cloud", () => 
   const large = { ...known, servers: { ...known.servers, memberOverrides: { "orders-1": { flavor: "large" } } } };
 
   for (const [when, write] of Object.entries({ "is added": 2, "is removed": 5 }))
-    it(`while a key ${when} finishes the change of keys`, async () => {
+    it(`finishes a key rotation if the drop comes while a key ${when}`, async () => {
       const keys = [newKey(), newKey()];
       const [old, present] = (await Promise.all(keys.map(ssh.toPublicKey))) as [string, string];
       const [olds, news] = [old, present].map((publicKey, index) => ({
@@ -392,7 +392,7 @@ describe("a run whose SSH connection drops around a change in the cloud", () => 
       deepEqual([Object.values(fleet.authorized).map(isOnlyPresent), reconnections()], [[[true], [true], [true]], 1]);
     });
 
-  it("after its own reboot of a member takes the lease there again", async () => {
+  it("reacquires the lease on a member that it rebooted itself", async () => {
     let isDropped = false;
     fleet.answer = (name, command) => {
       if (name !== "orders-1" || !nova.asked.includes("confirmResize")) return "";
@@ -406,7 +406,7 @@ describe("a run whose SSH connection drops around a change in the cloud", () => 
     deepEqual([outs!.status, reconnections(), nova.asked.filter((act) => act === "resize")], ["ready", 1, ["resize"]]);
   });
 
-  it("because of a resize that fails does not ask Nova again", async () => {
+  it("does not repeat a failed resize that caused the drop", async () => {
     nova.full = true;
     fleet.beforeStep = (_, name) => fleet.drop(name);
     const { reasons } = await failureOf(update("orders", stateOf(known), large));

@@ -25,7 +25,7 @@ import { named as galeraNames, sight } from "../datastores/galera/model";
 import { blank, named as redisNames, running as redisRunning } from "../datastores/redis/model";
 
 const sum = (text: string) => createHash("sha256").update(text).digest("hex");
-/** Real ones, for who they are is read in them: `1`, `2/7` is another of the name 2. */
+/** Real CAs by ID, because the code reads their names from the certificates. `2/7` is another CA named 2. */
 const made = new Map<string, Authority>();
 const pem = (id: string) => made.get(id)!.certificate;
 const ofIds = (ids: string[]): Authority => {
@@ -35,12 +35,12 @@ const ofIds = (ids: string[]): Authority => {
 const idOf = new Map<string, string>();
 const idsIn = (text: string) => splitCertificates(text).map((each) => idOf.get(each)!);
 
-/** Whom a server trusts, and who signed what it shows. */
+/** The CAs that a server trusts, and the CA that signed its certificate. */
 interface Shows {
   trusts: string[];
   by: string;
 }
-/** A member's files, and what its server has taken of them, while it runs. */
+/** A member's certificate files and, while its server runs, the certificates that it has loaded. */
 interface Member {
   bundle: string;
   leaf: string;
@@ -48,7 +48,7 @@ interface Member {
   runs?: Shows;
 }
 
-/** One datastore's plan for members whose certificates these are. */
+/** A datastore's planner, applied to members with the given certificates. */
 interface Planner {
   names: string[];
   plan(wanted: string[], members: Record<string, Member>, told: (member: Member) => CertificateStatus): Step[];
@@ -104,7 +104,7 @@ const planners: Record<string, Planner> = {
   },
 };
 
-/** What a step does on a member, in the order in which it does it: between any two a run may be cut. */
+/** Returns the actions of a step on a member, in order. A run can be interrupted between any two. */
 function acts(step: Step, wanted: Authority, member: Member): (() => void)[] {
   const start = () => {
     member.runs = { trusts: idsIn(member.bundle), by: member.leaf };
@@ -132,7 +132,7 @@ function acts(step: Step, wanted: Authority, member: Member): (() => void)[] {
   ];
 }
 
-/** Each that runs, also as it would run after a start at this moment, takes each other's certificate. */
+/** Asserts that all members accept each other's certificates, both as loaded and after a restart. */
 function allTrustAll(members: Record<string, Member>, when: string): void {
   const shown = Object.entries(members)
     .filter(([, { leaf }]) => leaf !== "")
@@ -163,10 +163,10 @@ const runningMembers = fc.array(
   { minLength: 1, maxLength: 8 },
 );
 
-/** So many may be made under one name: more than a case has runs, and they come again. */
+/** The number of CAs per name. It covers the runs of one case, and the CAs are reused across cases. */
 const generations = 8;
 
-describe("authorities", () => {
+describe("certificate authorities", () => {
   before(async () => {
     for (const name of ["1", "2", "3"])
       for (const id of [name, ...Array.from({ length: generations }, (_, index) => `${name}/${index}`)]) {
@@ -176,7 +176,7 @@ describe("authorities", () => {
   });
 
   for (const [datastore, { names, plan }] of Object.entries(planners))
-    it(`of ${datastore} are rotated, cut anywhere, gone on with or taken back, and at each moment all members take each other's certificates`, () => {
+    it(`keep all ${datastore} members trusting each other while a rotation is interrupted, resumed or reverted`, () => {
       let reached = 0;
       let cuts = 0;
       fc.assert(
@@ -198,7 +198,7 @@ describe("authorities", () => {
             )
               continue;
             last = asked;
-            // One that no success knows is made anew by each run.
+            // Each run creates a new CA unless a successful run has stored one of that name.
             const now = asked.map(
               (name) =>
                 success.find((each) => each.name === name) ?? { name, id: `${name}/${generation++ % generations}` },
@@ -266,14 +266,14 @@ describe("authorities", () => {
       ),
     );
 
-  it("come in three steps, each of which says what happens", () => {
+  it("are rotated in three steps, each with a note", () => {
     deepEqual(told(["1", "2"], all(["1"])), ["configure db-1 db-2 (trusts authorities 1, 2)"]);
     deepEqual(told(["2", "1"], all(["1", "2"])), ["configure db-1 db-2 (certificates signed by authority 2)"]);
     deepEqual(told(["2"], all(["2", "1"])), ["configure db-1 db-2 (drops authority 1)"]);
     deepEqual(told(["2"], all(["2"])), []);
   });
 
-  it("of members that are behind come with the earlier steps first", () => {
+  it("get the earlier steps first on members that are behind", () => {
     deepEqual(told(["2", "1"], [all(["1", "2"])[0]!, all(["1"])[1]!]), [
       "configure db-2 (trusts authorities 2, 1)",
       "configure db-1 db-2 (certificates signed by authority 2)",
@@ -289,7 +289,7 @@ describe("authorities", () => {
     ]);
   });
 
-  it("that a cut left between files and server are read again before anybody relies on them", () => {
+  it("are reloaded first if an interrupted run wrote them but the server did not load them", () => {
     deepEqual(told(["2", "1"], [all(["1", "2"])[0]!, all(["2", "1"], { unloaded: true })[1]!]), [
       "configure db-2 (trusts authorities 2, 1)",
       "configure db-1 db-2 (certificates signed by authority 2)",
@@ -300,10 +300,10 @@ describe("authorities", () => {
     ]);
   });
 
-  it("of a cluster that was never verified come at once", () =>
+  it("are replaced in one step in a cluster that was never verified", () =>
     deepEqual(told(["2", "1"], all(["1 of another run"], { hasHadData: false })), ["configure db-1 db-2"]));
 
-  it("stay while a server starts or does not answer, which a refusal says", () => {
+  it("cannot change while a server is starting or unresponsive", () => {
     for (const is of ["silent", "starting"])
       throws(
         () => told(["1", "2"], [all(["1"])[0]!, all(["1"], { is })[1]!]),
@@ -312,7 +312,7 @@ describe("authorities", () => {
     deepEqual(told(["1"], [all(["1"])[0]!, all(["1"], { is: "silent" })[1]!]), []);
   });
 
-  it("are told by a guest's bundle, by name, and whether its server has taken it", () => {
+  it("are identified by name in a guest's bundle, along with whether the server has loaded it", () => {
     const authority = ofIds(["1", "2"]);
     deepEqual(
       certificateStatusOf(["1", "2"], authority, {
@@ -334,7 +334,7 @@ describe("authorities", () => {
     deepEqual(certificateStatusOf(defaultAuthorities, authority, { bundle: "" }), {});
   });
 
-  it("that a server was to drop it is seen to remember until it starts, unless they are wanted again", () => {
+  it("count as still trusted after removal until the server restarts, unless they are desired again", () => {
     const at = (wanted: string[], ...dropped: string[]) =>
       certificateStatusOf(wanted, ofIds(wanted), {
         bundle: pem("2"),
@@ -347,7 +347,7 @@ describe("authorities", () => {
     );
   });
 
-  it("one alone makes the bundle that it is, whatever its end", () => {
+  it("form a bundle in order, and a single one is left unchanged", () => {
     equal(trustBundleOf({ certificate: "as it is" }), "as it is");
     deepEqual(idsIn(trustBundleOf(ofIds(["1", "2", "3"]))), ["1", "2", "3"]);
     deepEqual(
@@ -356,7 +356,7 @@ describe("authorities", () => {
     );
   });
 
-  it("are remembered only where a name was given, and taken in a preview for what they were then", () => {
+  it("are stored only if they differ from the default, and are restored for a preview", () => {
     const [old, other] = [
       { configured: true, authorities: ["1"] },
       { configured: true, authorities: ["2", "1"] },
@@ -376,7 +376,7 @@ describe("authorities", () => {
     );
   });
 
-  it("that cannot be had in one step are refused with the step before", () => {
+  it("refuse a change that skips a step, and name that step", () => {
     equal(checkAuthorityChange(["1"], ["1", "2"]), undefined);
     equal(checkAuthorityChange(["1", "2"], ["2", "1"]), undefined);
     equal(checkAuthorityChange(["2", "1"], ["2"]), undefined);

@@ -29,7 +29,7 @@ describe("certificates", () => {
     ok(certificate.checkPrivateKey(createPrivateKey(leaf.key)));
   });
 
-  it("a leaf is no authority, and serves both ends of a connection", () => {
+  it("a leaf is not a CA, and is valid for both server and client authentication", () => {
     const certificate = new X509Certificate(leaf.certificate);
     equal(certificate.ca, false);
     deepEqual(certificate.keyUsage, ["1.3.6.1.5.5.7.3.1", "1.3.6.1.5.5.7.3.2"]);
@@ -50,7 +50,7 @@ describe("certificates", () => {
     equal(certificate.checkIP("198.18.0.12"), undefined);
   });
 
-  it("both hold now, also on a guest whose clock is a little behind, and for years", () => {
+  it("both are valid for years, and already on a guest whose clock is slightly behind", () => {
     for (const text of [authority.certificate, leaf.certificate]) {
       const { validFrom, validTo } = new X509Certificate(text);
       ok(Date.parse(validFrom) < Date.now() - day / 2);
@@ -58,7 +58,7 @@ describe("certificates", () => {
     }
   });
 
-  it("serial numbers are positive and never the same", async () => {
+  it("serial numbers are positive and unique", async () => {
     const serials = (
       await Promise.all([1, 2, 3].map(() => newLeafCertificate(authority, "orders-1", "198.18.0.11")))
     ).map(({ certificate }) => new X509Certificate(certificate).serialNumber);
@@ -66,10 +66,10 @@ describe("certificates", () => {
     ok(serials.every((serial) => !serial.startsWith("-") && serial.length <= 40));
   });
 
-  it("a leaf is known as such", async () =>
+  it("a matching leaf is valid", async () =>
     equal(await isValidLeafCertificate(leaf.certificate, authority, "orders-1", "198.18.0.11"), true));
 
-  it("a leaf of another authority, name or address is none, nor is any other text", async () => {
+  it("a leaf for another authority, name or address is invalid, and so is any other string", async () => {
     equal(await isValidLeafCertificate(leaf.certificate, other, "orders-1", "198.18.0.11"), false);
     equal(await isValidLeafCertificate(leaf.certificate, authority, "orders-2", "198.18.0.11"), false);
     equal(await isValidLeafCertificate(leaf.certificate, authority, "orders-1", "198.18.0.12"), false);
@@ -77,7 +77,7 @@ describe("certificates", () => {
     equal(await isValidLeafCertificate(authority.certificate, authority, "orders-1", "198.18.0.11"), false);
   });
 
-  it("a leaf that ends within a year is made anew", async () => {
+  it("a leaf that expires within a year is invalid, so that it is reissued", async () => {
     const now = Date.now;
     const made = async (yearsAgo: number) => {
       Date.now = () => now() - yearsAgo * 365 * day;

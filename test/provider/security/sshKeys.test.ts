@@ -24,25 +24,25 @@ const [first, second, third] = [
 const ours = (key: string) => `${key.split(" ").slice(0, 2).join(" ")} pulumi-openstack-datastores`;
 
 describe("authorized keys", () => {
-  it("let a new one in beside those that there are, once, also where the last line has no end", () => {
+  it("get a new key appended once, even if the last line has no newline", () => {
     equal(withAuthorizedKey(`# by cloud-init\n${first}\n`, second), `# by cloud-init\n${first}\n${ours(second)}\n`);
     equal(withAuthorizedKey(first, second), `${first}\n${ours(second)}\n`);
     equal(withAuthorizedKey("", second), `${ours(second)}\n`);
     equal(withAuthorizedKey(`${first}\n${second} another comment\n`, second), `${first}\n${second} another comment\n`);
   });
 
-  it("that let a key in for one command alone, or name it in a comment, do not let it in yet", () => {
+  it("do not count a key that is restricted to a command or commented out", () => {
     for (const line of [`command="echo no" ${second}`, `# ${second}`])
       equal(withAuthorizedKey(`${line}\n`, second), `${line}\n${ours(second)}\n`);
   });
 
-  it("lose the former, with whatever stands around it, and what an earlier run let in; who came by other hands stays", () => {
+  it("lose previous keys and keys from earlier runs, but keep keys that others added", () => {
     const text = `${third} a person\nno-pty ${first}\n${ours("ssh-ed25519 AAAAgivenup")}\n# ${first}\n\n${ours(second)}\n`;
     equal(withoutPreviousKeys(text, [first], second), `${third} a person\n# ${first}\n\n${ours(second)}\n`);
     equal(withoutPreviousKeys(`${second}\n`, [first], second), `${second}\n`);
   });
 
-  it("never lose the present one, be it called former too, and lose none while it is not let in", () => {
+  it("never lose the current key, and lose no key until the current one is authorized", () => {
     equal(withoutPreviousKeys(`${first}\n${second}\n`, [first, second], second), `${second}\n`);
     for (const text of ["", `${first}\n`, `# ${second}\n${first}\n`, `command="no" ${second}\n${first}\n`])
       throws(
@@ -51,7 +51,7 @@ describe("authorized keys", () => {
       );
   });
 
-  it("let somebody in whom the next run comes with, wherever a change is cut, cut again or taken back", () => {
+  it("always accept a key of the next run, however a rotation is interrupted or reverted", () => {
     const keys = [first, second, third];
     fc.assert(
       fc.property(
@@ -67,8 +67,8 @@ describe("authorized keys", () => {
             );
             if (parts > 0) file = withAuthorizedKey(file, to);
             if (parts > 1) file = withoutPreviousKeys(file, former, to);
-            // What failed is remembered; of a run that was killed after its last act nothing is, and it is gone on
-            // with.
+            // A failed run stores its previous keys. A run that was killed after its last action stores nothing, and is
+            // resumed.
             state = { access: { privateKey: to }, formerKeys: parts > 1 ? [] : former };
           }
           const [end = first] = runs.map(({ to }) => to).reverse();
@@ -84,12 +84,12 @@ describe("authorized keys", () => {
 });
 
 describe("a key", () => {
-  it("is the same by its own text alone", () => {
+  it("is compared by its key data only", () => {
     ok(isSameKey(first, "no-pty ssh-ed25519 AAAAfirst"));
     deepEqual([isSameKey(first, second), isSameKey("", ""), isSameKey(`# ${first}`, first)], [false, false, false]);
   });
 
-  it("changes where it is known to be another, and while a former one may be let in", () => {
+  it("counts as changing if it is known to differ, or while a previous key may still be authorized", () => {
     const of = (publicKey?: string) => ({ servers: { publicKey } });
     deepEqual(
       [
@@ -153,7 +153,7 @@ describe("a change of the key pair", function () {
   afterEach(() => fleet.end());
   const printed = () => fleet.printed.splice(0).map((line) => line.replace("[orders] ", ""));
 
-  it("is previewed, lets the new one in beside the former, gives it to Nova, and takes the former out; then there is nothing to do", async () => {
+  it("is previewed, authorizes the new key, updates Nova, revokes the previous key, and leaves no diff", async () => {
     await diff("orders", stored(wants(0)) as never, wants(1) as never);
     deepEqual(printed(), [
       "admit orders-1 orders-2 orders-3 (new key)",
@@ -172,11 +172,11 @@ describe("a change of the key pair", function () {
 
   for (const [what, cut] of Object.entries({
     "before anything was written": 0,
-    "when one member had the new one": 1,
-    "when all had it": 3,
-    "while the former was taken out": 4,
+    "after one member had the new key": 1,
+    "after all members had the new key": 3,
+    "while the previous key was being revoked": 4,
   }))
-    it(`that failed ${what} remembers the former, is gone on with, by a third key too, and may be taken back`, async () => {
+    it(`stores the previous key if it fails ${what}, and can be resumed, redirected to a third key or reverted`, async () => {
       for (const [next, key] of [
         ["again", 1],
         ["a third", 2],
@@ -207,14 +207,14 @@ describe("a change of the key pair", function () {
       }
     });
 
-  it("that was killed, of which the state knows nothing, is gone on with by the same again, wherever each member was", async () => {
+  it("is resumed after a killed run that stored nothing, whichever keys each member has", async () => {
     Object.assign(fleet.authorized, { "orders-1": `${publics[1]}\n`, "orders-2": `${publics[0]}\n${publics[1]}\n` });
     delete nova.keyPairs.shop;
     await run(stored(wants(0)), wants(1));
     deepEqual([names.map(letsIn), isSameKey(nova.keyPairs.shop!, publics[1]!)], [[[1], [1], [1]], true]);
   });
 
-  it("keeps the former one where a member does not let the new one in, and says so", async () => {
+  it("keeps the previous key and fails if a member rejects the new one", async () => {
     fleet.deaf.add("orders-2");
     const { reasons } = await failure(run(stored(wants(0)), wants(1)));
     match(
@@ -225,7 +225,7 @@ describe("a change of the key pair", function () {
     ok(names.every((name) => letsIn(name).includes(0)));
   });
 
-  it("is refused by a bastion that lets in the former alone, before a member is touched", async () => {
+  it("is refused before any member changes if the bastion accepts only the previous key", async () => {
     fleet.bastionByFormer = true;
     const access = (number: number) => ({
       access: { ...wants(number).access, bastion: { host: "gate", user: "jump" } },
@@ -238,7 +238,7 @@ describe("a change of the key pair", function () {
     deepEqual(names.map(letsIn), [[0], [0], [0]]);
   });
 
-  it("is in force before a rebuild of the same change, which lets in the new one", async () => {
+  it("takes effect before a rebuild in the same run, so the rebuilt server accepts the new key", async () => {
     await run(stored(wants(0)), wants(1, { servers: { ...wants(1).servers, image: "debian-13" } }));
     deepEqual(
       known.members.map(({ server }) => isSameKey(nova.servers[server]!.key!, publics[1]!)),
@@ -248,13 +248,13 @@ describe("a change of the key pair", function () {
     deepEqual(names.map(letsIn), [[1], [1], [1]]);
   });
 
-  it("beside a member that is down lets it in there too, and mends it", async () => {
+  it("also updates a member that is down, and rejoins it", async () => {
     fleet.seen = { ...all(names, "synced/2"), "orders-3": sight("whole:9", 3) };
     await run(stored(wants(0)), wants(1));
     deepEqual([fleet.done[0], names.map(letsIn)], ["join orders-3", [[1], [1], [1]]]);
   });
 
-  it("is the same key where only its writing is another: then no guest is touched", async () => {
+  it("contacts no guest if only the formatting of the key changed", async () => {
     const { outs } = await run(stored(wants(0)), {
       ...wants(0),
       access: { ...wants(0).access, privateKey: `${privateKeys[0]}\n` },
@@ -262,7 +262,7 @@ describe("a change of the key pair", function () {
     deepEqual([fleet.dialled, outs!.formerKeys], [[], undefined]);
   });
 
-  it("needs a key that opens something: a stranger's is kept out, whatever is asked for", async () => {
+  it("fails if the members accept neither the new nor the previous key", async () => {
     for (const name of names) fleet.authorized[name] = `${publics[2]}\n`;
     await rejects(run(stored(wants(0)), wants(1)), /authentication methods failed/);
   });
