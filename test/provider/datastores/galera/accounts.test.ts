@@ -5,8 +5,8 @@ import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { fast } from "../../../support/clock";
 import { status } from "./look";
 
-describe("galera accounts, made on one member for all", () => {
-  /** A member that lets root in, or that has other accounts and is in no cluster with the others. */
+describe("galera accounts, restored on one member and replicated", () => {
+  /** Creates a member that accepts root, or one that has different accounts and is outside the cluster. */
   const guest = (name: string, letsIn: boolean, said: string[]): GaleraGuest => ({
     vendor: mariadb,
     name,
@@ -19,7 +19,7 @@ describe("galera accounts, made on one member for all", () => {
     },
   });
 
-  it("leave one that still lets nobody in to its restart, which comes next, and say so", () =>
+  it("logs that a member that still rejects logins needs a restart", () =>
     fast(async () => {
       const said: string[] = [];
       await secureAccounts(

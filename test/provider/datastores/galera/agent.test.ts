@@ -23,7 +23,9 @@ import { marker, uuid } from "./look";
 const data = "/var/lib/datastore/mysql";
 const self = member("db-2");
 
-/** Records what it is told in /run/systemctl.log, and shows the database's unit as /run/unit has it. */
+/**
+ * A fake systemctl that logs its arguments to /run/systemctl.log and reads the database unit's state from /run/unit.
+ */
 const systemctl = `#!/bin/bash
 case "$1 \${*: -1}" in
 show*) cat /run/unit;;
@@ -98,7 +100,7 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
 
     if (vendor.name === "percona") return;
 
-    it("that cannot start fails the run, and the next run installs it once the cause is fixed", async () => {
+    it("fails the run if it cannot start, and is installed by the next run once the cause is fixed", async () => {
       await guest.run("touch /run/port-in-use");
       await rejects(enableRecovery(guest, three.spec, self), /cannot start the recovery agent on db-2.*port 4570/s);
       await guest.run("rm /run/port-in-use");
@@ -106,7 +108,7 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
       equal(await isOff(), false);
     });
 
-    it("is off in maintenance, and from a change of membership on even if that is reverted", async () => {
+    it("is off during maintenance and after a membership change, even a reverted one", async () => {
       await enableRecovery(guest, three.spec, self);
       await disableRecoveryIfMembersChange(guest, three.spec, self);
       equal(await isOff(), false);
@@ -121,7 +123,7 @@ printf 'uuid:    ${uuid}\\nseqno:   42\\nsafe_to_bootstrap: 0\\n' >grastate.dat`
       deepEqual([off, unfit, await isOff()], [null, null, false]);
     });
 
-    it("tells a server that waits from one that is busy with its data, and respects a person and the guard", async () => {
+    it("distinguishes a waiting server from one busy with its data, and respects a manual stop and the start guard", async () => {
       await enableRecovery(guest, three.spec, self);
       await unitIs("activating", "NRestarts=0\n");
       equal((await report()).server, "busy");

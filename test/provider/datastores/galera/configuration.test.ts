@@ -14,12 +14,12 @@ function wantOf(members: string[], options: Partial<Options>, name = "db") {
   return { ...spec, owner: { ...spec.owner, cluster: name } };
 }
 
-/** What the release before wrote for the same arguments. */
+/** Returns the file as the previous release wrote it for the same arguments. */
 const former = (text: string, lines: Record<string, string>): string =>
   Object.entries(lines).reduce((all, [now, then]) => all.replace(now, () => then), text);
 
 describe("the options file of a Galera member", () => {
-  it("names a group that Galera can hold, and no other cluster has", () => {
+  it("has a unique group name within Galera's length limit", () => {
     equal(galeraGroupName("a".repeat(32)), "a".repeat(32));
     equal(galeraGroupName(long), `orders-of-the-northern-${sha256(long).slice(0, 8)}`);
     ok(galeraGroupName(`${long}1`) !== galeraGroupName(`${long}2`));
@@ -29,7 +29,7 @@ describe("the options file of a Galera member", () => {
     );
   });
 
-  it("of a member that runs alone keeps a name that is too long, and another setting changes no more than itself", () => {
+  it("keeps a single member's overlong group name, even when another setting changes", () => {
     const alone = (configuration: Options["configuration"]) => wantOf(["db-1"], { configuration }, long);
     const lines = { [`"${galeraGroupName(long)}"`]: `"${long}"` };
     const before = former(renderOptionsFile(alone({}), member("db-1"), authority), lines);
@@ -39,7 +39,7 @@ describe("the options file of a Galera member", () => {
     equal(renderOptionsFile(alone({ max_connections: 5 }), member("db-1"), authority, next), next);
   });
 
-  it("syncs a binary log at each commit, unless there is none or a person says otherwise", () => {
+  it("syncs the binary log at each commit, unless the log is off or the user overrides it", () => {
     const syncs = (configuration: Options["configuration"]) =>
       renderOptionsFile(wantOf(["db-1"], { configuration }), member("db-1"), authority)
         .match(/^sync.binlog.*/gm)
@@ -50,7 +50,7 @@ describe("the options file of a Galera member", () => {
       equal(syncs(none), undefined);
   });
 
-  it("names the group that others can join, once there are to be others", () => {
+  it("uses the shortened group name once the cluster has several members", () => {
     const three = wantOf(["db-1", "db-2", "db-3"], {}, long);
     const before = former(renderOptionsFile(three, member("db-1"), authority), {
       [`"${galeraGroupName(long)}"`]: `"${long}"`,
@@ -58,7 +58,7 @@ describe("the options file of a Galera member", () => {
     ok(!renderOptionsFile(three, member("db-1"), authority, before).includes(`"${long}"`));
   });
 
-  it("stays as an earlier release wrote it for the same settings: binary logs keep their name", () => {
+  it("stays as an earlier release wrote it for the same settings, so that binary logs keep their name", () => {
     const spec = wantOf(["db-1", "db-2"], { configuration: { "log-bin": true } });
     const before = former(renderOptionsFile(spec, member("db-1"), authority), {
       'log_bin = "mysqld-bin"': 'log-bin = "true"',
@@ -66,7 +66,7 @@ describe("the options file of a Galera member", () => {
     equal(renderOptionsFile(spec, member("db-1"), authority, before), before);
   });
 
-  it("gives a setting that is new what a person means by it, also beside a line that stays as an earlier release wrote it", () => {
+  it("normalizes a new setting and keeps the lines that an earlier release wrote", () => {
     const text = (configuration: Options["configuration"], before?: string) =>
       renderOptionsFile(wantOf(["db-1"], { configuration }), member("db-1"), authority, before);
     const before = former(text({ slow_query_log: "yes" }), { 'slow_query_log = "1"': 'slow_query_log = "yes"' });
@@ -75,7 +75,7 @@ describe("the options file of a Galera member", () => {
     equal(text({ slow_query_log: "yes", "log-bin": true }, next), next);
   });
 
-  it("has Galera's own options beside those of the package", () => {
+  it("merges the user's provider options with the package's", () => {
     const spec = wantOf(["db-1"], {
       gcacheSize: "1G",
       configuration: { "wsrep-provider-options": " gcs.fc_limit = 256; gcs.fc_factor=0.8;", wsrep_slave_threads: 4 },
@@ -89,7 +89,7 @@ describe("the options file of a Galera member", () => {
     equal(text.match(/provider_options/g)!.length, 1);
   });
 
-  it("is for the same arguments what it was", () => {
+  it("matches the golden file", () => {
     const golden = readFileSync(join(__dirname, "datastore.cnf"), "utf8");
     const text = renderOptionsFile(
       wantOf(["db-1", "db-2", "db-3"], { configuration: { max_connections: "500", "slow-query-log": true } }),

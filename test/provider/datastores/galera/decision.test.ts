@@ -16,15 +16,15 @@ const of = (...words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
 const hash = (observed: Seen): string => evidenceHash(Object.entries(observed));
 
-describe("galera: what a decision counts on", () => {
-  it("is the same in any order, and in what a preview remembers", () => {
+describe("galera: the evidence hash of a forced recovery", () => {
+  it("is the same for any member order, and for the stored status", () => {
     const observed = of("whole@A:95", "torn@B:96", "emptied");
     equal(hash(Object.fromEntries(Object.entries(observed).reverse())), hash(observed));
     equal(hash(recall(named(3), kept(observed))), hash(observed));
     match(hash(observed), /^[0-9a-f]{12}$/);
   });
 
-  it("is not changed by our own steps on the way to a start", () => {
+  it("is not changed by the steps that precede the bootstrap", () => {
     for (const [before, then] of [
       ["whole:95", "whole:95,safe"],
       ["whole:95", "whole:95,left"],
@@ -35,7 +35,7 @@ describe("galera: what a decision counts on", () => {
       equal(hash(of(then, "whole@B:9")), hash(of(before, "whole@B:9")), then);
   });
 
-  it("is changed by who there is, and by which data they hold, of which history, and how far", () => {
+  it("changes with the members, and with the state, UUID and seqno of their data", () => {
     const observed = [
       of("whole@A:95"),
       of("whole@A:96"),
@@ -51,7 +51,7 @@ describe("galera: what a decision counts on", () => {
   });
 });
 
-/** All down, of whom any are wanted, and one with data that a cluster can be started from is chosen. */
+/** Clusters whose members are all down. Any subset is desired, and a member that can bootstrap is chosen. */
 const holds = fc
   .tuple(
     fc.constantFrom("whole", "whole", "whole", "torn", "partial", "ready", "blank", "emptied"),
@@ -76,20 +76,20 @@ const candidates = (observed: Seen) =>
     const each = observed[name]!;
     return each.is === "down" && canBootstrapFrom(each.data) && isKnownUuid(each.data.uuid);
   });
-/** More can be seen of it once it is prepared. */
+/** Checks whether a member's position can be observed only after it is prepared. */
 const waitsToTell = (each: Seen[string]) =>
   each.is === "down" && each.data.is !== "none" && each.data.seqno < 0 && !isPrepared(each);
 
 const starts = (steps: Step<Action>[]) =>
   steps.filter((step) => ["bootstrap", "recover"].includes(step.do)).flatMap((step) => step.on);
 
-describe("galera plan by a person's decision", () => {
+describe("galera plan for a forced recovery", () => {
   const always = (
     numRuns: number,
     holds: (it: { spec: Required<Pick<Desired, "members" | "recovery">>; seen: Seen }) => void,
   ) => fc.assert(fc.property(decided, holds), { numRuns });
 
-  it("starts from whoever is chosen, once, and ends with all wanted running, and nothing to do", () =>
+  it("bootstraps once from the chosen member, and converges with all desired members running", () =>
     always(500, ({ spec, seen: observed }) => {
       const steps = plan(spec, observed);
       deepEqual(starts(steps), [spec.recovery.from]);
@@ -100,7 +100,7 @@ describe("galera plan by a person's decision", () => {
       );
     }));
 
-  it("reaches the same end from wherever it was cut, with one start at most, and lets nothing be erased that the chosen one does not hold", () =>
+  it("converges after any interruption, bootstraps at most once, and erases no data that the chosen member lacks", () =>
     always(150, ({ spec, seen: observed }) => {
       for (const [cut, halfway] of cuts(spec, observed)) {
         const steps = plan(spec, halfway);
@@ -117,7 +117,7 @@ describe("galera plan by a person's decision", () => {
       }
     }));
 
-  it("reaches the same end though it is cut twice", () => {
+  it("converges after two interruptions", () => {
     const observed = of("whole@A:95", "whole@B:90", "emptied", "whole@C:7");
     const spec = { members: named(3), recovery: { from: "db-2", evidence: hash(observed) } };
     for (const [first, halfway] of cuts(spec, observed))
@@ -129,7 +129,7 @@ describe("galera plan by a person's decision", () => {
         );
   });
 
-  it("is refused once anybody holds something else", () =>
+  it("is refused once a member's data has changed", () =>
     always(500, ({ spec, seen: observed }) => {
       const name = spec.recovery.from;
       const moved = {
@@ -147,7 +147,7 @@ describe("galera plan by a person's decision", () => {
       });
     }));
 
-  it("is of no account once a cluster runs", () => {
+  it("ignores `recovery` once a cluster is running", () => {
     for (const observed of [
       all(named(3), "synced"),
       of("synced/2", "whole:9", "synced/2"),
@@ -160,7 +160,7 @@ describe("galera plan by a person's decision", () => {
         );
   });
 
-  it("is remembered of the member that runs by it, also by a preview", () => {
+  it("is recorded on the chosen member, and known to a preview", () => {
     const observed = of("whole@A:95", "synced@B/1,over=db-1=A:95");
     const remembered = recall(named(2), kept(observed));
     deepEqual(lines(plan({ members: named(2) }, remembered)), [
@@ -182,7 +182,7 @@ describe("galera plan by a person's decision", () => {
     deepEqual(plan(spec, end), [], cut);
   };
 
-  /** What joins is erased where its history is another, and kept apart where its writes are. */
+  /** Asserts that a join erases no data that the chosen member lacks. */
   const erases = (name: string, now: Seen, observed: Seen, from: string, cut: string) => {
     const [each, before, chosen] = [
       now[name]!,
@@ -197,7 +197,7 @@ describe("galera plan by a person's decision", () => {
       (before.data.is === "partial" && !isKnownUuid(before.data.uuid))
     )
       return;
-    // What a join that was cut has left is the cluster's own.
+    // Data left by an interrupted join came from the cluster.
     if (each.data.uuid !== before.data.uuid || each.data.seqno !== before.data.seqno) return;
     ok(
       each.data.uuid === chosen.data.uuid &&

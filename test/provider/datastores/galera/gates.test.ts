@@ -7,11 +7,11 @@ import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running } from "./servers";
 
-/** What the kernel says of a volume to which clients write 10 MiB each second. */
+/** Returns the kernel's statistics for a volume to which clients write 10 MiB per second. */
 const written = () => `0 0 0 0 0 0 ${Math.floor(Date.now() / 1000) * 10 * 2048} 0\n`;
 
-describe("galera: a wait for members that clients write to", () => {
-  it("ends at its deadline where another member does not come", () =>
+describe("galera: waiting while clients write", () => {
+  it("times out if another member does not join", () =>
     fast(async () => {
       const { three } = guests(running("db-1", "db-2"), { traffic: written });
       await rejects(handlers.verify(three, member("db-1")), {
@@ -21,7 +21,7 @@ describe("galera: a wait for members that clients write to", () => {
       });
     }));
 
-  it("ends at its deadline where work on the member's volume does not", () =>
+  it("times out even though the volume stays active", () =>
     fast(async () => {
       const { three } = guests(running("db-1", "db-2", "db-3"), { traffic: written });
       await rejects(
@@ -30,8 +30,8 @@ describe("galera: a wait for members that clients write to", () => {
       );
     }));
 
-  describe("until what it received is on its disk", () => {
-    /** A member whose start has not ended, and which has so many MiB in memory that are to be written. */
+  describe("for received data to be flushed", () => {
+    /** Creates a member that is still starting and has `left()` MiB of dirty pages. */
     const settling = async (left: () => number): Promise<GaleraGuest> => {
       const guest = await guestOf(guests(running("db-1", "db-2", "db-3"), { traffic: written }).three, "db-1");
       const probe: GaleraGuest["probe"] = async (command, input) =>
@@ -43,7 +43,7 @@ describe("galera: a wait for members that clients write to", () => {
       return { ...guest, probe };
     };
 
-    it("ends at its deadline where as much as before stays to be written", () =>
+    it("times out if the amount to flush does not shrink", () =>
       fast(async () => {
         await rejects(waitUntilFlushed(await settling(() => 5000 + (Date.now() % 7))), {
           name: "TimedOut",
@@ -51,7 +51,7 @@ describe("galera: a wait for members that clients write to", () => {
         });
       }));
 
-    it("goes on for as long as that becomes less", () =>
+    it("continues while the amount to flush shrinks", () =>
       fast(async () => {
         const began = Date.now();
         await rejects(waitUntilFlushed(await settling(() => Math.max(0, 5000 - (Date.now() - began) / 1000))), {

@@ -7,12 +7,12 @@ import { loopback, type Loopback } from "./loopback";
 
 const name = "orders-of-the-northern-warehouses-in-2026";
 
-describe("a Galera member that runs alone in a group whose name is too long", function () {
+describe("a single Galera member whose group name is too long", function () {
   this.timeout(90_000);
   let real: Loopback | undefined;
   after(() => real?.end());
 
-  it("is joined by others once it has a name that fits, and keeps its data and their history", async () => {
+  it("accepts joiners once the name is shortened, and keeps its data and state UUID", async () => {
     real = await loopback(["db-1", "db-2"]);
     const { spec, ...rest } = cluster(["db-1", "db-2"], {}, async (each) => real!.guest(each));
     const long = { ...rest, spec: { ...spec, owner: { ...spec.owner, cluster: name } } };
@@ -37,7 +37,7 @@ describe("a Galera member that runs alone in a group whose name is too long", fu
     equal((await real.sql("db-1", "SELECT COUNT(*) FROM shop.orders")).trim(), "2");
   });
 
-  it("is left alone where its name fits, and where there are others already", async () => {
+  it("is left alone if the name fits or other members are running", async () => {
     const asked: string[] = [];
     const of = (cluster_: string) => ({
       ...cluster(["db-1"], {}, async (each) => {

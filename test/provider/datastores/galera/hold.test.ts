@@ -4,13 +4,13 @@ import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running, synced } from "./servers";
 
-describe("a galera member that is held", () => {
+describe("holding a galera member", () => {
   const mark = { hasHadData: true, left: false };
   const held = { ...mark, held: true as const };
   const [guard, marked, stopped] = ["/may-start", '"held":true', "systemctl stop --no-block mariadb"];
   const released = 'marked {"hasHadData":true,"left":false}';
 
-  it("waits for all, is given a guard that knows of it, is marked, stops, and waits for the others", () =>
+  it("waits for all members, installs the guard, marks the volume, stops the server and waits for the others", () =>
     fast(async () => {
       const { three, ran, asked, at } = guests(running("db-1", "db-2", "db-3"), { marks: { "db-1": mark } });
       await handlers.hold(three, member("db-1"));
@@ -23,7 +23,7 @@ describe("a galera member that is held", () => {
       deepEqual(asked.at(-1)!.slice(-6), ["db-2", "db-3", "db-2", "db-3", "db-2", "db-3"]);
     }));
 
-  it("waits for nobody who is held already, and the last for nobody", () =>
+  it("does not wait for members that are already held", () =>
     fast(async () => {
       for (const left of [["db-2", "db-3"], ["db-3"]]) {
         const marks = { "db-1": held, ...(left.length === 1 && { "db-2": held }), [left[0]!]: mark };
@@ -33,7 +33,7 @@ describe("a galera member that is held", () => {
       }
     }));
 
-  it("is not begun with while one that is not held is missing", () =>
+  it("does not begin while a member that is not held is missing", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-1": synced(2), "db-2": synced(2) }, { marks: { "db-1": mark } });
       await rejects(handlers.hold(three, member("db-1")), {
@@ -47,7 +47,7 @@ describe("a galera member that is held", () => {
       );
     }));
 
-  it("that is down or outside of the cluster is only marked and kept so, and nobody is waited for", () =>
+  it("only marks a member that is down or outside the cluster, without waiting", () =>
     fast(async () => {
       for (const views of [{ "db-2": synced(1, { primary: false }) }, {}]) {
         const { three, ran, at } = guests(views, { marks: { "db-2": mark } });
@@ -57,7 +57,7 @@ describe("a galera member that is held", () => {
       }
     }));
 
-  it("whose volume is not ours, or not mounted, is not marked, and not stopped", () =>
+  it("neither marks nor stops a member whose volume is foreign or unmounted", () =>
     fast(async () => {
       for (const disk of [
         "TYPE=ext4\nUUID=c0ffee\nmounted=no\n",
@@ -76,7 +76,7 @@ describe("a galera member that is held", () => {
     ["join", running("db-1", "db-3")],
     ["recover", {}],
   ] as const)
-    it(`is let go by a ${step} before it starts`, () =>
+    it(`is undone by a ${step} before the server starts`, () =>
       fast(async () => {
         const { three, ran, at } = guests(views, { marks: { "db-2": held } });
         const start = step === "join" ? "systemctl start" : "galera_new_cluster";
@@ -89,7 +89,7 @@ describe("a galera member that is held", () => {
         await started;
       }));
 
-  it("is let go by a verification, where a stop was taken back before it stopped", () =>
+  it("is undone by a verify if the stop was reverted before the server stopped", () =>
     fast(async () => {
       const { three, ran } = guests(running("db-1", "db-2", "db-3"), { marks: { "db-2": held } });
       await handlers.verify(three, member("db-2"));

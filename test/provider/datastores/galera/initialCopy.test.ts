@@ -5,7 +5,7 @@ import { copyInitialData } from "../../../../provider/datastores/galera/join/ini
 import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { loopback, type Loopback } from "./loopback";
 
-describe("the data of a real Galera member", function () {
+describe("the initial copy between real Galera members", function () {
   this.timeout(120_000);
   let members: Loopback;
   const said: string[] = [];
@@ -25,14 +25,14 @@ describe("the data of a real Galera member", function () {
   });
   after(() => members?.end());
 
-  it("are not copied of a cluster that was verified: they may be large by now, and clients write", async () => {
+  it("is skipped for a verified cluster, which may be large and in use", async () => {
     const marker = join(members.folder("db-1"), ".datastore.json");
     writeFileSync(marker, '{ "hasHadData": true }');
     equal(await copied(), false);
     writeFileSync(marker, '{ "hasHadData": false }');
   });
 
-  it("take nobody's place", async () => {
+  it("never replaces existing data", async () => {
     const own = join(members.folder("db-2"), "data/own");
     writeFileSync(own, "");
     equal(await copied(), false);
@@ -40,7 +40,7 @@ describe("the data of a real Galera member", function () {
     await members.guest("db-2").run(`rm ${own}`);
   });
 
-  it("are left to MariaDB where they cannot be copied", async () => {
+  it("falls back to MariaDB's state transfer if it fails", async () => {
     const tool = join(members.folder("db-2"), "bin/mbstream");
     writeFileSync(tool, "#!/bin/sh\necho no room >&2; exit 1\n", { mode: 0o755 });
     equal(await copied(), false);
@@ -48,7 +48,7 @@ describe("the data of a real Galera member", function () {
     await members.guest("db-2").run(`rm ${tool}`);
   });
 
-  it("come to a member that has none, which joins with no more than what was written since", async () => {
+  it("fills an empty member, which then joins by an incremental transfer", async () => {
     ok(await copied(), said.join("\n"));
     match(await guest("db-2").probe("cat /var/lib/datastore/mysql/*_upgrade_info"), /^\d+\.\d+\.\d+-MariaDB/);
     await members.sql("db-1", "INSERT INTO shop.orders VALUES (2)");
@@ -59,7 +59,7 @@ describe("the data of a real Galera member", function () {
     ok(!members.log("db-2").includes("Proceeding with SST"));
   });
 
-  it("are whole on the next member, though a client writes all the time", async () => {
+  it("is consistent while clients keep writing", async () => {
     await members.sql("db-1", "CREATE TABLE shop.lines (id INT PRIMARY KEY AUTO_INCREMENT, text VARCHAR(500))");
     let isWriting = true;
     let written = 0;

@@ -2,11 +2,11 @@ import { equal, match } from "node:assert/strict";
 import { checkConfigurationChange } from "../../../../provider/datastores/galera/settings/initialization";
 import type { Options } from "../../../../provider/datastores/galera/options";
 
-describe("an option that counts when data are first made", () => {
+describe("an option that is fixed when the data is initialized", () => {
   const change = (was: Options["configuration"], wanted: Options["configuration"]) =>
     checkConfigurationChange({ configuration: was }, { configuration: wanted });
 
-  it("of a cluster that has data is refused, by name and with what its data have", () => {
+  it("cannot change, and the error names the option and its initial value", () => {
     match(
       change({}, { innodb_page_size: "32K" })!,
       /^configuration\.innodb_page_size cannot change, because the data was initialized with the value 16384\. Revert it/,
@@ -17,7 +17,7 @@ describe("an option that counts when data are first made", () => {
     );
   });
 
-  it("may be said in other words", () => {
+  it("may be spelled differently", () => {
     equal(change({}, { "loose-innodb-page-size": 16384 }), undefined);
     equal(change({ innodb_page_size: "32K" }, { innodb_page_size: "32768", max_connections: 5 }), undefined);
     equal(change({}, { lower_case_table_names: false }), undefined);

@@ -4,68 +4,74 @@ import { plan } from "../../../../provider/datastores/galera/plan";
 import { cuts as cutsOf } from "./interruptions";
 import { after, all, named, sight, type Seen } from "./model";
 
-/** What is wanted of what is seen; `was` are the members before, for a wish that is taken back halfway. */
+/**
+ * The desired members and the initial state. `was` lists the previous members, for a change that is reverted halfway.
+ */
 interface Operation {
   members: string[];
   start: Seen;
   was?: string[];
 }
 
-/** A cluster that is well but for its options, which the new wish changes. */
+/** Returns a cluster that is healthy except for a pending change of options. */
 const renewed = (members: string[]) => all(members, "synced,unconfigured");
 const blank = (...members: string[]) => all(members, "blank");
 const of = (words: string[]): Seen =>
   Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)]));
 
 const operations: Record<string, Operation> = {
-  "a create of 1": { members: named(1), start: blank(...named(1)) },
-  "a create of 3": { members: named(3), start: blank(...named(3)) },
-  "a create of 5": { members: named(5), start: blank(...named(5)) },
+  "a creation of 1": { members: named(1), start: blank(...named(1)) },
+  "a creation of 3": { members: named(3), start: blank(...named(3)) },
+  "a creation of 5": { members: named(5), start: blank(...named(5)) },
   "a grow from 1 to 3": { members: named(3), start: { ...renewed(named(1)), ...blank("db-2", "db-3") }, was: named(1) },
   "a grow from 3 to 5": { members: named(5), start: { ...renewed(named(3)), ...blank("db-4", "db-5") }, was: named(3) },
   "a shrink from 3 to 1": { members: named(1), start: renewed(named(3)), was: named(3) },
   "a shrink from 5 to 3": { members: named(3), start: renewed(named(5)), was: named(5) },
   "a shrink without one in the middle": { members: ["db-1", "db-3", "db-4"], start: renewed(named(4)), was: named(4) },
-  "one member for another": { members: ["db-2"], start: { ...renewed(["db-1"]), ...blank("db-2") }, was: ["db-1"] },
-  "settings for 3 that need a restart": {
+  "a swap of one member for another": {
+    members: ["db-2"],
+    start: { ...renewed(["db-1"]), ...blank("db-2") },
+    was: ["db-1"],
+  },
+  "a settings change that restarts 3": {
     members: named(3),
     start: all(named(3), "synced,unconfigured,old"),
     was: named(3),
   },
-  "settings for 1 that need a restart": {
+  "a settings change that restarts 1": {
     members: named(1),
     start: all(named(1), "synced,unconfigured,old"),
     was: named(1),
   },
-  "a grow from 3 to 5 with such settings": {
+  "a grow from 3 to 5 with a restart": {
     members: named(5),
     start: { ...all(named(3), "synced,unconfigured,old"), ...blank("db-4", "db-5") },
     was: named(3),
   },
-  "a shrink from 5 to 3 with such settings": {
+  "a shrink from 5 to 3 with a restart": {
     members: named(3),
     start: all(named(5), "synced,unconfigured,old"),
     was: named(5),
   },
-  "settings taken back that silenced one": {
+  "a revert of settings that made one member unresponsive": {
     members: named(3),
     start: of(["synced/3,unconfigured", "silent,unconfigured", "synced/3,unconfigured"]),
   },
-  "settings taken back that silenced one of two": {
+  "a revert of settings that made one of two members unresponsive": {
     members: named(2),
     start: of(["synced/2,unconfigured", "silent,unconfigured"]),
   },
-  "a server made again": { members: named(3), start: { ...all(named(3), "synced/2"), ...blank("db-2") } },
-  "a server made again with its volume kept": {
+  "a server replacement": { members: named(3), start: { ...all(named(3), "synced/2"), ...blank("db-2") } },
+  "a server replacement that keeps the volume": {
     members: named(3),
     start: of(["synced/2", "whole:5,uninstalled,unmounted,unconfigured", "synced/2"]),
   },
   "a recovery of 3": { members: named(3), start: of(["whole:81", "whole:95", "whole:95"]) },
-  "a recovery of 3 from one that leaves": {
+  "a recovery of 3 from a leaving member": {
     members: named(3),
     start: of(["whole:81", "whole:81", "partial:-1", "whole:95,unmounted"]),
   },
-  "a grow taken back in the middle": {
+  "a revert of a half-finished grow": {
     members: named(3),
     start: of([
       "synced/4,unconfigured",
@@ -75,7 +81,7 @@ const operations: Record<string, Operation> = {
       "starting,new",
     ]),
   },
-  "a shrink taken back in the middle": {
+  "a revert of a half-finished shrink": {
     members: named(5),
     start: of([
       "synced/3,unconfigured",
@@ -85,25 +91,25 @@ const operations: Record<string, Operation> = {
       "whole:9,left,unconfigured",
     ]),
   },
-  "a shrink taken back after the cluster was made anew": {
+  "a revert of a shrink after the cluster was recreated": {
     members: named(3),
     start: of(["synced@A/1", "whole@B:9,left", "whole@B:9,left"]),
   },
 };
 
-describe("galera plan, cut", () => {
+describe("galera plan, interrupted", () => {
   for (const [name, { members, start, was }] of Object.entries(operations)) {
-    it(`reaches the same end from wherever ${name} was cut`, () => {
+    it(`converges wherever ${name} is interrupted`, () => {
       for (const [cut, halfway] of cuts(members, start)) reaches(members, halfway, cut);
     });
 
     if (was)
-      it(`ends as before when ${name} is cut and taken back`, () => {
+      it(`restores the previous cluster when ${name} is interrupted and reverted`, () => {
         for (const [cut, halfway] of cuts(members, start)) reaches(was, outdated(halfway), cut);
       });
   }
 
-  it("reaches the same end within its plans from wherever settings taken back that silenced all were cut", () => {
+  it("converges within one run after any interruption of a revert of settings that made all members unresponsive", () => {
     for (const count of [1, 3])
       for (const [cut, halfway] of cuts(named(count), all(named(count), "silent,unconfigured"))) {
         let observed = halfway;
@@ -113,15 +119,15 @@ describe("galera plan, cut", () => {
       }
   });
 
-  for (const name of ["a create of 3", "a grow from 3 to 5", "a shrink from 5 to 3"]) {
+  for (const name of ["a creation of 3", "a grow from 3 to 5", "a shrink from 5 to 3"]) {
     const { members, start, was } = operations[name]!;
-    it(`reaches the same end when ${name} is cut, and its second run is cut too`, () => {
+    it(`converges when ${name} is interrupted twice`, () => {
       for (const [first, halfway] of cuts(members, start))
         for (const [second, later] of cuts(members, halfway)) reaches(members, later, `${first}; ${second}`);
     });
 
     if (was)
-      it(`reaches the same end when ${name} is cut, taken back, cut, and wanted again`, () => {
+      it(`converges when ${name} is interrupted, reverted, interrupted and requested again`, () => {
         for (const [first, halfway] of cuts(members, start))
           for (const [second, later] of cuts(was, outdated(halfway)))
             reaches(members, outdated(later), `${first}; taken back: ${second}`);
@@ -131,7 +137,7 @@ describe("galera plan, cut", () => {
 
 const cuts = (members: string[], start: Seen) => cutsOf({ members }, start);
 
-/** From `seen` one plan leads to a well cluster of `members` and of nobody else, after which there is nothing to do. */
+/** Asserts that one plan leads to a healthy cluster of exactly `members`, and that the next plan is empty. */
 function reaches(members: string[], observed: Seen, cut: string): void {
   const end = plan({ members }, observed).reduce((now, step) => after(now, step), observed);
   deepEqual(Object.fromEntries(members.map((name) => [name, end[name]])), all(members, "synced"), cut);
@@ -142,7 +148,7 @@ function reaches(members: string[], observed: Seen, cut: string): void {
 
 const isGone = (each: Seen[string]) => each.is === "down" && (each.data.is === "none" || each.left);
 
-/** The same guests once something else is wanted of them. */
+/** Returns the same statuses after the desired member list has changed. */
 const outdated = (observed: Seen): Seen =>
   Object.fromEntries(
     Object.entries(observed).map(([name, each]) => [name, galera.options.withPendingChange(each, { members: true })]),

@@ -4,8 +4,7 @@ import type { Desired } from "../../../../provider/planning/spec";
 import { after, during, type Seen } from "./model";
 
 /**
- * All that guests may show when what is planned is cut: between two steps, with a part of the members done, or inside
- * one.
+ * Yields every state that an interrupted plan can leave: between steps, with only some members done, or inside a step.
  */
 export function* cuts(spec: Desired, start: Seen): Generator<[string, Seen]> {
   let observed = start;

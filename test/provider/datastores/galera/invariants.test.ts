@@ -9,8 +9,8 @@ import { after, all, during, named, type Seen } from "./model";
 const isGone = (status: Status) => status.is === "down" && (status.data.is === "none" || status.left);
 
 /**
- * Clusters of up to five that are to be made, or that run, and whose size or settings are to be others. Who comes may
- * bring what it took along when it left another cluster.
+ * New or running clusters of up to five members whose size or settings change. A joining member may still have data
+ * from a cluster that it left.
  */
 const changes = fc
   .record({

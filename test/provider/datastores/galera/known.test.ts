@@ -16,7 +16,7 @@ describe("galera: the options that a preview knows", function () {
     [...new Set([...names].map((name) => name.toLowerCase().replaceAll("-", "_")))].sort();
   const found = (text: string, pattern: RegExp) => plain([...text.matchAll(pattern)].map(([, name = ""]) => name));
 
-  /** Those that a server lists, with all plugins that lie beside it. */
+  /** Returns the options that a server lists with all bundled plugins loaded. */
   const listed = async (version: Version) => {
     const plugins = join(await programsOf(version), "usr/lib/mysql/plugin");
     const load = readdirSync(plugins)
@@ -26,7 +26,7 @@ describe("galera: the options that a preview knows", function () {
     return found(stdout, /^ +(?:-\S, )?--([\w-]+)/gm);
   };
 
-  /** Those that it lists no more, or never did, and reads over: it says so of each that it is given. */
+  /** Returns the options that a server does not list, but ignores with a warning. */
   const readOver = async (version: Version, others: string[]) => {
     const words = plain(wordsIn(join(await programsOf(version), "usr/sbin/mariadbd"))).filter(
       (word) => !/^(loose|skip|disable|enable|maximum|autoset)(_|$)/.test(word),

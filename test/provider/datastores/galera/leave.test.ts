@@ -5,7 +5,7 @@ import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { guests, running, synced, type View } from "./servers";
 
-describe("galera steps of members that go", () => {
+describe("galera steps that remove members", () => {
   describe("a leave", () => {
     const marks = { "db-3": { hasHadData: true, left: false } };
     const [stopped, disabled, marked] = [
@@ -14,7 +14,7 @@ describe("galera steps of members that go", () => {
       'db-3 marked {"hasHadData":true,"left":true}',
     ];
 
-    it("waits for all to agree, stops for good, waits for the others to agree, and says so on the volume", () =>
+    it("waits for agreement, disables and stops the server, waits for the others, and marks the volume", () =>
       fast(async () => {
         const { three, ran, asked, at } = guests(running("db-1", "db-2", "db-3"), { leaving: ["db-3"], marks });
         await handlers.leave(three, member("db-3"));
@@ -24,7 +24,7 @@ describe("galera steps of members that go", () => {
         equal(ran.at(-1), marked);
       }));
 
-    it("does not begin while the cluster has a stranger", () =>
+    it("does not begin while the cluster has an unmanaged node", () =>
       fast(async () => {
         const views: Record<string, View> = { "db-1": synced(4), "db-2": synced(4), "db-3": synced(4) };
         const { three, ran } = guests(views, { leaving: ["db-3"], marks });
@@ -35,7 +35,7 @@ describe("galera steps of members that go", () => {
         await left;
       }));
 
-    it("neither ends nor says that it left while the others still count it", () =>
+    it("neither finishes nor marks the volume while the others still count the member", () =>
       fast(async () => {
         const views = running("db-1", "db-2", "db-3");
         const { three, ran, at } = guests(views, { leaving: ["db-3"], marks });
@@ -51,7 +51,7 @@ describe("galera steps of members that go", () => {
         await left;
       }));
 
-    it("of a member that is down keeps it from starting, and waits for the others only", () =>
+    it("disables a member that is down, and waits only for the others", () =>
       fast(async () => {
         const { three, ran, asked } = guests(running("db-1", "db-2"), { leaving: ["db-3"], marks });
         await handlers.leave(three, member("db-3"));
@@ -61,11 +61,11 @@ describe("galera steps of members that go", () => {
 
     for (const [what, views] of [
       ["alone in the cluster", { "db-3": synced(1) }],
-      ["outside of it", { "db-3": synced(1, { primary: false }) }],
+      ["outside the cluster", { "db-3": synced(1, { primary: false }) }],
       ["one of two", { "db-1": synced(2), "db-3": synced(2) }],
-      ["down, as all are", {}],
+      ["down like all others", {}],
     ] as [string, Record<string, View>][])
-      it(`of a member that is ${what} does nothing while not all are there who stay: it may hold the newest rows`, () =>
+      it(`keeps a member that is ${what} while a remaining member is missing, because it may have the newest rows`, () =>
         fast(async () => {
           const { three, ran } = guests(views, { leaving: ["db-3"], marks });
           await rejects(handlers.leave(three, member("db-3")), {
@@ -79,7 +79,7 @@ describe("galera steps of members that go", () => {
           );
         }));
 
-    it("of a member that still receives its data, be it for hours, does not wait for that", () =>
+    it("does not wait for the member's state transfer, which may take hours", () =>
       fast(async () => {
         const views: Record<string, View | undefined> = {
           "db-1": synced(3),
@@ -93,7 +93,7 @@ describe("galera steps of members that go", () => {
         await left;
       }));
 
-    it("marks no volume that is not ours", () =>
+    it("does not mark a foreign volume", () =>
       fast(async () => {
         const { three, at } = guests(running("db-1", "db-2", "db-3"), {
           leaving: ["db-3"],
@@ -104,14 +104,14 @@ describe("galera steps of members that go", () => {
       }));
   });
 
-  it("a stop ends a server and leaves it to start at the next boot", () =>
+  it("a stop leaves the server enabled for the next boot", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(0, { primary: false }) });
       await handlers.stop(three, member("db-2"));
       deepEqual(ran, ["db-2 runs systemctl stop --no-block mariadb"]);
     }));
 
-  it("a stop kills a server that was told to stop before it had started, and does not come to an end", () =>
+  it("a stop kills a server that hangs because it was stopped while starting", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(3) }, { stops: Infinity, started: false });
       await handlers.stop(three, member("db-2"));
@@ -127,7 +127,7 @@ describe("galera steps of members that go", () => {
       equal(ran.filter((line) => line.includes("systemctl kill")).length, 1);
     }));
 
-  it("a stop that is cut while the server hangs kills it when it is run again", () =>
+  it("a repeated stop kills a server that hung during an interrupted stop", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(3) }, { stops: Infinity, started: false });
       await (await three.guest("db-2")).run("systemctl stop --no-block mariadb");
@@ -135,7 +135,7 @@ describe("galera steps of members that go", () => {
       equal(ran.filter((line) => line.includes("systemctl kill")).length, 1);
     }));
 
-  it("a stop waits for a server that writes out what it holds, and says so", () =>
+  it("a stop waits for a server that is flushing its data, and logs progress", () =>
     fast(async () => {
       const { three, ran } = guests({ "db-2": synced(3) }, { stops: 600 });
       await handlers.stop(three, member("db-2"));
@@ -153,7 +153,7 @@ describe("galera steps of members that go", () => {
       return of;
     };
 
-    it("moves the data aside and keeps them, says where, and makes the volume new", () =>
+    it("moves the data aside, logs its location, and resets the marker", () =>
       fast(async () => {
         const { ran, at } = await clean();
         match(
@@ -168,7 +168,7 @@ describe("galera steps of members that go", () => {
         doesNotMatch(ran.join("\n"), /\brm\b/);
       }));
 
-    it("that is cut never leaves an emptied volume that says it had data, nor one with data that may start", () =>
+    it("never leaves an empty volume marked as initialized, or old data that may start, if interrupted", () =>
       fast(async () => {
         const { ran, at } = await clean();
         deepEqual(ran.slice(0, at("mv -T")), ['db-2 marked {"hasHadData":false,"left":true}']);

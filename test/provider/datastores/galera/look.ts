@@ -25,17 +25,17 @@ export const uuid = "6a1f6d3e-0b1c-11f0-9d2a-2f5d7c2b9a10";
 export const nil = "00000000-0000-0000-0000-000000000000";
 
 const sha1 = (data: string | Buffer) => createHash("sha1").update(data).digest();
-/** How MariaDB 10.11 keeps that a user logs in with a password. */
+/** Returns a password login method as MariaDB 10.11 stores it. */
 export const way = (password: string) => ({
   plugin: "mysql_native_password",
   authentication_string: `*${sha1(sha1(password)).toString("hex").toUpperCase()}`,
 });
 
-/** What a member tells of its accounts, where the administrator has this password. */
+/** Returns the accounts query's output for an administrator with this password. */
 export const accountsWith = (password: string): string =>
   `administrator\t${JSON.stringify(way(password))}\ncopies\t1\n---\n1\n`;
 
-/** What a guest answers, which may change with the seconds that pass; what is left out is as on one that runs well. */
+/** A fake guest's answers, some of which may depend on the elapsed seconds. Omitted ones have defaults. */
 export interface Answers {
   unit?: string | ((seconds: number) => string);
   wsrep?: string | ((seconds: number) => string);
@@ -50,7 +50,7 @@ export interface Answers {
   keptOut?: string;
   position?: string;
   replays?: number;
-  /** Runs what asks for the position, in place of the canned answer. */
+  /** Runs the position commands, instead of returning the canned answer. */
   shell?: (command: string) => string;
   version?: string;
   unheld?: string;
@@ -140,7 +140,7 @@ export function probe({
   }));
 }
 
-/** The same, however long it waits. */
+/** Like `probe`, with a fake clock that skips waits. */
 export const lookLong = (answers: Answers) => fast(() => probe(answers));
 export const prepared = {
   version: "10.11",

@@ -3,7 +3,7 @@ import execa from "execa";
 import { eventually } from "../../../../provider/eventually";
 import { loopback, type Loopback } from "./loopback";
 
-describe("real Galera members that are ended in the middle of a state transfer", function () {
+describe("real Galera members that are killed during a state transfer", function () {
   this.timeout(120_000);
   let members: Loopback;
 
@@ -13,7 +13,7 @@ describe("real Galera members that are ended in the middle of a state transfer",
   });
   after(() => members?.end());
 
-  it("leave nothing that listens: it would take the data of the next test's donor", async () => {
+  it("leave no listener that would receive the data of the next test's donor", async () => {
     await members.start("db-1");
     members.begin("db-2");
     await eventually(

@@ -10,53 +10,51 @@ import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { mariaDbEnvironment, unpackMariaDb } from "../../../../tools/mariadb";
 import { killMarked, markedAs } from "../../../support/processes";
 
-/** Ports of each member, on an address of its own: clients, the group, and writes that it missed. */
+/** The ports on each member's own address: for clients, group communication and incremental transfers. */
 const ports = { clients: 13306, group: 14567, missed: 14568 };
 /**
- * Where a member gets all data: on all addresses of this machine, so each has a port of its own, which no other run is
- * likely to take.
+ * The first port for full state transfers. These listen on all addresses, so each member needs its own port. It is
+ * random to avoid clashes with other runs.
  */
 const firstPort = 20_000 + 10 * Math.floor(Math.random() * 1000);
 
 /**
- * Node gives its children a socket for their input, which MariaDB's client cannot open as a file; on a guest it is a
- * pipe.
+ * A shell prefix that turns standard input into a pipe, as on a guest. Node passes a socket, which MariaDB's client
+ * cannot open as a file.
  */
 const asPipe = 'input=$(cat; echo .); exec < <(printf %s "${input%.}"); unset input\n';
 
 export interface Loopback {
   /**
-   * A guest whose commands run here, and reach its own server. What they write below /etc/mysql lies in its own folder.
+   * Returns a guest whose commands run locally against the member's server. Writes below /etc/mysql go to the member's
+   * folder.
    */
   guest(name: string): GaleraGuest;
-  /** Starts a member, the first of all with a new cluster, and waits until it is in. */
+  /** Starts a member and waits until it has joined. The first member bootstraps the cluster. */
   start(name: string, options?: string[]): Promise<void>;
-  /** Begins to start one, and waits for nothing. */
+  /** Starts a member without waiting. */
   begin(name: string, options?: string[]): void;
   stop(name: string): Promise<void>;
-  /** Ends one as a crash does. */
+  /** Kills a member, as in a crash. */
   crash(name: string): Promise<void>;
-  /** Keeps one from doing anything, as a machine that hangs, until `SIGCONT`; then it comes in again by itself. */
+  /** Freezes a member like a hung machine. After `SIGCONT` it rejoins by itself. */
   signal(name: string, signal: "SIGSTOP" | "SIGCONT"): void;
-  /** Lets a server, and what it starts, open so many files, as its unit does: from its next start on. */
+  /** Sets the open file limit of a server and its children, from its next start. */
   limitFiles(name: string, count?: number): void;
-  /** What the administrator is answered. */
+  /** Runs statements as the administrator and returns the output. */
   sql(name: string, statements: string): Promise<string>;
-  /** What a member's server has said. */
+  /** Returns the log of a member's server. */
   log(name: string): string;
   folder(name: string): string;
-  /** Where clients reach a member. */
+  /** Returns the address that clients connect to. */
   endpoint(name: string): string;
-  /** By which they verify it. */
+  /** The CA certificate with which clients verify a member. */
   caCertificate: string;
-  /** Ends all servers, and leaves nothing. */
+  /** Kills all servers and removes their files. */
   end(): Promise<void>;
 }
 
-/**
- * Real members of one Galera cluster on this machine's loopback, with Debian's own MariaDB, for what only a real server
- * can show.
- */
+/** Creates a real Galera cluster on the loopback interface, with Debian's MariaDB. */
 export async function loopback(names: string[]): Promise<Loopback> {
   const software = await unpackMariaDb((line) => console.log(line));
   // The client would spend most of each query on loading the system's certificate authorities.
@@ -126,7 +124,7 @@ socket = ${own}/socket
 !includedir ${etc}/mariadb.conf.d/
 `,
     );
-    // In place of the client: the same, for this server alone.
+    // A wrapper that connects the client to this member's server.
     writeFileSync(
       join(own, "bin/mariadb"),
       `#!/bin/bash
@@ -142,7 +140,7 @@ esac
       `#!/bin/bash\nexec ${software}/usr/bin/mariadb-backup --defaults-file=${own}/my.cnf "$@"\n`,
       { mode: 0o755 },
     );
-    // What a member's unit and volume have on a guest.
+    // Provides what a member's unit and volume provide on a guest.
     writeFileSync(join(own, "bin/settle"), "#!/bin/sh\n", { mode: 0o755 });
   }
 

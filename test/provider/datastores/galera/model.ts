@@ -30,8 +30,8 @@ const flags: Record<string, object> = {
   locked: { lockedOut: true },
 };
 /**
- * What `,is=10.11` says of a member's version, `,data=10.11` of one whose server was made again, `,has=11.8` of what is
- * installed, and `,tables=10.11` of its system tables.
+ * The version flags: `,is=10.11` sets all of a member's versions, `,data=10.11` that of the data under a replaced
+ * server, `,has=11.8` the installed one, and `,tables=10.11` that of the system tables.
  */
 const versions: Record<string, (version: string) => object> = {
   is: (version) => ({ version, writtenBy: version, tables: version }),
@@ -42,9 +42,9 @@ const versions: Record<string, (version: string) => object> = {
 };
 
 /**
- * One sight in a word: `blank`, `whole@A:95`, `synced@A/3,unsecured`. The letter names a history, the number after the
- * colon a position in it, that after the slash a size of the cluster; `,flags` say what is not as usual, `,by=2+1`
- * whose certificates it has, `,over=db-1=B:95` over what it was chosen, `,knows=a` who may log in.
+ * Parses a status from a shorthand such as `blank`, `whole@A:95` or `synced@A/3,unsecured`. The letter is the state
+ * UUID, the number after the colon the seqno, and the one after the slash the cluster size. Flags follow commas:
+ * `,by=2+1` sets the CAs, `,over=db-1=B:95` the data abandoned by a forced recovery, and `,knows=a` the accounts.
  */
 export function sight(text: string, members: number): Status {
   const [head = "", ...rest] = text.split(",");
@@ -62,7 +62,7 @@ export function sight(text: string, members: number): Status {
     ...prepared,
   });
   const down = (data: object, extra: object = {}) => ({ is: "down", data, ...prepared, ...extra });
-  // Of torn data InnoDB tells history and position, or nobody does; of partial ones mostly nobody.
+  // For torn data, InnoDB reports both UUID and seqno or neither. For partial data it usually reports neither.
   const nobodyTells = seqno === "-1" && (kind === "torn" || !head.includes("@"));
   const data = (is: string) => ({
     is,
@@ -112,11 +112,11 @@ export function sight(text: string, members: number): Status {
 /** The names of `count` members. */
 export const named = (count: number): string[] => Array.from({ length: count }, (_, index) => `db-${index + 1}`);
 
-/** The same sight of each of `members`. */
+/** Returns the same status for each of `members`. */
 export const all = (members: string[], text: string): Seen =>
   Object.fromEntries(members.map((name) => [name, sight(text, members.length)]));
 
-/** What the guests show once `step` is done on `on`: all of its members, or those that it reached before a cut. */
+/** Returns the statuses after `step` has run on `on`: all of its members, or those reached before an interruption. */
 export function after(observed: Seen, step: Step, on: string[] = step.on): Seen {
   const next = structuredClone(observed);
   const change = (change: object) => on.forEach((name) => Object.assign(next[name]!, change));
@@ -130,7 +130,7 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
     case "mount":
       change({ mounted: true });
       break;
-    // With which options a silent server runs is seen to be as before, until it is started anew.
+    // An unresponsive server counts as having its old options until it restarts.
     case "configure":
       on.forEach((name) => next[name]!.is !== "silent" && Object.assign(next[name]!, { configured: true }));
       on.forEach((name) => haveAlike(next, name));
@@ -158,7 +158,7 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
       break;
     case "resize":
       return step.argument === "idle" ? next : after(observed, { ...step, do: "restart" }, on);
-    // One that was to answer nobody and does is configured; where all let nobody in, one that is down is started.
+    // A member that responds again is configured. If all members reject logins, one that is down is started.
     case "restart":
       on.filter(
         (name) =>
@@ -196,7 +196,7 @@ export function after(observed: Seen, step: Step, on: string[] = step.on): Seen 
   return next;
 }
 
-/** What the guests may show when `step` is cut on its first member, beside doing nothing and being done. */
+/** Returns the intermediate states that `step` can leave if it is interrupted on its first member. */
 export function during(observed: Seen, step: Step): Seen[] {
   const [name] = step.on as [string];
   const self = observed[name]!;
@@ -207,7 +207,7 @@ export function during(observed: Seen, step: Step): Seen[] {
     case "bootstrap":
     case "recover": {
       const over = JSON.parse(step.argument ?? "{}") as Record<string, string>;
-      // Killed: what it has committed is told by its data all the same.
+      // The data of a killed server still shows what it committed.
       const begun =
         self.is === "down" && ["whole", "torn"].includes(self.data.is)
           ? [{ ...self.data, is: "whole", safeToBootstrap: true } as DataDirectoryState]
@@ -220,7 +220,7 @@ export function during(observed: Seen, step: Step): Seen[] {
       decide(decided, name, over);
       return [marked, decided, ...begun.map((data) => ({ ...decided, [name]: { ...decided[name], data } as Status }))];
     }
-    // The marker goes before the data: an empty volume never says that it had some.
+    // The marker changes first, so an empty volume is never marked as initialized.
     case "clean":
       return shows(
         { [name]: { ...self, hasHadData: false } as Status },
@@ -253,7 +253,7 @@ export function during(observed: Seen, step: Step): Seen[] {
   }
 }
 
-/** What one member is told of accounts all do: who had lost them lets us in again. */
+/** Replicates the accounts to all members, so that locked members accept logins again. */
 function secure(observed: Seen): void {
   for (const [name, each] of Object.entries(observed))
     if (each.is === "silent" && each.lockedOut) start(observed, name, true);
@@ -261,14 +261,17 @@ function secure(observed: Seen): void {
     if (each.is === "up") Object.assign(each, { secured: true, ...(each.accounts && { accounts: "all" }) });
 }
 
-/** The version that is wanted, where that is another; else the one that was there. */
+/** Installs the version that the step's note names, or else the previous one. */
 function install(self: Prepared, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
   delete self.unheld;
 }
 
-/** One has an older version's defaults while another has that, and one that is down takes over what others have. */
+/**
+ * Keeps an older version's defaults while another member runs that version. A member that is down adopts the others'
+ * defaults.
+ */
 function haveAlike(observed: Seen, name: string): void {
   const self = observed[name] as Prepared;
   const others = Object.entries(observed).flatMap(([other, status]) =>
@@ -288,7 +291,7 @@ function haveAlike(observed: Seen, name: string): void {
   else delete self.olderDefaults;
 }
 
-/** What is not on the volume is gone. */
+/** Drops everything that is not on the data volume. */
 function newDisk(self: Prepared): void {
   delete self.olderDefaults;
   self.recoveryOff = true;
@@ -298,19 +301,19 @@ function newDisk(self: Prepared): void {
   delete self.unheld;
 }
 
-/** Writes down what the cluster goes on without. */
+/** Records the data that a forced recovery abandons. */
 function decide(observed: Seen, name: string, chosenOver: Record<string, string>): void {
   for (const other of Object.keys(chosenOver))
     if ((observed[other] as Prepared).mounted) Object.assign(observed[other]!, { left: true });
   Object.assign(observed[name]!, { left: false, chosenOver });
 }
 
-/** Starts a member in the cluster that runs; without one, from its own data or as a new cluster. */
+/** Joins a member to the running cluster. If there is none, bootstraps from its data or creates a new cluster. */
 function start(observed: Seen, name: string, secured: boolean): void {
   const uuid = historyOf(observed, name);
   const had = observed[name]!;
   const { version } = had as Prepared;
-  // Data of its own keep their system tables; what it is given has the giver's.
+  // Existing data keeps its system tables. Transferred data has the donor's.
   const given = had.is === "down" && (had.data.is === "none" || had.data.is === "partial") && version !== undefined;
   observed[name] = {
     ...preparedOf(had),
@@ -329,8 +332,8 @@ function start(observed: Seen, name: string, secured: boolean): void {
 }
 
 /**
- * Stops a member gracefully: the others, who have received all that it has committed, shrink their cluster, and who is
- * the last of it knows that. One that was still starting has but a part of the data.
+ * Stops a member gracefully. The others have all of its commits and shrink the cluster, and the last member is marked
+ * safe to bootstrap. A member that was still starting is left with partial data.
  */
 function stop(observed: Seen, name: string): void {
   agree(observed);
@@ -354,7 +357,7 @@ function stop(observed: Seen, name: string): void {
 const inPrimary = (observed: Seen) =>
   Object.entries(observed).flatMap(([name, each]) => (each.is === "up" && each.primary ? [[name, each] as const] : []));
 
-/** Who answers nobody takes part all the same. */
+/** Updates the view of all primary members. Unresponsive members still count towards the size. */
 function agree(observed: Seen): void {
   const members = inPrimary(observed);
   const silent = Object.values(observed).filter(({ is }) => is === "silent").length;
@@ -371,7 +374,7 @@ function historyOf(observed: Seen, seed?: string): string {
   );
 }
 
-/** A state transfer takes one donor, which is not Synced for as long, and the one that joins counts already. */
+/** Returns the statuses during a state transfer: the donor is not Synced, and the joiner already counts. */
 function withDonor(observed: Seen): Seen {
   const members = inPrimary(observed);
   return Object.fromEntries(

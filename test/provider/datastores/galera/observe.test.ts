@@ -18,23 +18,23 @@ import {
 import { predictionsOf } from "../../../support/predictions";
 
 const sum = sha256(JSON.stringify(["shop", "test", "db", self.name, self.volume]));
-/** Of the file system that we make on this member's volume. */
+/** The UUID of the file system that the package creates on this member's volume. */
 const ourUuid = `${sum.slice(0, 8)}-${sum.slice(8, 12)}-5${sum.slice(13, 16)}-8${sum.slice(17, 20)}-${sum.slice(20, 32)}`;
 
 describe("galera observe", () => {
-  it("of a new server sees what a preview takes for one", async () => {
+  it("reports a new server as a preview assumes it", async () => {
     deepEqual(
       (await probe({ disk: "disk=blank\n", version: "", missing: "mariadb-server\n", text: "", authority: "" })).sight,
       galera.model.newServer,
     );
   });
 
-  it("takes a volume for mounted only once it is marked: a cut between the two is mended by mounting again", async () => {
+  it("counts a volume as mounted only once it is marked, so that an interrupted mount is repeated", async () => {
     const { sight } = await probe({ disk: `TYPE=xfs\nUUID=${ourUuid}\nmounted=yes\nfiles=0\n---\n` });
     deepEqual(sight, { is: "down", data: { is: "none" }, ...prepared, mounted: false, hasHadData: false });
   });
 
-  it("of a member that runs sees its own view", async () => {
+  it("reports a running member's own view", async () => {
     const { sight } = await probe({
       unit: "active",
       wsrep: status({ cluster_size: 2, local_state_comment: "Donor/Desynced" }),
@@ -55,7 +55,7 @@ describe("galera observe", () => {
     });
   });
 
-  it("of a healthy member sees what a preview takes for one, but for its history", async () => {
+  it("reports a healthy member as a preview assumes it, except for its state UUID", async () => {
     const { sight } = await probe({ unit: "active", wsrep: status(), disk: volume({ hasHadData: true }) });
     deepEqual(
       { ...predictionsOf(galera.model).toStored({ "db-2": sight })["db-2"], uuid: "known" },
@@ -63,7 +63,7 @@ describe("galera observe", () => {
     );
   });
 
-  it("sees by which version its data were opened, of which its system tables are, and that its packages are not held", async () => {
+  it("reports the versions of the data and the system tables, and packages that are not held", async () => {
     const { sight } = await probe({
       disk: volume({ hasHadData: true }).replace("\nfiles", "\nwrittenBy=11.8\nfiles"),
       files: `${grastate(uuid, 95)}tables=10.11.19-MariaDB\n`,
@@ -80,12 +80,12 @@ describe("galera observe", () => {
     });
   });
 
-  it("a minority is not Primary, and an administrator who cannot log in is not secured", async () => {
+  it("reports a minority as not Primary, and a failed administrator login as not secured", async () => {
     const { sight } = await lookLong({ unit: "active", wsrep: status({ cluster_status: "non-Primary" }), login: "" });
     deepEqual([sight.is === "up" && sight.primary, sight.is === "up" && sight.secured], [false, false]);
   });
 
-  it("is secured only with exactly the wanted passwords, as MariaDB keeps one, several, and one that had several", async () => {
+  it("reports a member as secured only with exactly the desired passwords, however MariaDB stores them", async () => {
     const [present, former, other] = ["not-a-secret", "former-secret", "other-secret"].map(way);
     const rest = { access: 549755813887, version_id: 101119, ssl_type: 1 };
     for (const [priv, passwords, secured] of [
@@ -94,8 +94,7 @@ describe("galera observe", () => {
       [{ ...rest, ...present, auth_or: [{}, former] }, ["not-a-secret", "former-secret"], true],
       [{ ...rest, ...former, auth_or: [present, {}] }, ["not-a-secret", "former-secret"], true],
       [{ ...rest, ...present, auth_or: [{}, former, other] }, ["not-a-secret", "other-secret", "former-secret"], true],
-      // One that was to end and works, one that is to work and does not, another in its place, another kind, and
-      // nobody.
+      // A leftover password, a missing one, a wrong one, another plugin, and no account.
       [{ ...rest, ...present, auth_or: [{}, former] }, ["not-a-secret"], false],
       [{ ...rest, ...present }, ["not-a-secret", "former-secret"], false],
       [{ ...rest, ...present, auth_or: [{}, other] }, ["not-a-secret", "former-secret"], false],
@@ -121,7 +120,7 @@ describe("galera observe", () => {
     }
   });
 
-  it("one that lets root in and do nothing has lost its accounts, as one that keeps it out", async () => {
+  it("reports a member whose root has no privileges as locked out", async () => {
     const denied =
       "ERROR 1142 (42000) at line 2: SELECT command denied to user 'root'@'localhost' for table `mysql`.`global_priv`";
     const { sight } = await probe({
@@ -139,14 +138,14 @@ describe("galera observe", () => {
     });
   });
 
-  it("one whose volume does not appear in time cannot be seen: it may hold the newest data", async () => {
+  it("reports a member whose volume does not appear as unreachable, because it may have the newest data", async () => {
     deepEqual((await lookLong({ disk: "disk=absent\n" })).sight, {
       is: "unreachable",
       why: `its volume ${self.volume} is not attached`,
     });
   });
 
-  it("one whose marker says so has left", async () => {
+  it("reads from the marker that a member has left", async () => {
     for (const left of [true, false]) {
       const { sight } = await probe({ disk: volume({ hasHadData: true, left }), files: grastate(uuid, 95) });
       deepEqual(sight, {
@@ -159,13 +158,13 @@ describe("galera observe", () => {
     }
   });
 
-  it("one whose marker says so was started by a person's decision", async () => {
+  it("reads from the marker that a member was chosen in a forced recovery", async () => {
     const chosenOver = { "db-1": `${uuid}:95` };
     const { sight } = await probe({ unit: "active", wsrep: status(), disk: volume({ hasHadData: true, chosenOver }) });
     deepEqual("chosenOver" in sight && sight.chosenOver, chosenOver);
   });
 
-  describe("of members that are just finding each other", () => {
+  describe("while members are still connecting to each other", () => {
     const before =
       (end: number, then: string, earlier = "") =>
       (seconds: number) =>
@@ -192,7 +191,7 @@ describe("galera observe", () => {
       deepEqual([sight.is, waited], ["down", 30]);
     });
 
-    it("waits a minute and no longer, and says what it then sees", async () => {
+    it("waits at most a minute, then reports the current state", async () => {
       const starting = await lookLong({ unit: "activating" });
       deepEqual([starting.sight.is, starting.waited], ["starting", 60]);
       const split = await lookLong({ unit: "active", wsrep: status({ cluster_status: "non-Primary" }) });
@@ -205,8 +204,8 @@ describe("galera observe", () => {
     });
   });
 
-  describe("at a glance", () => {
-    it("waits neither for members that find each other nor for a volume", async () => {
+  describe("in passive mode", () => {
+    it("waits neither for connecting members nor for a volume", async () => {
       for (const [answers, is] of [
         [{ unit: "activating" }, "starting"],
         [{ unit: "active", wsrep: status({ cluster_status: "non-Primary" }) }, "up"],
@@ -217,7 +216,7 @@ describe("galera observe", () => {
       }
     });
 
-    it("lets no data tell their position, and says that nobody asked; what they told before it takes", async () => {
+    it("does not recover a position and reports that, but uses one that was recovered earlier", async () => {
       const killed = { files: grastate(uuid), disk: volume({ hasHadData: true }), passive: true };
       const { sight, commands } = await probe(killed);
       deepEqual(sight.is === "down" && sight.data, {
@@ -235,21 +234,21 @@ describe("galera observe", () => {
       deepEqual(told.sight.is === "down" && told.sight.data, { is: "whole", uuid, seqno: 42, safeToBootstrap: false });
     });
 
-    it("sees of one that runs what a look sees", async () => {
+    it("reports a running member as an active observation does", async () => {
       const runs = { unit: "active", wsrep: status(), disk: volume({ hasHadData: true }) };
       deepEqual((await probe({ ...runs, passive: true })).sight, (await probe(runs)).sight);
     });
   });
 
   for (const unit of ["inactive", "failed", "unknown"])
-    it(`one whose unit is ${unit} is down`, async () => equal((await probe({ unit })).sight.is, "down"));
+    it(`reports a member whose unit is ${unit} as down`, async () => equal((await probe({ unit })).sight.is, "down"));
 
   for (const unit of ["activating", "deactivating"])
-    it(`one whose unit is ${unit} is taken for starting, after a minute`, async () =>
+    it(`reports a member whose unit is ${unit} as starting, after a minute`, async () =>
       equal((await lookLong({ unit })).sight.is, "starting"));
 
   for (const unit of ["active", "reloading", "maintenance"])
-    it(`one whose unit is ${unit} and that does not answer, be it for want of a connection, is silent: it may well run`, async () => {
+    it(`reports a member whose unit is ${unit} as silent if it has no free connection`, async () => {
       const { sight } = await lookLong({
         unit,
         wsrep: "ERROR 1040 (HY000): Too many connections\n",
@@ -263,7 +262,7 @@ describe("galera observe", () => {
       });
     });
 
-  it("one that does not answer gets a minute for it", async () => {
+  it("gives an unresponsive member a minute to respond", async () => {
     const { sight, waited } = await lookLong({ unit: "active", wsrep: (seconds) => (seconds < 30 ? "" : status()) });
     deepEqual([sight.is, waited], ["up", 30]);
   });
@@ -276,19 +275,19 @@ describe("galera observe", () => {
 
     it("after a clean stop is whole", async () =>
       deepEqual(await data(grastate(uuid, 95, 1)), { is: "whole", uuid, seqno: 95, safeToBootstrap: true }));
-    it("after a crash is whole, its position unknown when MariaDB cannot tell it", async () =>
+    it("is whole after a crash, with an unknown position if MariaDB cannot recover it", async () =>
       deepEqual(await data(grastate(uuid)), { is: "whole", uuid, seqno: -1, safeToBootstrap: false }));
     it("is none where there is no tablespace", async () => deepEqual(await data(""), { is: "none" }));
-    it("without a history is torn, though it is said to be safe: Galera forgets it for as long as tables change", async () => {
+    it("is torn without a state UUID even if marked safe, because Galera clears the UUID during DDL", async () => {
       deepEqual(await data(grastate(nil, -1, 1)), { is: "torn", uuid: nil, seqno: -1, safeToBootstrap: true });
     });
-    it("whose last transfer was not on the disk is partial, however whole it looks", async () => {
+    it("is partial if the last transfer was not flushed, even if it appears whole", async () => {
       for (const files of [`cut=yes\n${grastate(uuid, 95)}`, `cut=yes\n${grastate(nil)}`])
         equal(((await data(files)) as { is: string }).is, "partial", files);
     });
-    it("without Galera's file is torn: somebody put it there, and MariaDB tells what it is", async () =>
+    it("is torn without grastate.dat, as after a manual restore", async () =>
       deepEqual(await data("tablespace=yes\n"), { is: "torn", uuid: nil, seqno: -1, safeToBootstrap: false }));
-    it("in the middle of a transfer is partial, whatever its file says", async () => {
+    it("is partial during a transfer, whatever grastate.dat says", async () => {
       for (const files of [
         `transfer=yes\n${grastate(uuid, 95)}`,
         "transfer=yes\n",
@@ -296,14 +295,14 @@ describe("galera observe", () => {
       ])
         equal(((await data(files)) as { is: string }).is, "partial", files);
     });
-    it("made for a new cluster whose first start failed is none: nobody wrote to it", async () => {
+    it("is none if the first start of a new cluster failed, because nothing was written", async () => {
       deepEqual(await data("tablespace=yes\nfresh=yes\n"), { is: "none" });
       deepEqual(await data(`fresh=yes\n${grastate(nil)}`), { is: "none" });
       deepEqual(await data(`fresh=yes\n${grastate(uuid, 2)}`), { is: "whole", uuid, seqno: 2, safeToBootstrap: false });
     });
   });
 
-  describe("of a volume that is foreign for its marker alone says which file it is, and what is wrong in it", () => {
+  describe("names the file and the problem when only the marker makes a volume foreign", () => {
     const why = async (disk: string) => {
       const { sight } = await probe({ disk });
       return sight.is === "foreign" ? sight.why : sight.is;
@@ -337,17 +336,17 @@ describe("galera observe", () => {
     ] as const)
       it(what, async () => equal(await why(marked(text)), `its marker, .datastore.json at its root, ${says}`));
 
-    it("lost: what it should be", async () =>
+    it("a missing marker, with the content to restore", async () =>
       equal(
         await why(`TYPE=xfs\nUUID=${ourUuid}\nmounted=yes\nfiles=2\n---\n`),
         `we formatted it, but its marker is gone: with ${marker({ hasHadData: true })} in .datastore.json at its root it is taken as it is`,
       ));
 
-    it("with what it should be, it is taken as it is", async () =>
+    it("accepts the volume once the marker is restored", async () =>
       equal(await why(marked(marker({ hasHadData: true }))), "down"));
   });
 
-  it("a volume of another member, cluster, or of nobody is foreign, and says whose", async () => {
+  it("reports another member's, another cluster's or an unmarked volume as foreign, and names its owner", async () => {
     for (const [disk, why] of [
       [volume({ member: "db-1" }), "db-1 of shop/test/db"],
       [volume({ cluster: "sales" }), "db-2 of shop/test/sales"],
@@ -362,18 +361,18 @@ describe("galera observe", () => {
 
   for (const [what, answers, expected] of [
     ["an options file that differs", { text: "other" }, [true, false]],
-    ["another cluster's authority, as a killed create leaves it", { authority: "other" }, [true, false]],
-    ["a set of packages that a cut left half", { missing: "mariadb-backup\nsocat\n" }, [false, true]],
-    ["packages that the image brought, without the guard of their server", { guarded: false }, [false, true]],
-    ["another version than the wanted one", { options: { version: "11.4" } }, [false, true]],
-    ["the wanted version", { options: { version: "10.11" } }, [true, true]],
+    ["a different CA, left by an interrupted creation", { authority: "other" }, [true, false]],
+    ["an interrupted package installation", { missing: "mariadb-backup\nsocat\n" }, [false, true]],
+    ["preinstalled packages without the start guard", { guarded: false }, [false, true]],
+    ["a version other than the desired one", { options: { version: "11.4" } }, [false, true]],
+    ["the desired version", { options: { version: "10.11" } }, [true, true]],
   ] as const)
-    it(`${what} is seen`, async () => {
+    it(`detects ${what}`, async () => {
       const { sight } = await probe(answers);
       deepEqual(sight.is === "down" && [sight.installed, sight.configured], expected);
     });
 
-  it("of a healthy member takes six looks: unit, view, volume, packages, versions, login", async () => {
+  it("needs six probes for a healthy member: unit, view, volume, packages, versions, login", async () => {
     equal((await probe({ unit: "active", wsrep: status() })).commands.length, 6);
   });
 

@@ -9,7 +9,7 @@ const refused = (key: string, value: unknown = "x") =>
   problems({ configuration: { [key]: value } }).some(({ property }) => property === `configuration.${key}`);
 
 describe("galera options", () => {
-  it("the least that must be said is the vendor", () => {
+  it("requires only the vendor", () => {
     deepEqual(parseOrThrow(options, { vendor: "mariadb" }, "options"), { vendor: "mariadb", configuration: {} });
     deepEqual(
       validationFailuresOf(options, {}).map(({ property }) => property),
@@ -102,7 +102,7 @@ describe("galera options", () => {
 
   it("an option that does not exist is refused, not ignored", () => ok(problems({ settings: {} }).length > 0));
 
-  it("usual settings are the user's own", () => {
+  it("allows common settings", () => {
     for (const key of [
       "max_connections",
       "slow-query-log",
@@ -129,7 +129,7 @@ describe("galera options", () => {
     ])
       ok(!refused(key, "4"), key);
     ok(!refused("wsrep_provider_options", "gcs.fc_limit=256; evs.suspect_timeout=PT10S;gcs.fc_factor=0.8"));
-    // As Galera's documentation has it for networks with long ways.
+    // Galera's documentation recommends these for high-latency networks.
     ok(
       !refused(
         "wsrep_provider_options",
@@ -140,7 +140,7 @@ describe("galera options", () => {
       ok(!refused("max_connections", value));
   });
 
-  it("nobody gives others other writes than it has, or skips theirs", () => {
+  it("refuses settings that filter, rewrite or skip replicated writes", () => {
     const wrong: [string, string][] = [
       ["binlog_do_db", "shop"],
       ["binlog-ignore-db", "logs"],
@@ -182,12 +182,12 @@ describe("galera options", () => {
     "init_file",
     "skip_grant_tables",
   ];
-  for (const key of owned) it(`${key} is not`, () => ok(refused(key)));
+  for (const key of owned) it(`refuses ${key}`, () => ok(refused(key)));
 
-  it("init_file is not, for what it does is not replicated", () =>
+  it("refuses init_file, because its statements are not replicated", () =>
     equal(reservedSettingReason("init_file"), "its statements are not replicated, so the members would diverge"));
 
-  it("nor in any other spelling that MariaDB takes", () => {
+  it("refuses reserved settings in every spelling that MariaDB accepts", () => {
     for (const key of [
       "wsrep-on",
       "WSREP_ON",
@@ -210,7 +210,7 @@ describe("galera options", () => {
       ok(refused(key), key);
   });
 
-  it("nor what would leave it without TLS, network, or the data below the data directory", () => {
+  it("refuses settings that disable TLS or networking, or move data out of the data directory", () => {
     for (const key of [
       "skip-networking",
       "skip_networking",
@@ -228,7 +228,7 @@ describe("galera options", () => {
       ok(refused(key), key);
   });
 
-  it("nor by the first letters of its name, which MariaDB completes", () => {
+  it("refuses abbreviations of reserved settings, which MariaDB expands", () => {
     for (const key of [
       "datadi",
       "bind-addr",
@@ -243,7 +243,7 @@ describe("galera options", () => {
       ok(refused(key), key);
   });
 
-  it("a name is a name: no value, section or second line comes with it", () => {
+  it("refuses a name that contains a value, a section or a second line", () => {
     for (const key of [
       "a b",
       "a=b",
@@ -261,7 +261,7 @@ describe("galera options", () => {
       ok(refused(key), JSON.stringify(key));
   });
 
-  it("whatever is put before and however it is written", () =>
+  it("refuses reserved settings with any prefixes, case and separators", () =>
     fc.assert(
       fc.property(
         fc.array(fc.constantFrom("loose", "skip", "disable", "enable", "maximum", "autoset"), { maxLength: 3 }),

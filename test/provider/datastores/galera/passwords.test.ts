@@ -14,8 +14,8 @@ type Passwords = [string, ...string[]];
 type Way = Partial<ReturnType<typeof way>>;
 
 /**
- * Members with one user of clients, whom MariaDB keeps as 10.11 does; each statement replicates, and a run is cut after
- * so many.
+ * Creates fake members with one client account, stored as in MariaDB 10.11. Every statement replicates, and a run is
+ * interrupted after `cut.after` statements.
  */
 function guests() {
   const statements: string[] = [];
@@ -24,7 +24,7 @@ function guests() {
   const execute = (statement: string) => {
     if (statements.length >= cut.after) throw new Error("the run is cut");
     statements.push(statement);
-    // This unlocks the user, and leaves each way to log in.
+    // This statement unlocks the user and keeps its login methods.
     if (
       !statement.includes("root@'%'") ||
       statement === "ALTER USER root@'%', mysql@localhost ACCOUNT UNLOCK PASSWORD EXPIRE NEVER"
@@ -69,7 +69,7 @@ function guests() {
   });
   const members = named(3);
   const of = cluster(members, {}, async (name) => guest(name));
-  /** One look, one plan and its steps but the last, which waits for the members. */
+  /** Observes, plans, and runs all steps except `verify`, which would wait for the members. */
   const run = async (passwords: Passwords): Promise<string[]> => {
     const observed = all(members, "synced");
     for (const [name, sight] of Object.entries(observed))
@@ -90,7 +90,7 @@ describe("a rotation of Galera's passwords", () => {
   const known = ["not-a-secret", "new-password", "another-password"];
   const those = fc.shuffledSubarray(known, { minLength: 1 });
 
-  it("is one step on one member, which tells the server hashes alone, and makes the user and all that he may do by one statement", async () => {
+  it("is one step on one member, sends only hashes, and creates the user with its privileges in one statement", async () => {
     const { run, statements, works } = guests();
     await run(["not-a-secret"]);
     deepEqual(await run(["new-password", "not-a-secret"]), ["secure db-1", "verify db-1 db-2 db-3"]);
@@ -102,7 +102,7 @@ describe("a rotation of Galera's passwords", () => {
     deepEqual(await run(["new-password"]), []);
   });
 
-  it("ends with exactly the wanted passwords, wherever it is cut, planned again, or taken back", () =>
+  it("ends with exactly the desired passwords after any interruption or revert", () =>
     fc.assert(
       fc.asyncProperty(those, those, fc.nat(3), fc.nat(3), async (first, then, cut, again) => {
         const at = guests();
@@ -114,7 +114,7 @@ describe("a rotation of Galera's passwords", () => {
           const before = known.filter(at.works);
           at.cut.after = at.statements.length + after;
           await at.run(passwords as Passwords);
-          // On the way too: who is to be let in before and after always is.
+          // A password that is valid before and after the change works throughout.
           for (const password of before.filter((each) => passwords.includes(each))) ok(at.works(password), password);
         }
         at.cut.after = Infinity;

@@ -19,7 +19,9 @@ const known = (version: string): Set<string> =>
     ),
   );
 
-/** A guest with Percona's server, what it was told, and the files that it was given. `answer` is what it says. */
+/**
+ * Creates a fake Percona guest that records its input and the files written. `answer` supplies the output of probes.
+ */
 function guestOf(answer: (command: string, input: string) => string = () => "") {
   const told: string[] = [];
   const files = new Map<string, string>();
@@ -50,7 +52,7 @@ describe("a Galera member with Percona's server", () => {
       );
   });
 
-  it("starts by a unit that begins a cluster too, and that makes no data of its own before a member has others'", async () => {
+  it("has a unit that can also bootstrap, and that does not initialize data before a join", async () => {
     const { guest, files } = guestOf();
     await installUnitGuards(guest);
     const unit = files.get("/etc/systemd/system/mysql.service.d/datastore.conf")!;
@@ -67,7 +69,7 @@ describe("a Galera member with Percona's server", () => {
     deepEqual([told, files.size], [[], 0]);
   });
 
-  it("comes from Percona's repository of the version that the others have, beside that of its telemetry agent", async () => {
+  it("installs the other members' version from Percona's repository, and adds the telemetry repository", async () => {
     const { guest, files } = guestOf((command) => (command.includes("VERSION_CODENAME") ? "bookworm\n" : ""));
     const other = guestOf(() => "1:8.0.40-31-1.bookworm\n").guest;
     const reach = async (name: string) => (name === "db-1" ? guest : other);
@@ -75,7 +77,7 @@ describe("a Galera member with Percona's server", () => {
     match(files.get("/etc/apt/sources.list.d/datastores.list")!, /\/pxc-80\/apt bookworm main\n.*\/telemetry\/apt /);
   });
 
-  it("takes a new password beside the former one, and ends that when it is no longer wanted", async () => {
+  it("keeps the previous password beside a new one, and discards it once it is removed", async () => {
     const { guest, told } = guestOf();
     await secureAccounts(guest, ["new", "old"]);
     await secureAccounts(guest, ["new"]);
@@ -89,7 +91,7 @@ describe("a Galera member with Percona's server", () => {
     ]);
   });
 
-  it("is secured once its administrator has just the wanted passwords, and each lets in", async () => {
+  it("is secured once the administrator has exactly the desired passwords and each works", async () => {
     const secured = async (row: string, works: string[], ...passwords: [string, ...string[]]) => {
       const { guest } = guestOf((command, input) => {
         if (command.includes("mysql.user")) return row;
@@ -105,7 +107,7 @@ describe("a Galera member with Percona's server", () => {
     equal(await secured("ERROR 1045\n", [], "new"), false);
   });
 
-  it("is asked for settings that Percona's server has, and not for MariaDB's", () => {
+  it("checks setting names against Percona's list, not MariaDB's", () => {
     const wanted = { vendor: "percona", version: "8.0" };
     deepEqual(unknownSettings(["max_connections", "pxc_strict_mode"], wanted), []);
     equal(unknownSettings(["aria_block_size"], wanted).length, 1);

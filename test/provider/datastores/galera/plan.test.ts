@@ -11,8 +11,8 @@ import { predictionsOf } from "../../../support/predictions";
 const { toStored: kept, assume: recall, afterServerReplaced: underNew } = predictionsOf(previewModel);
 
 /**
- * The words of `seen:` are of db-1, db-2, … in turn, or of the member that one names: `db-7=synced`. Who is seen and
- * not wanted leaves.
+ * Parses the words of `seen:`. They describe db-1, db-2, … in order, unless one names its member: `db-7=synced`. A
+ * member that is observed but not desired leaves.
  */
 const statuses = (words: string[]): Seen =>
   Object.fromEntries(
@@ -38,7 +38,7 @@ describe("galera plan", () => {
     seen: statuses(observed),
   }));
 
-  it("what a preview takes for a new server is what the planner knows as such", () => {
+  it("bootstraps from the status that a preview assumes for a new server", () => {
     deepEqual(lines(plan({ members: ["db-1"] }, { "db-1": galera.model.newServer })).slice(0, 4), [
       "install db-1",
       "mount db-1",
@@ -48,7 +48,7 @@ describe("galera plan", () => {
     deepEqual(galera.model.newServer, sight("blank", 1));
   });
 
-  it("a cluster that is down is never left at that, though the position of one that is to leave is unknown", () => {
+  it("never returns an empty plan for a cluster that is down, even if a leaving member's position is unknown", () => {
     for (const lacks of ["uninstalled", "unmounted", "unconfigured"])
       notDeepEqual(
         answer({ members: named(3) }, { ...all(named(3), "whole:95"), "db-4": sight(`whole:-1,${lacks}`, 4) }),
@@ -57,14 +57,14 @@ describe("galera plan", () => {
       );
   });
 
-  it("a member that is to leave is prepared only where the cluster starts from it", () => {
+  it("prepares a leaving member only if the cluster bootstraps from it", () => {
     const beside = (leaver: string) =>
       answer({ members: named(3) }, { ...all(named(3), "whole:81"), "db-4": sight(leaver, 4) });
     ok(beside("whole:95,uninstalled").includes("install db-4"));
     ok(!beside("whole:80,uninstalled").includes("install db-4"));
   });
 
-  it("a member that nobody looked at is no reason to act", () => {
+  it("refuses to act if a member was not observed", () => {
     const observed = all(named(3), "synced");
     delete observed["db-2"];
     throws(() => plan({ members: named(3) }, observed), {
@@ -74,22 +74,22 @@ describe("galera plan", () => {
   });
 });
 
-describe("galera: a server that is made again over its volume", () => {
+describe("galera: a replaced server with its existing volume", () => {
   const made = (word: string) => underNew(sight(word, 3));
 
-  it("holds what its member held, unprepared, and where that ran its position is unknown", () => {
+  it("keeps its data and is unprepared, with an unknown position if it was running", () => {
     deepEqual(made("whole@B:95,left"), sight("whole@B:95,left,uninstalled,unmounted,unconfigured", 3));
     deepEqual(made("synced@B"), sight("whole@B:-1,uninstalled,unmounted,unconfigured", 3));
     deepEqual(made("ready"), galera.model.newServer);
     deepEqual(made("foreign"), sight("foreign", 3));
   });
 
-  it("is as new where nobody knows what its member held", () => {
+  it("counts as new if its data is unknown", () => {
     for (const word of ["starting", "unreachable", "split@0"]) deepEqual(made(word), galera.model.newServer, word);
   });
 });
 
-describe("galera recall", () => {
+describe("galera: the status that a preview assumes", () => {
   const recalled = (...words: (string | undefined)[]) =>
     recall(
       named(words.length),
@@ -97,14 +97,14 @@ describe("galera recall", () => {
     );
   const well = (observed: Seen) => plan({ members: Object.keys(observed) }, observed).length === 0;
 
-  it("of members of whom nothing is known is a well cluster of them", () => {
+  it("is a healthy cluster if nothing is known", () => {
     for (const count of [1, 3, 5]) ok(well(recall(named(count), {})));
   });
 
-  it("takes those who were up, starting, or receiving for well, and for one cluster", () =>
+  it("treats members that were up, starting or joining as one healthy cluster", () =>
     ok(well(recalled("synced@B/2", "starting", "joining@B/1", "joining@A/9", undefined))));
 
-  it("keeps what does not pass by itself: who is down, and whose volume is somebody else's", () => {
+  it("keeps lasting states: members that are down, and foreign volumes", () => {
     const observed = recalled("synced@B/2", "whole@B:95", "foreign", "blank", "whole@B:95,left");
     deepEqual(
       [observed["db-2"], observed["db-3"], observed["db-4"], observed["db-5"]],
@@ -116,7 +116,7 @@ describe("galera recall", () => {
     ]);
   });
 
-  it("keeps what a well member lacks", () => {
+  it("keeps a healthy member's pending steps", () => {
     deepEqual(lines(plan({ members: named(2) }, recalled("synced,unconfigured", "synced"))), [
       "configure db-1",
       "verify db-1 db-2",
@@ -128,7 +128,7 @@ describe("galera recall", () => {
     ]);
   });
 
-  it("keeps that members know other accounts, and only then which", () => {
+  it("keeps the accounts only if they differ between members", () => {
     const remembered = (...words: string[]) =>
       kept(Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)])));
     deepEqual(
@@ -138,7 +138,7 @@ describe("galera recall", () => {
     ok(!("accounts" in remembered("synced,knows=all", "synced,knows=all")["db-1"]!));
   });
 
-  it("takes a member that never could be seen for new, or for one that has still to leave", () => {
+  it("treats a member that was never reachable as new, or as still having to leave", () => {
     for (const words of [
       ["synced", "unreachable", "synced"],
       ["blank", "unreachable", "ready"],
@@ -147,7 +147,7 @@ describe("galera recall", () => {
     ok(well(recall(named(2), { "db-1": sight("synced", 2), "db-2": sight("unreachable", 2) }, ["db-2"])));
   });
 
-  it("counts only those who are up", () => {
+  it("counts only running members in the cluster size", () => {
     const observed = recalled("synced/3", "synced/3", "whole:95");
     deepEqual(
       [observed["db-1"], observed["db-2"]].map((each) => each?.is === "up" && each.size),
@@ -155,14 +155,14 @@ describe("galera recall", () => {
     );
   });
 
-  it("keeps that the cluster has members who are not known", () => {
+  it("keeps the fact that the cluster has unknown members", () => {
     throws(
       () => plan({ members: named(3) }, recalled("synced/5", "synced/5", "synced/5")),
       /cannot change a cluster that includes unknown members.*an interrupted run may have added them/,
     );
   });
 
-  it("keeps that a member outside holds newer data than the cluster, and only then how far that has come", () => {
+  it("keeps the cluster's seqno only if a member outside it has newer data", () => {
     const remembered = (...words: string[]) => {
       const observed = kept(
         Object.fromEntries(words.map((word, index) => [`db-${index + 1}`, sight(word, words.length)])),
@@ -180,5 +180,6 @@ describe("galera recall", () => {
     ok(observed["db-1"]!.is === "up" && !("committed" in observed["db-1"]!));
   });
 
-  it("is of the names asked for", () => deepEqual(Object.keys(recall(named(2), all(named(3), "synced"))), named(2)));
+  it("covers only the requested members", () =>
+    deepEqual(Object.keys(recall(named(2), all(named(3), "synced"))), named(2)));
 });

@@ -6,7 +6,7 @@ import execa from "execa";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { grastate, probe, lookLong, nil, status, uuid, volume, type Answers } from "./look";
 
-describe("galera observe: a position that the data do not tell", () => {
+describe("galera observe: a position that grastate.dat lacks", () => {
   const crashed = { files: grastate(uuid), disk: volume({ hasHadData: true }) };
   const position = async (answers: Answers) => {
     const { sight, commands } = await probe({ ...crashed, ...answers });
@@ -27,15 +27,15 @@ describe("galera observe: a position that the data do not tell", () => {
     it(`is what MariaDB says: ${text}`, async () =>
       deepEqual(await position({ position: answer(text) }), { seqno, asked: 1 }));
 
-  it("stays unknown when MariaDB speaks of another history, or says nothing", async () => {
+  it("stays unknown if MariaDB reports another state UUID or nothing", async () => {
     for (const text of [answer(`${uuid.replace("6a1f", "7b2f")}:42`), "", "[ERROR] Aborting\n"])
       equal((await position({ position: text })).seqno, -1, text);
   });
 
-  it("is asked for also under old options", async () =>
+  it("is recovered even with outdated options", async () =>
     deepEqual(await position({ text: "other", position: answer(`${uuid}:42`) }), { seqno: 42, asked: 1 }));
 
-  it("is asked for only of whole data on a guest that can tell, and only while the server is down", async () => {
+  it("is recovered only for whole data on a prepared member whose server is down", async () => {
     for (const [what, answers] of Object.entries<Answers>({
       "a clean stop": { files: grastate(uuid, 95) },
       "a part of the data": { files: `transfer=yes\n${grastate(uuid)}` },
@@ -57,7 +57,7 @@ describe("galera observe: a position that the data do not tell", () => {
     equal(commands.filter((command) => command.includes("systemd-run")).length, 1);
   });
 
-  it("that is still not there after a quarter of an hour fails the look", async () => {
+  it("fails the observation if it is not recovered within 15 minutes", async () => {
     await rejects(lookLong({ ...crashed, replays: Infinity }), {
       name: "TimedOut",
       message: /waited 900 s for MariaDB to recover its position; last seen: InnoDB is replaying its log/,
@@ -70,7 +70,7 @@ describe("galera observe: a position that the data do not tell", () => {
       folder = mkdtempSync(join(tmpdir(), "position-"));
       writeFileSync(join(folder, "options"), "");
       program("systemctl", "exit 3");
-      // Its own options go; what is left is the command, which is waited for.
+      // Drops the options of systemd-run and runs the command in the foreground.
       program("systemd-run", 'while [ "${1#--}" != "$1" ]; do shift; done; "$@"');
     });
     afterEach(() => rmSync(folder, { recursive: true }));
@@ -93,7 +93,7 @@ describe("galera observe: a position that the data do not tell", () => {
       ).stdout;
     const seqno = async () => (await position({ shell })).seqno;
 
-    it("is asked for once, and again when its answer is gone, as after a start", async () => {
+    it("is recovered once, and again after the cached result is removed, as by a start", async () => {
       says(answer(`${uuid}:42`).trim());
       deepEqual([await seqno(), await seqno(), asked()], [42, 42, 1]);
       says(answer(`${uuid}:43`).trim());
@@ -101,7 +101,7 @@ describe("galera observe: a position that the data do not tell", () => {
       deepEqual([await seqno(), asked()], [43, 2]);
     });
 
-    it("that MariaDB could not tell is asked for again: what kept it from that may be mended", async () => {
+    it("is retried after a failure, because the cause may have been fixed", async () => {
       says("[ERROR] mariadbd: Disk is full", 1);
       equal(await seqno(), -1);
       says(answer(`${uuid}:42`).trim());

@@ -8,7 +8,7 @@ import type { GaleraGuest } from "../../../../provider/datastores/galera/guest";
 import { mariadb } from "../../../../provider/datastores/galera/vendors/vendor";
 import { cluster } from "../../../support/cluster";
 
-describe("galera: what a member's unit is given", () => {
+describe("galera: a member's unit", () => {
   const given = async () => {
     const files = new Map<string, string>();
     const ran: string[] = [];
@@ -23,13 +23,13 @@ describe("galera: what a member's unit is given", () => {
     return { files, ran, unit: files.get("/etc/systemd/system/mariadb.service.d/datastore.conf")! };
   };
 
-  it("lets it open more files than there are tables in any database, and restarts no server", async () => {
+  it("raises the open file limit without restarting the server", async () => {
     const { unit, ran } = await given();
     match(unit, /^LimitNOFILE=1048576$/m);
     match(ran.join("\n"), /^(?![^]*(restart|stop))[^]*systemctl daemon-reload/);
   });
 
-  it("starts no member by itself that the others excluded, and says why", async () => {
+  it("refuses to start an evicted member, and says why", async () => {
     const { unit } = await given();
     const command = /^ExecCondition=\+\/bin\/sh -c '(.*differs.*)'$/m.exec(unit)![1]!;
     const folder = mkdtempSync(join(tmpdir(), "excluded-"));
@@ -46,9 +46,9 @@ describe("galera: what a member's unit is given", () => {
     }
   });
 
-  describe("asks before each start whether the tables are upgraded, which", () => {
+  describe("checks before each start that the tables are upgraded", () => {
     const history = "uuid:    6a1f6d3e-0b1c-11f0-9d2a-2f5d7c2b9a10\n";
-    /** What the program says on a guest with MariaDB 11.8 and these files. */
+    /** Runs the check with MariaDB 11.8 and these data files, and returns its verdict. */
     const says = async (data: Record<string, string>, mayStart = false) => {
       const { files, unit } = await given();
       const path = /^ExecCondition=\+(.*tables.*)$/m.exec(unit)![1]!;
@@ -72,7 +72,7 @@ describe("galera: what a member's unit is given", () => {
       }
     };
 
-    it("a boot is refused whose data an older version wrote, until a run lets it start", async () => {
+    it("refuses to start on an older version's data until a run allows it", async () => {
       const old = { ibdata1: "rows", "grastate.dat": history, mysql_upgrade_info: "10.11.19-MariaDB" };
       match(
         await says(old),
@@ -80,7 +80,7 @@ describe("galera: what a member's unit is given", () => {
       );
       deepEqual(await says(old, true), "yes");
     });
-    it("holds up nobody else", async () => {
+    it("allows every other start", async () => {
       deepEqual(await says({}), "yes");
       deepEqual(await says({ ibdata1: "rows", "grastate.dat": history }), "yes");
       deepEqual(
@@ -99,7 +99,10 @@ describe("galera: what a member's unit is given", () => {
 
 describe("galera: a member that comes back with another major version", () => {
   const text = "[mysqld]\nmax_tmp_tables = 32\nserver_audit_logging = 1\n";
-  /** Its server knows no `max_tmp_tables`, and the settings of a plugin once it has that; the others run with both. */
+  /**
+   * Validates the options on a server that lacks `max_tmp_tables` and knows a plugin's settings only once the plugin is
+   * loaded. The other members run with both.
+   */
   const judged = async (version: string, plugins: string) => {
     const said: string[] = [];
     const versions: Record<string, string> = { "db-1": "10.11", "db-2": version };
@@ -133,7 +136,7 @@ describe("galera: a member that comes back with another major version", () => {
     return { answer, said };
   };
 
-  it("is not started with an option that this has dropped, and may go back", async () => {
+  it("is not started with an option that the version removed, and can be reverted", async () => {
     const { answer } = await judged("11.8", "server_audit.so\n");
     match(
       answer,
@@ -141,7 +144,7 @@ describe("galera: a member that comes back with another major version", () => {
     );
   });
 
-  it("is given the settings of plugins that it will know once it has its tables", async () => {
+  it("accepts settings of plugins that it will load once it has its tables", async () => {
     const { answer, said } = await judged("10.11", "server_audit.so\n");
     deepEqual(answer, "taken");
     match(said.join("\n"), /server_audit_logging/);

@@ -13,7 +13,7 @@ type Case = Desired & { seen: Seen };
 type Status = Seen[string];
 
 const flags = fc.subarray(["new", "uninstalled", "unmounted", "unconfigured", "unsecured", "safe", "left", "old"]);
-/** Anything at all. */
+/** Any status. */
 const any = fc
   .tuple(
     fc.constantFrom(
@@ -38,7 +38,7 @@ const any = fc
     flags,
   )
   .map(([kind, uuid, seqno, size, more]) => [`${kind}@${uuid}:${seqno}/${size}`, ...more].join(","));
-/** All down; mostly of one history, so that not all is refused. */
+/** A member that is down. Most share one state UUID, so that not every plan is refused. */
 const outage = fc
   .tuple(
     fc.constantFrom("whole", "whole", "whole", "torn", "partial", "ready", "blank", "emptied,new"),
@@ -49,7 +49,7 @@ const outage = fc
   .map(([kind, uuid, seqno, more]) =>
     [kind.replace(/^(whole|torn|partial)/, `$1@${uuid}:${seqno}`), ...more].join(","),
   );
-/** What may be beside a cluster that runs, and is in nobody's way; who cannot be seen, once forgotten. */
+/** Statuses that do not block a running cluster. An unreachable member must be forgotten first. */
 const beside = fc.constantFrom(
   "unreachable",
   "starting",
@@ -75,7 +75,7 @@ const inside = fc
   .map(([kind, more]) => [kind, ...more].join(","));
 
 const members = (words: fc.Arbitrary<string>) => fc.array(words, { minLength: 1, maxLength: 5 });
-/** One cluster whose members agree on its size, and others beside it. */
+/** One cluster whose members agree on its size, plus members outside it. */
 const well = fc
   .tuple(inside, fc.array(fc.oneof(inside, beside), { maxLength: 4 }), fc.nat())
   .map(([first, rest, at]) => {
@@ -85,8 +85,8 @@ const well = fc
   });
 
 /**
- * Members in `words`, of whom any are wanted, in any order, any are to be forgotten, and one's server may be about to
- * be made again.
+ * Generates cases from `words`. Any members are desired, in any order. Any may be forgotten, and one server may be due
+ * for replacement.
  */
 const cases = (words: fc.Arbitrary<string[]>): fc.Arbitrary<Case> =>
   words.chain((texts) => {
@@ -122,7 +122,7 @@ function refusal(it: Case): Refused | undefined {
   return answer instanceof Refused ? answer : undefined;
 }
 
-describe("galera plan, whatever is seen", () => {
+describe("galera plan, for any observed state", () => {
   const always = (holds: (it: Case, steps: Step<Action>[]) => void) =>
     fc.assert(
       fc.property(all, (it) => {
@@ -134,7 +134,10 @@ describe("galera plan, whatever is seen", () => {
     );
   const on = (steps: Step<Action>[], ...what: Action[]) =>
     steps.filter((step) => what.includes(step.do)).flatMap((step) => step.on);
-  /** Nothing is known to run, and somebody may soon, or does; or one that answers nobody is given room first. */
+  /**
+   * Checks whether no member is known to be serving although one may be, or an unresponsive member is already
+   * configured.
+   */
   const isLost = (observed: Seen) =>
     Object.values(observed).some((each) => each.is === "silent" && each.configured) ||
     (running(observed).length === 0 &&
@@ -143,7 +146,7 @@ describe("galera plan, whatever is seen", () => {
     Object.entries(observed).flatMap(([name, each]) =>
       each.is === "down" && each.data.is !== "none" ? [{ name, ...each, ...each.data }] : [],
     );
-  /** Prepares servers, and says that a start follows on somebody who is seen only then. */
+  /** Checks whether a plan only prepares servers, and ends with a start whose member is not known yet. */
   const prepares = (steps: Step<Action>[]) => steps.at(-1)?.on.length === 0;
   const isGone = (each: Status) =>
     each.is === "foreign" || (each.is === "down" && (each.data.is === "none" || each.left));
@@ -152,22 +155,22 @@ describe("galera plan, whatever is seen", () => {
     const starts = (holds: (seed: string, it: Case, steps: Step<Action>[]) => void) =>
       always((it, steps) => on(steps, "bootstrap", "recover").forEach((seed) => holds(seed, it, steps)));
 
-    it("is one at most", () => always((_, steps) => ok(on(steps, "bootstrap", "recover").length <= 1)));
+    it("happens at most once", () => always((_, steps) => ok(on(steps, "bootstrap", "recover").length <= 1)));
 
-    it("is none while a member is up, starting or unseen, though it is to be forgotten, or a wanted one's volume is somebody else's", () =>
+    it("never happens while a member is up, starting or unreachable (even if forgotten), or a desired member's volume is foreign", () =>
       starts((_, { members, seen: observed }) => {
         for (const [name, { is }] of Object.entries(observed))
           ok(is === "down" || (is === "foreign" && !members.includes(name)), `${name} is ${is}`);
       }));
 
-    it("without data is of the first wanted, and only where nobody has or had data", () =>
+    it("without data uses the first desired member, and only if no member has or had data", () =>
       starts((seed, { members, seen: observed }, steps) => {
         if (holders(observed).length > 0) return;
         deepEqual([on(steps, "bootstrap"), seed], [[members[0]], members[0]]);
         ok(Object.values(observed).every((each) => !(each.is === "down" && each.hasHadData)));
       }));
 
-    it("with data is of the newest, which is whole, did not leave, and has the only history", () =>
+    it("with data uses the newest member, which must be whole, must not have left, and must have the only state UUID", () =>
       starts((seed, { seen: observed }) => {
         const whole = holders(observed).filter((each) => each.is !== "partial" && !each.left);
         const from = whole.find(({ name }) => name === seed);
@@ -193,7 +196,7 @@ describe("galera plan, whatever is seen", () => {
         if (flagged[0]?.seqno === from.seqno && flagged[0].is === from.is) equal(from.name, flagged[0].name);
       }));
 
-    it("is a recovery once any data were in use, and else a bootstrap, which is secured", () =>
+    it("is a recovery if any data was in use, and otherwise a bootstrap followed by `secure`", () =>
       starts((seed, { seen: observed }, steps) => {
         const used = holders(observed).some(({ hasHadData }) => hasHadData);
         deepEqual(
@@ -203,7 +206,7 @@ describe("galera plan, whatever is seen", () => {
       }));
   });
 
-  it("acts only on members that were seen and can be: joins the wanted, prepares them and where the cluster may start, and only others leave", () =>
+  it("acts only on reachable members, joins only desired ones, prepares only those and bootstrap candidates, and removes only the others", () =>
     always(({ members, seen: observed }, steps) => {
       ok(
         (prepares(steps) ? steps.slice(0, -1) : steps).every(
@@ -222,7 +225,7 @@ describe("galera plan, whatever is seen", () => {
       for (const name of on(steps, "leave")) ok(!members.includes(name), `${name} is wanted`);
     }));
 
-  it("when nothing runs stops whoever is up or starting, and starts nobody before it looked again; one in a primary component is waited for", () =>
+  it("stops members that are up or starting when none is serving, and observes again before a start, but never stops a primary component", () =>
     fc.assert(
       fc.property(all, (it) => {
         if (!isLost(it.seen) || Object.values(it.seen).some(({ is }) => is === "silent")) return;
@@ -237,7 +240,7 @@ describe("galera plan, whatever is seen", () => {
       { numRuns: scaled(5000) },
     ));
 
-  it("keeps the order of its steps, joins as wanted, the highest name leaves first, and ends by verifying all wanted", () =>
+  it("orders its steps, joins in the desired order, removes the highest name first, and ends by verifying all desired members", () =>
     always(({ members }, steps) => {
       const order = [
         "stop",
@@ -265,7 +268,7 @@ describe("galera plan, whatever is seen", () => {
       if (steps.length > 0 && !prepares(steps)) deepEqual(steps.at(-1), { do: "verify", on: members });
     }));
 
-  it("restarts those of the cluster that wait for it, each once and those last whose clients write more", () =>
+  it("restarts each member with a pending restart once, and the busiest writers last", () =>
     always(({ members, seen: observed }, steps) => {
       const written = (name: string) => {
         const each = observed[name]!;
@@ -285,7 +288,7 @@ describe("galera plan, whatever is seen", () => {
       );
     }));
 
-  it("of silent members restarts only those whose options are to be others, and bootstraps nobody beside one", () =>
+  it("restarts an unresponsive member only if its options change, and never bootstraps while one exists", () =>
     fc.assert(
       fc.property(all, (it) => {
         const statuses = Object.entries(it.seen);
@@ -309,7 +312,7 @@ describe("galera plan, whatever is seen", () => {
       { numRuns: scaled(5000) },
     ));
 
-  it("starts, joins, restarts and lets leave one member at a time", () =>
+  it("starts, joins, restarts and removes one member at a time", () =>
     always((_, steps) => {
       ok(
         (prepares(steps) ? steps.slice(0, -1) : steps).every(
@@ -320,7 +323,7 @@ describe("galera plan, whatever is seen", () => {
       equal(new Set(on(steps, "leave")).size, on(steps, "leave").length);
     }));
 
-  it("joins the wanted that do not run, when some member does or is started", () =>
+  it("joins the desired members that are not running, if a member is running or is started", () =>
     always(({ members, seen: observed }, steps) => {
       const seed = on(steps, "bootstrap", "recover");
       if (running(observed).length + seed.length === 0)
@@ -334,7 +337,7 @@ describe("galera plan, whatever is seen", () => {
         );
     }));
 
-  it("moves aside only what a member took along that left, and lets no other history join", () =>
+  it("moves aside only the data of members that left, and never joins a different state UUID", () =>
     always(({ seen: observed }, steps) => {
       const [from = ""] = [...running(observed), ...on(steps, "bootstrap", "recover")];
       const history =
@@ -350,7 +353,7 @@ describe("galera plan, whatever is seen", () => {
       for (const each of joining) ok(each.left || each.uuid === history, `${each.name} has another history`);
     }));
 
-  it("lets nobody join who holds later writes than those that run", () =>
+  it("never joins a member that has newer writes than the running members", () =>
     always(({ seen: observed }, steps) => {
       const last = Math.max(
         ...running(observed).map((name) => (observed[name] as { committed?: number }).committed ?? Infinity),
@@ -374,7 +377,7 @@ describe("galera plan, whatever is seen", () => {
         }, it.seen);
       });
 
-    it("takes one member at most away, and leaves a majority of all who count: those in the cluster, and the wanted, but not one who leaves by its word", () =>
+    it("takes down at most one member per step, and keeps a majority of the primary and desired members, not counting one that leaves gracefully", () =>
       walk((before, step, now, { members }) => {
         const gone = running(before).filter((name) => !running(now).includes(name));
         if (gone.length === 0) return;
@@ -396,7 +399,7 @@ describe("galera plan, whatever is seen", () => {
         }
       }));
 
-    it("lets nobody leave, restarts and joins nobody, but of a cluster that is secured; all wanted run before the first leaves or restarts", () =>
+    it("joins, restarts and removes members only in a secured cluster, and restarts or removes only once all desired members run", () =>
       walk((before, step, _, { members }) => {
         if (!["join", "restart", "leave"].includes(step.do)) return;
         ok(running(before).length > 0);
@@ -405,7 +408,7 @@ describe("galera plan, whatever is seen", () => {
           for (const name of members) ok(runs(before[name]!), `${name} does not run`);
       }));
 
-    it("ends with all wanted running, the others gone, and nothing to do, or with members prepared of which more can be seen", () =>
+    it("converges with the desired members running and the others gone, or ends with members prepared for another observation", () =>
       always((it, steps) => {
         const end = steps.reduce((observed, step) => after(observed, step), it.seen);
         if (prepares(steps)) return;
@@ -420,7 +423,7 @@ describe("galera plan, whatever is seen", () => {
       }));
   });
 
-  it("only prepares members when nothing runs and the position of one that is not prepared is unknown", () =>
+  it("only prepares members when none is running and an unprepared member's position is unknown", () =>
     always((it, steps) => {
       if (!prepares(steps)) return;
       equal(running(it.seen).length, 0);
@@ -439,12 +442,15 @@ describe("galera plan, whatever is seen", () => {
       );
     }));
 
-  /** A server may be taken away, or none is to be: not of two, and only while all other wanted members run. */
+  /**
+   * Checks that no server is replaced, or that the cluster does not have exactly two members and all other desired
+   * members are running.
+   */
   const mayReplace = ({ members, replace = [], seen: observed }: Case) =>
     replace.length === 0 ||
     (members.length !== 2 && members.every((name) => replace.includes(name) || runs(observed[name]!)));
 
-  it("takes a server away only of more or fewer than two, and while all other wanted members run", () =>
+  it("replaces a server only if the cluster does not have exactly two members and all other desired members are running", () =>
     fc.assert(
       fc.property(all, (it) => {
         if (!mayReplace(it)) ok(refusal(it));
@@ -452,7 +458,7 @@ describe("galera plan, whatever is seen", () => {
       { numRuns: scaled(5000) },
     ));
 
-  it("a cluster that runs is refused only when a member cannot be seen and is not forgotten, or a server may not be taken away, whoever else is beside it", () =>
+  it("refuses a running cluster only for an unreachable member that is not forgotten, or a server that cannot be replaced", () =>
     fc.assert(
       fc.property(cases(well), (it) => {
         const unseen = Object.keys(it.seen).filter((name) => it.seen[name]!.is === "unreachable");
@@ -465,7 +471,7 @@ describe("galera plan, whatever is seen", () => {
       { numRuns: scaled(5000) },
     ));
 
-  it("a refusal names its rule, what was seen, and the way forward", () =>
+  it("states the rule, the observed state and the way forward in every refusal", () =>
     fc.assert(
       fc.property(all, (it) => {
         const refused = refusal(it);
@@ -479,8 +485,8 @@ describe("galera plan, whatever is seen", () => {
     ));
 });
 
-describe("galera plan, while servers are to have another flavor or image", () => {
-  /** The members, how each is seen, and what each is due: nothing, a flavor, an image, or both. */
+describe("galera plan, for a change of flavor or image", () => {
+  /** The members, their statuses, and each one's pending change: none, flavor, image or both. */
   const cases = fc
     .record({
       words: fc.array(fc.constantFrom("synced", "synced,old", "synced,unconfigured", "whole:2"), {
@@ -507,7 +513,7 @@ describe("galera plan, while servers are to have another flavor or image", () =>
       };
     });
 
-  it("cut after any step and planned again, each gets it once, one at a time of those that run, and then there is nothing to do", () =>
+  it("changes each server once, running members one at a time, and converges after an interruption at any step", () =>
     fc.assert(
       fc.property(cases, fc.nat(), ({ members, seen: observed, pending }, at) => {
         const left = structuredClone(pending);
@@ -521,7 +527,7 @@ describe("galera plan, while servers are to have another flavor or image", () =>
                 ok(step.argument === "idle" || step.on.length === 1);
                 for (const name of step.on) {
                   equal(now[name]!.is === "down", step.argument === "idle", name);
-                  // One more may fail: all others are in.
+                  // All other members are up, so the cluster tolerates one more failure.
                   if (step.argument !== "idle")
                     ok(
                       members.every((other) => now[other]!.is === "up"),
@@ -548,7 +554,7 @@ describe("galera plan, while servers are to have another flavor or image", () =>
     ));
 });
 
-describe("galera plan, of a cluster that is to be stopped", () => {
+describe("galera plan, for stopping a cluster", () => {
   const stops = (it: Case): Step<Action>[] | undefined => {
     try {
       return plan({ members: it.members, state: "stopped" }, it.seen);
@@ -562,7 +568,7 @@ describe("galera plan, of a cluster that is to be stopped", () => {
     const members = Array.from({ length: count }, (_, index) => `db-${index + 1}`);
     return { members, seen: Object.fromEntries(members.map((name) => [name, sight("synced", count)])) as Seen };
   });
-  /** All that may be seen of it once it is cut in one of its steps. */
+  /** Returns every state that an interruption of these steps can leave. */
   const middles = (steps: Step<Action>[], observed: Seen): Seen[] =>
     steps.flatMap((step, index) => {
       const before = steps.slice(0, index).reduce((now, each) => after(now, each), observed);
@@ -570,7 +576,7 @@ describe("galera plan, of a cluster that is to be stopped", () => {
     });
   const end = (spec: Desired, observed: Seen) => plan(spec, observed).reduce((now, step) => after(now, step), observed);
 
-  it("whatever is seen, holds and does nothing else, one at a time of those that run; then all are held, and nothing is to do", () =>
+  it("only holds members, running ones one at a time, until all are held", () =>
     fc.assert(
       fc.property(all, (it) => {
         const steps = stops(it);
@@ -586,7 +592,7 @@ describe("galera plan, of a cluster that is to be stopped", () => {
       { numRuns: scaled(2000) },
     ));
 
-  it("begins of a cluster that runs only while all are in it, and nobody else", () =>
+  it("stops a running cluster only if it consists of exactly the desired members", () =>
     fc.assert(
       fc.property(fc.oneof(cases(well), cases(members(any))), (it) => {
         const isWhole =
@@ -599,7 +605,7 @@ describe("galera plan, of a cluster that is to be stopped", () => {
       { numRuns: scaled(2000) },
     ));
 
-  it("cut anywhere, and cut again, is gone on from, or taken back; and the start after it is from who was last, and cut anywhere ends whole or stopped again", () =>
+  it("can be resumed or reverted after two interruptions, and so can the next start, which recovers from the last member stopped", () =>
     fc.assert(
       fc.property(whole, fc.nat(), fc.nat(), ({ members, seen: observed }, first, second) => {
         const pick = (from: Seen[], at: number, otherwise: Seen) => from[at % Math.max(1, from.length)] ?? otherwise;
@@ -629,11 +635,11 @@ describe("galera plan, of a cluster that is to be stopped", () => {
     ));
 });
 
-describe("galera plan, while the major version is to be another", () => {
+describe("galera plan, for a major upgrade", () => {
   const [was, wanted] = ["10.11", "11.8"];
   /**
-   * How far each has come: not begun, up or down; on its new disk without packages, with them; joined, its system
-   * tables still to be upgraded; done.
+   * The stages of a member's upgrade: not begun (up or down), rebuilt without packages, installed, joined with old
+   * system tables, and done.
    */
   const stages = [
     `synced,is=${was}`,
@@ -667,7 +673,7 @@ describe("galera plan, while the major version is to be another", () => {
       "installed" in each ? [each.version, each.writtenBy, each.tables, each.unheld] : [],
     );
 
-  it("cut after any step and planned again, all get it once, one at a time of those that run, each with its system tables, and then there is nothing to do", () =>
+  it("upgrades each member and its system tables once, running members one at a time, and converges after interruptions", () =>
     fc.assert(
       fc.property(cases, fc.nat(), fc.nat(), ({ members, seen: observed, rebuild }, ...cuts) => {
         const left = { ...rebuild };
@@ -717,7 +723,7 @@ describe("galera plan, while the major version is to be another", () => {
       { numRuns: scaled(1000) },
     ));
 
-  it("is never an older one, where any member's data were opened by a later, nor one that no vendor names", () =>
+  it("refuses a downgrade once a newer version has opened any data, and unsupported upgrade paths", () =>
     fc.assert(
       fc.property(
         cases,
@@ -740,7 +746,7 @@ describe("galera plan, while the major version is to be another", () => {
     ));
 });
 
-describe("galera plan, while members let nobody in", () => {
+describe("galera plan, while members reject logins", () => {
   const cases = fc
     .array(
       fc.constantFrom("silent,locked", "silent,locked", "silent,locked", "synced", "synced,knows=few", "whole:2"),
@@ -756,14 +762,14 @@ describe("galera plan, while members let nobody in", () => {
         words.map((word, index) => [`db-${index + 1}`, sight(word.replace("synced", `synced/${size}`), words.length)]),
       ) as Seen;
     });
-  /** What may be seen once a plan is cut, in any of its steps. */
+  /** Returns every state that an interruption of these steps can leave. */
   const middles = (steps: Step<Action>[], observed: Seen): Seen[] =>
     steps.flatMap((step, index) => {
       const before = steps.slice(0, index).reduce((now, each) => after(now, each), observed);
       return [before, ...(step.on.length > 0 ? during(before, step) : []), after(before, step)];
     });
 
-  it("cut anywhere, and cut again, all members run and know each other's accounts within the plans of one run, and no cluster is started beside another", () =>
+  it("restores all members and their accounts within one run after two interruptions, and never bootstraps a second cluster", () =>
     fc.assert(
       fc.property(cases, fc.nat(), fc.nat(), (observed, ...cuts) => {
         const members = Object.keys(observed);
