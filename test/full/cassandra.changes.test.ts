@@ -50,7 +50,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
         "configure events-2",
         "repair events-1",
         "repair events-3",
-        "join events-2 (gets all rows from the others)",
+        "join events-2 (streams all its data from the other members)",
         verified,
       ]);
       await fixture.up();
@@ -105,7 +105,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
       await fixture.refresh();
       match(
         await fixture.refused(["up", "--yes", "--skip-preview"]),
-        /away for longer than its ring remembers deletes is not started.*gc_grace_seconds.*delete its server and its volume.*Only if all members went down together/s,
+        /cannot start a member that was down for longer than gc_grace_seconds.*Seen: .*gc_grace_seconds.*delete the member's server and volume.*Only if all members went down together/s,
       );
       await guest.probe(`rm ${heartbeat}`);
       await fixture.up();
@@ -122,7 +122,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
       equal((await fixture.cli("status")).exitCode, 0);
       await guest.probe("nodetool drain");
       await fixture.refresh();
-      match((await fixture.previewed()).join("; "), /^restart events-2 \(if it still answers nobody\)/);
+      match((await fixture.previewed()).join("; "), /^restart events-2 \(if still unresponsive\)/);
       await fixture.up();
     });
     await fixture.whole(three);
@@ -172,7 +172,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     const { password: former } = await fixture.outputs<{ password: string }>();
     const password = "another-pass-w0rd";
     await fixture.setConfig({ password });
-    deepEqual(await fixture.previewed(), ["secure events-1 (new password, 1 former ends)", verified]);
+    deepEqual(await fixture.previewed(), ["secure events-1 (new password, 1 former password revoked)", verified]);
     await fixture.up();
     for (const name of three) {
       equal(await fixture.letsIn(name, "admin", password), true, name);

@@ -31,7 +31,7 @@ describe("a Cassandra cluster that grows to six members and shrinks again, on re
     await fixture.setConfig({ members: 3 });
     match(
       await fixture.refused(["up", "--yes", "--skip-preview"]),
-      /events-1 would get about 0\.\d GiB, and has 0\.\d GiB free/,
+      /events-1 would receive about 0\.\d GiB, and has 0\.\d GiB free/,
     );
     await guest.probe(`rm ${hog}`);
     deepEqual(await fixture.servers(), six);

@@ -51,7 +51,10 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     await fixture.during(
       "grow 3 to 4, the giver killed",
       async () => {
-        match(await breakStream("events-1", "events-1"), /events-4 did not get all its rows.*Run `pulumi up` again/);
+        match(
+          await breakStream("events-1", "events-1"),
+          /events-4 could not join, because a stream failed.*Run `pulumi up` again/,
+        );
         match((await fixture.up()).stdout, /\d+ MiB streamed/);
       },
       { within: 300 },
@@ -62,7 +65,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
 
   it("keeps a member that crashed while it left, which then takes writes again", async () => {
     await fixture.setConfig({ members: 3 });
-    match(await breakStream("events-4", "events-4"), /events-4 could not hand over its rows/);
+    match(await breakStream("events-4", "events-4"), /events-4 could not decommission, and still has its data/);
     await fixture.settled();
     await writeSingles();
   });
@@ -71,7 +74,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     await fixture.during(
       "shrink 4 to 3, the taker killed",
       async () => {
-        match(await breakStream("events-4", "events-1"), /events-4 could not hand over its rows/);
+        match(await breakStream("events-4", "events-1"), /events-4 could not decommission, and still has its data/);
         await fixture.up();
       },
       { within: 300 },
@@ -87,7 +90,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
       "a lost member, a giver killed",
       async () => {
         await fixture.lose("events-3");
-        match(await breakStream("events-1", "events-1"), /events-3 did not get all its rows/);
+        match(await breakStream("events-1", "events-1"), /events-3 could not join, because a stream failed/);
         await fixture.up();
       },
       { within: 300 },

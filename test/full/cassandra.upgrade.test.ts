@@ -26,7 +26,7 @@ describe("a Cassandra cluster that gets another major version and image, on real
     await createImage(image);
     await fixture.takePackagesOf("5.0");
     await fixture.setConfig({ version: "5.0", image, members: 4 });
-    match(await fixture.refused(["preview"]), /rows move only between members of one major version/);
+    match(await fixture.refused(["preview"]), /cannot stream data between members with different major versions/);
     await fixture.setConfig({ members: 3 });
   });
 
@@ -38,7 +38,7 @@ describe("a Cassandra cluster that gets another major version and image, on real
     await fixture.during("4.1 to 5.0, killed twice", async () => {
       equal(await fixture.cutAt(["start"], "kill -9 of the CLI", 5000), "start");
       equal(await fixture.cutAt(["upgrade"], "kill -9 of the CLI", 0), "upgrade");
-      match((await fixture.up()).stdout, /upgrade events-3 \(files of 5\.0\)/);
+      match((await fixture.up()).stdout, /upgrade events-3 \(rewrites SSTables for 5\.0\)/);
     });
     await fixture.whole(three);
     deepEqual(await majors(), ["5.0", "5.0", "5.0"]);
@@ -47,7 +47,7 @@ describe("a Cassandra cluster that gets another major version and image, on real
 
   it("does not go back", async () => {
     await fixture.setConfig({ version: "4.1", image: "debian-12" });
-    match(await fixture.refused(["preview"]), /data that a later version has opened are opened by no older one/);
+    match(await fixture.refused(["preview"]), /cannot downgrade a member whose data were opened by a newer version/);
     await fixture.setConfig({ version: "5.0", image });
   });
 

@@ -60,7 +60,10 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
 
   it("gives the member that `replace` names a volume of another type, and its rows again", async () => {
     await fixture.setConfig({ volumeType: "fast", replace: ["events-2"] });
-    match((await fixture.previewed()).join("; "), /repair events-\d; repair events-\d; join events-2 \(gets all rows/);
+    match(
+      (await fixture.previewed()).join("; "),
+      /repair events-\d; repair events-\d; join events-2 \(streams all its data/,
+    );
     await fixture.during("another volume type", () => fixture.up());
     await fixture.whole(three);
     equal((await fixture.whereabouts()).types["events-2"], "fast");

@@ -93,7 +93,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
       await fixture.setConfig({ members: 3 });
       match(
         await fixture.refused(["up", "--yes", "--skip-preview"]),
-        /orders-5 cannot be seen .*A leaving member that is gone for ever is named in forget: \["orders-5"\]/,
+        /orders-5 is unreachable .*If a leaving member is permanently lost, list it in forget: \["orders-5"\]/,
       );
       deepEqual(await fixture.servers(), five);
       await fixture.setConfig({ forget: ["orders-5"] });
@@ -221,7 +221,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.refresh();
     match(
       await fixture.refused(["preview"]),
-      /a cluster that runs on older data takes nobody in who holds newer.*the cluster was started without orders-1, orders-2: both have gone on since, so decide which data is right\. To keep the newer: on those that run stop the database, `mv/s,
+      /cannot join a member that has newer writes than the running cluster.*the cluster was bootstrapped without orders-1, orders-2 and the data has diverged\. To keep the data of orders-1, orders-2, do this on the running members: stop the database, run `mv/s,
     );
     await on(
       "orders-3",

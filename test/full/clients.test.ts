@@ -362,7 +362,7 @@ describe("docs/clients.md", function () {
       code: `${codeOf("Galera", language)}${galera[language]}`,
     }));
     // The page says what to change.
-    const [, line = ""] = /^With `mysql2`.*`(import .*?)`/m.exec(page)!;
+    const [, line = ""] = /^This example uses `mysql2`.*`(import .*?)`/m.exec(page)!;
     programs.push({
       name: "js with mariadb",
       language: "js",

@@ -45,7 +45,7 @@ describe("a Galera cluster of which two members went on alone, on real guests", 
     const refusal = await upRefused();
     match(
       refusal,
-      /one member at most was the last to leave\. Seen: orders-1 is down with whole data .*\(safe to bootstrap\); orders-2 is down with whole data .*\(safe to bootstrap\); orders-3 is down with whole data/s,
+      /more than one member is marked safe to bootstrap\. Seen: orders-1(, orders-2 are| is down with whole data .*\(safe to bootstrap\); orders-2 is) down with whole data .*\(safe to bootstrap\); orders-3 is down with whole data/s,
     );
     hash = printed(refusal);
     equal(printed(await fixture.refused(["preview"])), hash);
@@ -57,7 +57,7 @@ describe("a Galera cluster of which two members went on alone, on real guests", 
     await runAlone("orders-1");
     await fixture.setConfig({ recovery: { from: "orders-2", evidence: hash } });
     const refusal = await upRefused();
-    match(refusal, /a decision counts only for what was seen when it was made/);
+    match(refusal, /`recovery\.evidence` does not match the current state of the members/);
     ok(printed(refusal) !== hash);
     hash = printed(refusal);
     for (const name of three)
@@ -69,7 +69,7 @@ describe("a Galera cluster of which two members went on alone, on real guests", 
     await fixture.setConfig({ recovery: { from: "orders-2", evidence: hash } });
     deepEqual(await fixture.previewed(), [
       "recover orders-2",
-      "clean orders-1 (what is there is kept aside)",
+      "clean orders-1 (moves its abandoned data aside)",
       "join orders-1",
       "join orders-3",
       `verify ${three.join(" ")}`,

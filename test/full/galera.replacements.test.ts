@@ -20,7 +20,7 @@ describe("a Galera cluster whose key pair, zones and volume type change, on real
     const former = await fixture.newKey();
     deepEqual(await fixture.previewed(), [
       `admit ${three.join(" ")} (new key)`,
-      `dismiss ${three.join(" ")} (former key)`,
+      `dismiss ${three.join(" ")} (previous key)`,
     ]);
     await fixture.during(
       "a new key, killed twice",
@@ -59,18 +59,18 @@ describe("a Galera cluster whose key pair, zones and volume type change, on real
     await fixture.setConfig({ availabilityZones: ["az2", "az1", "az1"], volumeType: "fast" });
     match(
       await fixture.refused(["preview"]),
-      /availabilityZones: moves no member by itself[^]*orders-1 \(zone az1 to az2, volume type __DEFAULT__ to fast\), orders-2 \(volume type __DEFAULT__ to fast\), orders-3 \(zone az2 to az1,/,
+      /availabilityZones: cannot move members automatically[^]*orders-1 \(zone az1 to az2, volume type __DEFAULT__ to fast\), orders-2 \(volume type __DEFAULT__ to fast\), orders-3 \(zone az2 to az1,/,
     );
     for (const [index, name] of three.entries()) {
       const left = three.slice(index + 1);
       await fixture.setConfig({ replace: [name] });
       const said = await fixture.previewed();
       deepEqual(
-        said.filter((line) => line.includes("still to move")).map((line) => line.split(" ")[0]),
+        said.filter((line) => line.includes("still has to move")).map((line) => line.split(" ")[0]),
         left,
       );
       deepEqual(
-        said.filter((line) => !line.includes("still to move")),
+        said.filter((line) => !line.includes("still has to move")),
         [...["install", "mount", "configure", "join"].map((step) => `${step} ${name}`), `verify ${three.join(" ")}`],
       );
       await fixture.during(

@@ -32,7 +32,7 @@ describe("a Galera cluster whose changes come to a canary first, and that is mai
     await fixture.during(
       "canary",
       async () => {
-        match((await fixture.up()).stdout, /the canary is well; the next `pulumi up` changes orders-1, orders-2/);
+        match((await fixture.up()).stdout, /the canary is healthy; the next `pulumi up` updates orders-1, orders-2/);
       },
       { within: 5 },
     );
@@ -86,7 +86,7 @@ describe("a Galera cluster whose changes come to a canary first, and that is mai
         await fixture.setConfig({ configuration: { max_connections: "323", performance_schema: "ON" } });
         match(
           await fixture.refused(["preview"]),
-          /orders is in maintenance, so no guest is touched, and configuration cannot change/,
+          /orders: cannot change configuration while the cluster is in maintenance/,
         );
         await fixture.setConfig({ configuration: { max_connections: "322", performance_schema: "ON" } });
         await fixture.up();

@@ -20,7 +20,10 @@ describe("a Galera cluster whose authority and password are rotated, on real gue
       .probe(`cp ${folder}/server.pem /root/former.pem; cp ${folder}/server.key /root/former.key`);
     const before = await fixture.starts();
     await fixture.setConfig({ authorities: ["2"] });
-    match(await fixture.refused(["preview"]), /authorities: cannot begin with "2", which nobody trusts yet/);
+    match(
+      await fixture.refused(["preview"]),
+      /authorities: cannot list "2" first, because members and clients do not trust it yet/,
+    );
     await fixture.setConfig({ authorities: ["1", "2"] });
     deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (trusts authorities 1, 2)`,
@@ -33,7 +36,7 @@ describe("a Galera cluster whose authority and password are rotated, on real gue
     ok(both.startsWith(one.trim()) && both.length > one.length);
     await fixture.setConfig({ authorities: ["2", "1"] });
     deepEqual(await fixture.previewed(), [
-      `configure ${three.join(" ")} (certificates by authority 2)`,
+      `configure ${three.join(" ")} (certificates signed by authority 2)`,
       `verify ${three.join(" ")}`,
     ]);
     await fixture.during("another authority signs, cut", () =>
@@ -71,7 +74,7 @@ describe("a Galera cluster whose authority and password are rotated, on real gue
       Promise.all(three.map(async (name) => [await fixture.letsIn(name, old), await fixture.letsIn(name, fresh)]));
     await fixture.setConfig({ rootPassword: fresh, formerPasswords: [old] });
     deepEqual(await fixture.previewed(), [
-      "secure orders-1 (new password, 1 former works on)",
+      "secure orders-1 (new password, 1 former password still valid)",
       `verify ${three.join(" ")}`,
     ]);
     await fixture.during("rotate the password, killed", () => fixture.cutAndUp("secure", "kill -9 of the CLI", 0), {

@@ -38,7 +38,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.setConfig({ configuration: { ...made, innodb_page_size: "16K" } });
     match(
       await fixture.refused(["up", "--yes", "--skip-preview"]),
-      /configuration\.innodb_page_size counts when data are first made, and these were made with 32768/,
+      /configuration\.innodb_page_size cannot change, because the data was initialized with the value 32768/,
     );
     await fixture.setConfig({ configuration: made });
     await fixture.up();
@@ -84,7 +84,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.refresh();
     match(
       await fixture.refused(["up", "--yes", "--skip-preview"]),
-      /every member and its volume must be seen before anything is changed\. Seen: orders-2 runs and does not answer \(MariaDB is active and does not answer root on its socket: .*Too many connections.*take that back in `configuration`/s,
+      /cannot change the cluster while the state of a member or its volume is unknown\. Seen: orders-2( is|, orders-3 are) running but not responding \(MariaDB is active and does not answer root on its socket: .*Too many connections.*revert it in `configuration`/s,
     );
   });
 
@@ -92,8 +92,8 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.setConfig({ configuration: { ...made, max_connections: "321" } });
     deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (max_connections live)`,
-      "restart orders-2 (if it still answers nobody)",
-      "restart orders-3 (if it still answers nobody)",
+      "restart orders-2 (if still unresponsive)",
+      "restart orders-3 (if still unresponsive)",
       `verify ${three.join(" ")}`,
     ]);
     const before = await fixture.starts();
@@ -132,7 +132,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     // That there is no key for it only a start can tell.
     await fixture.setConfig({ configuration: { ...good, innodb_encrypt_log: "ON" } });
     const said = await fixture.refused(["up", "--yes", "--skip-preview"]);
-    const [, sick] = /MariaDB does not start on (orders-\d): .*encrypt/s.exec(said) ?? [];
+    const [, sick] = /MariaDB failed to start on (orders-\d): .*encrypt/s.exec(said) ?? [];
     ok(sick !== undefined && sick !== fixture.written, said);
     await fixture.setConfig({ configuration: good });
     await fixture.during("a setting with which none starts, taken back", () => fixture.up());
@@ -164,13 +164,13 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
       equal(observed.exitCode, 1, observed.all);
       match(
         observed.all!,
-        /^orders-1 {2}free\norders-2 {2}held by shop\/test: by hand, on .*\n(orders-2 {2}kept by process \d+, for 00:\d\d now: sleep 900\n)+orders-3 {2}free\n/,
+        /^orders-1 {2}free\norders-2 {2}held by shop\/test: by hand, on .*\n(orders-2 {2}locked by process \d+ \(running for 00:\d\d\): sleep 900\n)+orders-3 {2}free\n/,
       );
       const freed = await fixture.cli("unlock", "orders", "--force");
       equal(freed.exitCode, 0, freed.all);
       match(
         freed.all!,
-        /orders-2 {2}its lease is removed: shop\/test: by hand, .*\n(orders-2 {2}ended process \d+, for 00:\d\d now: sleep 900\n)+/,
+        /orders-2 {2}removed the lease of shop\/test: by hand, .*\n(orders-2 {2}terminated process \d+ \(running for 00:\d\d\): sleep 900\n)+/,
       );
       await hangs;
       await rejects(guest.run("true"), /this run no longer holds the lease of this guest/);

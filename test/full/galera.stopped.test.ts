@@ -57,12 +57,12 @@ describe("a Galera cluster that is stopped, and started again, on real guests", 
         await fixture.nothingToDo();
         const { all, exitCode } = await fixture.cli("status");
         equal(exitCode, 0, all);
-        match(all!, /orders-1 .*stopped[^]*orders-2 .*stopped[^]*orders-3 .*stopped[^]*all well/);
+        match(all!, /orders-1 .*stopped[^]*orders-2 .*stopped[^]*orders-3 .*stopped[^]*all healthy/);
 
         await fixture.setConfig({ flavor: "m1.medium" });
         match(
           await fixture.refused(["preview"]),
-          /orders is stopped, and servers cannot change with that: set state to running with that change, or take it back/,
+          /orders: cannot change servers while the cluster is stopped\. Set state to running together with this change, or revert the change/,
         );
         await fixture.setConfig({ flavor: "m1.small" });
 

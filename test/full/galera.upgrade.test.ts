@@ -66,17 +66,17 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     await fixture.setConfig({ version: "11.8" });
     match(
       await fixture.refused(["preview"]),
-      /refused: another `version` comes with another `image`.*orders-1 has 10\.11 installed.*wanted 11\.8/,
+      /refused: cannot change `version` without changing `image`.*orders-1, orders-2, orders-3 have 10\.11 installed.*the desired version is 11\.8/,
     );
     await fixture.setConfig({ version: "12.3", image: "debian-13" });
     match(
       await fixture.refused(["preview"]),
-      /refused: a major version is changed only as its vendor has tried.*set `version` to "11\.4" or "11\.8"/,
+      /refused: cannot upgrade between these major versions, because the vendor does not support that path.*upgrade to "11\.4" or "11\.8" first/,
     );
     await fixture.setConfig({ version: "10.6" });
     match(
       await fixture.refused(["preview"]),
-      /refused: data that a later version has opened are opened by no older one/,
+      /refused: cannot downgrade a member whose data were opened by a newer version/,
     );
   });
 
@@ -141,7 +141,7 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     await fixture.setConfig({ version: "10.11", image: "debian-12" });
     match(
       await fixture.refused(["preview"]),
-      /refused: data that a later version has opened are opened by no older one.*orders-1 has 11\.8 installed and data of 11\.8.*wanted 10\.11.*set `version` to "11\.8"/,
+      /refused: cannot downgrade a member whose data were opened by a newer version.*orders-1, orders-2, orders-3 have 11\.8 installed and data written by 11\.8; the desired version is 10\.11.*set `version` to "11\.8"/,
     );
     await fixture.setConfig({ version: "11.8", image: "debian-13" });
     await fixture.nothingToDo();

@@ -73,7 +73,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     await createImage(image);
     await fixture.wantVersion("8.0");
     await fixture.setConfig({ image });
-    match((await fixture.previewed()).at(-2)!, /^commit .*there is no way back to 7\.0/);
+    match((await fixture.previewed()).at(-2)!, /^commit .*a downgrade to 7\.0 is impossible afterwards/);
     await fixture.during("7.0 to 8.0, killed", async () => {
       await fixture.cutAt(["rebuild catalog-1-\\d"], "kill -9 of the CLI", 15_000);
       // The state lacks the new host keys of the config servers until a run ends. A router reads from them.

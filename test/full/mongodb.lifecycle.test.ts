@@ -112,7 +112,7 @@ describe("a MongoDB cluster on real guests", function () {
   it("gives a member whose server and volume are gone all data again", async () => {
     await fixture.during("a lost member", async () => {
       await fixture.lose("catalog-1-2");
-      match((await fixture.previewed()).join("; "), /join catalog-1-2 \(gets all data from the others\)/);
+      match((await fixture.previewed()).join("; "), /join catalog-1-2 \(resyncs all data from the other members\)/);
       await fixture.up();
     });
     await fixture.assertHealthy();

@@ -93,7 +93,7 @@ describe("the published package, in an empty project and on a devcloud", functio
   it("tells by its own command that all is well", async () =>
     match(
       (await shop.run("npx", ["--no-install", name, "status"])).stdout,
-      /^orders \(galera, 3 members\)$[^]*^all well$/m,
+      /^orders \(galera, 3 members\)$[^]*^all healthy$/m,
     ));
 
   it("puts into the state the names of its code, and nothing of this machine, of the cloud's key or of a password", async () => {

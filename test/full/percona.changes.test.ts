@@ -16,7 +16,7 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that is changed, on rea
 
   it("refuses another vendor, and an option that its server does not know", async () => {
     await fixture.setConfig({ vendor: "mariadb" });
-    match(await fixture.refused(["preview"]), /changing vendor of a cluster that runs cannot be done/);
+    match(await fixture.refused(["preview"]), /cannot change vendor on an existing cluster/);
     await fixture.setConfig({ vendor: "percona", configuration: { aria_group_commit: "none" } });
     match(await fixture.refused(["up", "--yes", "--skip-preview"]), /would not start.*unknown variable 'aria_group/);
   });

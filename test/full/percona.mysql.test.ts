@@ -14,7 +14,8 @@ import { optionsRemovedIn84 } from "../../provider/datastores/galera/vendors/per
 import { restartWithRootReset } from "../../provider/datastores/galera/accounts/rootAccess";
 import { settingsNeedingRestart, applyDynamicSettings } from "../../provider/datastores/galera/settings/settings";
 import { ensureSettingPrerequisites } from "../../provider/datastores/galera/actions/settingPrerequisites";
-import { percona, type GuestWithVendor } from "../../provider/datastores/galera/vendors/vendor";
+import type { GaleraGuest } from "../../provider/datastores/galera/guest";
+import { percona } from "../../provider/datastores/galera/vendors/vendor";
 import { writeCertificates } from "../../provider/guest/certificates";
 import { newAuthority } from "../../provider/security/certificates";
 import { unpackMySql, releases } from "../../tools/mysql";
@@ -40,7 +41,7 @@ for (const release of Object.values(releases))
   describe(`what the provider tells Percona's server, told to MySQL ${release}`, function () {
     this.timeout("10m");
     let room: Room;
-    let guest: GuestWithVendor;
+    let guest: GaleraGuest;
 
     async function restartWith(options: string): Promise<void> {
       await room.stop();
@@ -164,7 +165,7 @@ for (const release of Object.values(releases))
       const options = optionsWith({ default_time_zone: "Europe/Helsinki" });
       const provide = () => ensureSettingPrerequisites(guest, optionsWith(), options);
       await room.stop();
-      await rejects(provide(), /its data do not have the time zone/);
+      await rejects(provide(), /its data does not have the time zone/);
       await room.start();
       const [, command = "false"] = /`(mysql_tzinfo_to_sql .*?)`/.exec(String(await provide().catch(String))) ?? [];
       await guest.run(command.replace("sudo ", ""));

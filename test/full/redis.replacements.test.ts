@@ -19,7 +19,7 @@ describe("a Redis cluster whose key pair, zones and volume type change, on real 
     const former = await fixture.newKey();
     deepEqual(await fixture.previewed(), [
       `admit ${three.join(" ")} (new key)`,
-      `dismiss ${three.join(" ")} (former key)`,
+      `dismiss ${three.join(" ")} (previous key)`,
     ]);
     await fixture.during("a new key, killed", () => fixture.cutAndUp("admit", "kill -9 of the CLI", 600), {
       within: 2,
@@ -40,12 +40,14 @@ describe("a Redis cluster whose key pair, zones and volume type change, on real 
     await fixture.setConfig({ availabilityZones: zones, volumeType: "fast" });
     match(
       await fixture.refused(["preview"]),
-      /availabilityZones: moves no member by itself[^]*sessions-1-1 \(zone az1 to az2, volume type __DEFAULT__ to fast\)/,
+      /availabilityZones: cannot move members automatically[^]*sessions-1-1 \(zone az1 to az2, volume type __DEFAULT__ to fast\)/,
     );
     await fixture.setConfig({ replace: [primary] });
     match(
       await fixture.refused(["preview"]),
-      new RegExp(`a primary's server is taken away only after another of its shard took over[^]*name ${replica} in`),
+      new RegExp(
+        `cannot replace a primary's server before one of its replicas has taken over[^]*If ${replica} must be replaced too`,
+      ),
     );
     const moved: string[] = [];
     for (const name of [replica, primary]) {
@@ -58,11 +60,11 @@ describe("a Redis cluster whose key pair, zones and volume type change, on real 
       await fixture.setConfig({ replace: [name] });
       const said = await fixture.previewed();
       deepEqual(
-        said.filter((line) => line.includes("still to move")).map((line) => line.split(" ")[0]),
+        said.filter((line) => line.includes("still has to move")).map((line) => line.split(" ")[0]),
         three.filter((each) => !moved.includes(each)),
       );
       deepEqual(
-        said.filter((line) => !line.includes("still to move")),
+        said.filter((line) => !line.includes("still has to move")),
         [
           ...["install", "mount", "configure", "start", "join"].map((step) => `${step} ${name}`),
           `verify ${three.join(" ")}`,

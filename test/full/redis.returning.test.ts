@@ -27,7 +27,7 @@ describe("a Redis cluster to which members come back, on real guests", function 
       async () => {
         await fixture.cluster.guest(name).probe("systemctl kill --signal=KILL redis-server");
         const { stdout } = await fixture.up();
-        match(stdout, new RegExp(`waiting for the server on ${name} to have read its data: `));
+        match(stdout, new RegExp(`waiting for the server on ${name} to load its data: `));
         match(stdout, new RegExp(`step 2/3 start ${name}`));
       },
       { within: 5 },

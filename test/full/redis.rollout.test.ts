@@ -57,7 +57,7 @@ describe("a Redis cluster of which two members may be away at a time, on real gu
     await fixture.setConfig({ rollout: { maxUnavailable: 4 } });
     match(
       await fixture.refused(["preview"]),
-      /may have a maxUnavailable of 3 at most, and has 4: one of each shard may be away/,
+      /maxUnavailable must be at most 3, but is 4: only one member of each shard may be unavailable/,
     );
     await fixture.setConfig({ rollout: { maxUnavailable: 2 }, restartTrigger: "of two at a time" });
     const primaries = await fixture.primaries();

@@ -30,7 +30,7 @@ describe("a Redis cluster whose authority and password are rotated, on real gues
     await fixture.trust();
     await fixture.setConfig({ authorities: ["2", "1"] });
     deepEqual(await fixture.previewed(), [
-      `configure ${three.join(" ")} (certificates by authority 2)`,
+      `configure ${three.join(" ")} (certificates signed by authority 2)`,
       `verify ${three.join(" ")}`,
     ]);
     await fixture.during("another authority signs, cut", () =>
@@ -77,7 +77,7 @@ describe("a Redis cluster whose authority and password are rotated, on real gues
       Promise.all(three.map(async (name) => [await fixture.letsIn(name, old), await fixture.letsIn(name, fresh)]));
     await fixture.setConfig({ password: fresh, formerPasswords: [old] });
     deepEqual(await fixture.previewed(), [
-      `secure ${three.join(" ")} (new password, 1 former works on)`,
+      `secure ${three.join(" ")} (new password, 1 former password still valid)`,
       `verify ${three.join(" ")}`,
     ]);
     await fixture.during("rotate the password, killed", () => fixture.cutAndUp("secure", "kill -9 of the CLI", 0), {

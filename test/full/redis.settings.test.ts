@@ -20,7 +20,7 @@ describe("a Redis cluster that a setting has silenced, on real guests", function
     ]);
     match(
       await fixture.refused(["up", "--yes", "--skip-preview"]),
-      /the server on sessions-\d-\d does not answer its administrator any more with these settings: .*Take them back in `configuration`/,
+      /the server on sessions-\d-\d stopped responding after the new settings were applied: .*Revert or fix them in `configuration`/,
     );
   });
 

@@ -72,7 +72,7 @@ describe("a Redis cluster that is stopped, and started again, on real guests", f
         await fixture.setConfig({ maxMemory: "300mb" });
         match(
           await fixture.refused(["preview"]),
-          /sessions is stopped, and maxMemory cannot change with that: set state to running with that change, or take it back/,
+          /sessions: cannot change maxMemory while the cluster is stopped\. Set state to running together with this change, or revert the change/,
         );
         await fixture.setConfig({ maxMemory: "256mb" });
 

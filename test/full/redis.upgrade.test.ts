@@ -55,7 +55,7 @@ describe("a Redis cluster that gets another major version, on real guests", func
     await fixture.setConfig({ version: "7.0", image: "debian-12" });
     match(
       await fixture.refused(["preview"]),
-      /refused: data that a later version has opened are opened by no older one.*sessions-1-1 has 8\.0 installed and data of 8\.0.*set `version` to "8\.0"/,
+      /refused: cannot downgrade a member whose data were opened by a newer version.*sessions-1-1(, sessions-\d-\d){5} have 8\.0 installed and data written by 8\.0.*set `version` to "8\.0"/,
     );
     await fixture.setConfig({ version: "8.0", image: "debian-13" });
     await fixture.nothingToDo();

@@ -78,18 +78,18 @@ describe("what is refused", function () {
   });
 
   const risk = (members: number, what: string, name: string) =>
-    `orders: members must be odd and at least 3; it is ${members}, so ${what}. To take that risk, name it: allowUnsafe: ["${name}"]`;
+    `orders: members must be odd and at least 3; it is ${members}, so ${what}. To accept this risk, set allowUnsafe: ["${name}"]`;
   const name = (given: string) => ({
     what: `the name ${JSON.stringify(given)}`,
     clusters: [[given, {}]] as Refusal["clusters"],
     says: [
-      `${given}: name becomes the servers' host names: give lower-case letters, digits and dashes, a letter first, 51 at most; it is ${JSON.stringify(given)}`,
+      `${given}: name must start with a letter and have at most 51 lower-case letters, digits and dashes, because it is used in host names; it is ${JSON.stringify(given)}`,
     ],
   });
   const key = "orders: access.privateKey must be an unencrypted private key in OpenSSH or PEM form";
-  const copy = "take the passphrase off a copy of it, with `ssh-keygen -p -N '' -f COPY`, and give that";
+  const copy = "remove the passphrase from a copy of the key with `ssh-keygen -p -N '' -f COPY`, and pass the copy";
   const quota = (needs: string) =>
-    `members: 3 new members need, of this project's quota, ${needs}: have the quota raised, or free what is not needed`;
+    `members: cannot exceed the project's quota: the new members need ${needs}. Ask for a higher quota, or delete unused resources`;
   const encrypted = generateKeyPairSync("rsa", {
     modulusLength: 1024,
     publicKeyEncoding: { type: "spki", format: "pem" },
@@ -101,17 +101,20 @@ describe("what is refused", function () {
     { change: { members: -1 }, says: ["orders: members must be a whole number, at least 1; it is -1"] },
     { change: { members: 2.5 }, says: ["orders: members must be a whole number, at least 1; it is 2.5"] },
     { change: { members: "three" }, says: ['orders: members must be a whole number, at least 1; it is "three"'] },
-    { change: { members: 1 }, says: [risk(1, "all is lost with its one server", "under-three-members")] },
+    {
+      change: { members: 1 },
+      says: [risk(1, "losing the only server loses the whole cluster", "under-three-members")],
+    },
     {
       change: { members: 2 },
-      says: [risk(2, "when one fails the other stops too, for one of two is no majority", "under-three-members")],
+      says: [risk(2, "if one member fails, the other loses quorum and stops too", "under-three-members")],
     },
     {
       change: { members: 4 },
       says: [
         risk(
           4,
-          "no more failures are survived than with 3, and a network cut in the middle stops both halves",
+          "the cluster tolerates no more failures than with 3, and an even network split stops both halves",
           "even-members",
         ),
       ],
@@ -131,7 +134,7 @@ describe("what is refused", function () {
       what: "a name whose keypair a cluster has that the stack does not know",
       given: () => keyPair("refusals-test-orders"),
       says: [
-        "name: the keypair refusals-test-orders, which is this cluster's to make, is there already, so another cluster orders may be, of a stack and a project of the same names: give this one another name, or, where nothing uses it any more, `openstack keypair delete refusals-test-orders`",
+        "name: cannot create the keypair refusals-test-orders, because it already exists. It may belong to another cluster orders with the same project and stack names. Choose a different name. If nothing uses the keypair, delete it with `openstack keypair delete refusals-test-orders`",
       ],
     },
     { change: { volume: null }, says: ["orders: volume must be an object with size, type, keep; it is missing"] },
@@ -154,56 +157,58 @@ describe("what is refused", function () {
       what: "a key that is none",
       change: { access: { privateKey: "ssh-ed25519 AAAA" } },
       says: [
-        `${key}: give what is in the key's file, whole: not the file's name, and not the public half. If it has a passphrase, ${copy}`,
+        `${key}: pass the full contents of the private key file, not its path or the public key. If the key has a passphrase, ${copy}`,
       ],
     },
     { change: { vendor: "oracle" }, says: ['vendor: must be "mariadb" or "percona"'] },
     {
       change: { gcacheSize: "2gb" },
-      says: ['gcacheSize: must be a size such as "512M" or "2G", as a string: Galera\'s own words'],
+      says: ['gcacheSize: must be a string in Galera\'s size notation, such as "512M" or "2G"'],
     },
     {
       change: { gcacheSize: "1025M" },
       says: [
-        "orders: gcacheSize is at most half of the volume, for the data lie beside it; it is 1025M of 2 GiB: lower it, or raise volume.size",
+        "orders: gcacheSize must be at most half of the volume, which also holds the data; it is 1025M of 2 GiB. Lower it, or raise volume.size",
       ],
     },
     {
       change: { version: "11" },
       says: [
-        'version: must be a major version such as "10.11", as a string; left out, it is what the image\'s package sources offer',
+        'version: must be a major version such as "10.11", as a string. Omit it to use the version that the image\'s package sources offer',
       ],
     },
     {
       change: { configuration: { wsrep_cluster_address: "gcomm://" } },
-      says: ["configuration.wsrep_cluster_address: is set by the package itself: leave it out"],
+      says: [
+        "configuration.wsrep_cluster_address: cannot be set, because the members rely on it to find each other. Remove it",
+      ],
     },
     {
       change: { configuration: { binlog_format: "STATEMENT" } },
-      says: ["configuration.binlog_format: is set by the package itself: leave it out"],
+      says: ["configuration.binlog_format: cannot be set, because Galera needs row-based replication. Remove it"],
     },
     {
       change: { configuration: { "[client]": "" } },
       says: [
-        "configuration.[client]: is not the name of a server option: give one as it stands in an option file, such as max_connections",
+        "configuration.[client]: must be the name of a server option as written in an option file, such as max_connections",
       ],
     },
     {
       change: { configuration: { init_connect: "SET @a = 1,\n@b = 2" } },
       says: [
-        "configuration.init_connect: has a NUL or a line break, which the database's tools do not take for a part of the value: write it in one line",
+        "configuration.init_connect: cannot contain a NUL or a line break, because the database's tools would end the value there. Write it on one line",
       ],
     },
     {
       change: { configuration: { max_conections: 500 } },
       says: [
-        "configuration.max_conections: is no setting of MariaDB: did you mean max_connections? Write that, or leave it out",
+        "configuration.max_conections: is not a MariaDB setting. Did you mean max_connections? Correct the name or remove the setting",
       ],
     },
     {
       change: { flavor: "m1.huge" },
       says: [
-        'flavor: the cloud has no flavor "m1.huge" that this project may use; `openstack flavor list` shows what it has',
+        'flavor: cannot find the flavor "m1.huge" in this project. Run `openstack flavor list` to see the available ones',
       ],
     },
     {
@@ -211,61 +216,63 @@ describe("what is refused", function () {
       change: { flavor: "m1.bare" },
       given: () => admin.post("compute", "/flavors", { flavor: { name: "m1.bare", ram: 512, vcpus: 1, disk: 0 } }),
       says: [
-        "flavor: m1.bare has no disk of its own, and servers that boot from a volume cannot be made by this version: take a flavor with a disk; `openstack flavor list` shows them",
+        "flavor: cannot use m1.bare, because it has no root disk and booting from a volume is not supported. Choose a flavor with a disk from `openstack flavor list`",
       ],
     },
     {
       change: { image: "debian-3" },
       says: [
-        'image: the cloud has no image "debian-3" that this project may use; `openstack image list` shows what it has',
+        'image: cannot find the image "debian-3" in this project. Run `openstack image list` to see the available ones',
       ],
     },
     {
       change: { volume: { size: 2, type: "fsat" } },
-      says: ['volume.type: the cloud has no volume type "fsat"; `openstack volume type list` shows what it has'],
+      says: [
+        'volume.type: cannot find the volume type "fsat". Run `openstack volume type list` to see the available ones',
+      ],
     },
     {
       change: { network: "privat" },
       says: [
-        'network: the cloud has no network "privat" that this project may use; `openstack network list` shows what it has',
+        'network: cannot find the network "privat" in this project. Run `openstack network list` to see the available ones',
       ],
     },
     {
       what: "a network of IPv6 only",
       change: { network: "six" },
       given: () => network("six", { ip_version: 6, cidr: "fd00:6::/64" }),
-      says: ["network: the network six has no IPv4 subnet: members talk to each other over IPv4"],
+      says: ["network: cannot use the network six, because it has no IPv4 subnet and members communicate over IPv4"],
     },
     {
       change: { availabilityZones: ["az1", "az9"] },
-      says: ["availabilityZones: the cloud has no availability zone az9; it has az1, az2, az3"],
+      says: ["availabilityZones: cannot find the availability zone az9. The cloud's zones are az1, az2, az3"],
     },
     {
       what: "a quota of instances",
       given: () => limited("compute", "instances", 2),
-      says: [quota("3 instances, where 2 of 2 are left")],
+      says: [quota("3 instances (2 of 2 left)")],
     },
     {
       what: "a quota of cores",
       given: () => limited("compute", "cores", 2),
-      says: [quota("3 cores, where 2 of 2 are left")],
+      says: [quota("3 cores (2 of 2 left)")],
     },
     {
       what: "a quota of RAM",
       given: () => limited("compute", "ram", 6143),
-      says: [quota("6144 MiB of RAM, where 6143 of 6143 are left")],
+      says: [quota("6144 MiB of RAM (6143 of 6143 left)")],
     },
     {
       what: "a quota of volumes",
       given: () => limited("block-storage", "volumes", 2),
-      says: [quota("3 volumes, where it has 2")],
+      says: [quota("3 volumes (the limit is 2)")],
     },
     {
       what: "a quota of gigabytes",
       given: () => limited("block-storage", "gigabytes", 5),
-      says: [quota("6 GiB of volumes, where it has 5")],
+      says: [quota("6 GiB of volumes (the limit is 5)")],
     },
-    { what: "a quota of ports", given: () => limited("network", "port", 2), says: [quota("3 ports, where it has 2")] },
+    { what: "a quota of ports", given: () => limited("network", "port", 2), says: [quota("3 ports (the limit is 2)")] },
   ];
 
   describe("by the preview", () => {
@@ -281,7 +288,7 @@ describe("what is refused", function () {
       await refused(
         {
           change: {
-            vendor: "percona",
+            vendor: "oracle",
             configuration: { datadir: "/data" },
             rootPassword: "short",
             flavor: "m1.huge",
@@ -291,12 +298,12 @@ describe("what is refused", function () {
           },
           says: [
             "vendor: must be",
-            "configuration.datadir: is set by the package itself",
-            "rootPassword: must have 8 to 200 characters, and no NUL among them",
-            'flavor: the cloud has no flavor "m1.huge"',
-            'image: the cloud has no image "debian-3"',
-            'network: the cloud has no network "privat"',
-            "availabilityZones: the cloud has no availability zone az9",
+            "configuration.datadir: cannot be set, because server starts and state transfers expect the data where this package puts it",
+            "rootPassword: must have 8 to 200 characters and contain no NUL",
+            'flavor: cannot find the flavor "m1.huge"',
+            'image: cannot find the image "debian-3"',
+            'network: cannot find the network "privat"',
+            "availabilityZones: cannot find the availability zone az9",
           ],
         },
         ["up", "--yes", "--skip-preview"],
@@ -317,7 +324,7 @@ describe("what is refused", function () {
         what: "strict anti-affinity over more members than hosts",
         change: { locality: "anti-affinity", availabilityZones: ["az3"] },
         says: [
-          'orders: locality anti-affinity needs a host for each of its 3 members, and only the cloud\'s administrators see its hosts. If a server ends in ERROR (`openstack server show` then says "No valid host was found"), have hosts added and run `pulumi refresh` and `pulumi up`, or lower members, or `pulumi destroy` what was made and begin anew with soft-anti-affinity',
+          'orders: locality anti-affinity needs a separate host for each of its 3 members, which only the cloud\'s administrators can verify. If a server ends up in ERROR and `openstack server show` reports "No valid host was found", ask for more hosts, then run `pulumi refresh` and `pulumi up`. Alternatively, reduce `members`, or run `pulumi destroy` and start over with soft-anti-affinity',
           "Error waiting for instance (…) to become ready: unexpected state 'ERROR', wanted target 'ACTIVE'",
         ],
       },
@@ -333,9 +340,9 @@ describe("what is refused", function () {
   });
 
   const wayBack =
-    "Way forward: start the server, mend its network, attach its volume or let its database answer, then run `pulumi up` again";
+    "Way forward: start the server, fix its network, attach its volume or get its database to respond, then run `pulumi up` again";
   const keptOut = (member: string) =>
-    `${member} cannot be seen (waited 180 s for SSH to ${member} (…); last seen: All configured authentication methods failed. Is access.user the user that the image makes, and was the server made with the public half of access.privateKey?)`;
+    `${member} is unreachable (waited 180 s for SSH to ${member} (…); last seen: All configured authentication methods failed. Check that access.user is the image's default user, and that the server was created with the public key of access.privateKey)`;
   /** All that a file of options could take for the end of a value. */
   const statement = `SET @a = "it's 50 % off; # \\\\ [client]", @b = 'two'`;
   const onGuests: Refusal[] = [
@@ -343,8 +350,8 @@ describe("what is refused", function () {
       what: "a host key that is not the guest's",
       change: { access: { hostKeys: { "orders-2": sshpk.generatePrivateKey("ed25519").toPublic().toString("ssh") } } },
       says: [
-        "refused: every member and its volume must be seen before anything is changed. Seen: orders-2 cannot be seen (orders-2 (…) shows the host key SHA256:…, expected SHA256:…: another machine answers there, or its keys were made anew. " +
-          `If that is known, give the new key in access.hostKeys). ${wayBack}`,
+        "refused: cannot change the cluster while the state of a member or its volume is unknown. Seen: orders-2 is unreachable (orders-2 (…) shows the host key SHA256:…, expected SHA256:…: either another machine has this address, or the host keys were regenerated. " +
+          `If the change is expected, set the new key in access.hostKeys). ${wayBack}`,
       ],
     },
     {
@@ -352,8 +359,8 @@ describe("what is refused", function () {
       change: { access: { user: "nobody" } },
       given: () => never("orders-3"),
       says: [
-        `refused: every member and its volume must be seen before anything is changed. Seen: ${keptOut("orders-1")}; ${keptOut("orders-2")}; orders-3 cannot be seen (waited 18… s for SSH to orders-3 (…); last seen: …. ` +
-          `May this machine reach port 22 there (access.allowedCidrs, routes), or is access.bastion needed? \`openstack console log show\` tells whether it booted). ${wayBack}`,
+        `refused: cannot change the cluster while the state of a member or its volume is unknown. Seen: ${keptOut("orders-1")}; ${keptOut("orders-2")}; orders-3 is unreachable (waited 18… s for SSH to orders-3 (…); last seen: …. ` +
+          `Check that this machine can reach port 22 of the server (access.allowedCidrs, routes), or set access.bastion. Run \`openstack console log show\` to see whether the server booted). ${wayBack}`,
       ],
     },
     {
@@ -363,20 +370,20 @@ describe("what is refused", function () {
         return () => startService("package-cache");
       },
       says: [
-        "install orders-1: could not install mariadb-server, galera-4, mariadb-backup…: …E: …. Way forward: let orders-1 reach a package source that has them, as `sudo apt-get update && apt-cache policy mariadb-server galera-4 mariadb-backup…` there shows, then run `pulumi up` again",
+        "install orders-1: could not install mariadb-server, galera-4, mariadb-backup…: …E: …. Way forward: make sure that orders-1 can reach a package source that has them (check there with `sudo apt-get update && apt-cache policy mariadb-server galera-4 mariadb-backup…`), then run `pulumi up` again",
       ],
     },
     {
       change: { version: "11.4" },
       says: [
-        "install orders-1: refused: members run one major version of the database, the one that `version` names. Seen: orders-1 is offered MariaDB 1:10.11.…, wanted 11.4. " +
-          "Way forward: give `image` one whose package sources have that version, or `version` the one that `image` has; before there is a cluster, `version` may be left out.",
+        "install orders-1: refused: must run the same major version of the database on all members, as set by `version`. Seen: orders-1 is offered MariaDB 1:10.11.…, but 11.4 is required. " +
+          "Way forward: set `image` to an image whose package sources offer that version. Or set `version` to the version that the image offers. For a new cluster, you can also omit `version`.",
       ],
     },
     {
       change: { configuration: { no_such_option: "1" } },
       says: [
-        "configure orders-1: MariaDB on orders-1 would not start with this configuration: unknown variable 'no_such_option=1'. Mend it in `configuration`",
+        "configure orders-1: MariaDB on orders-1 would not start with this configuration: unknown variable 'no_such_option=1'. Fix it in `configuration`",
       ],
     },
     {
@@ -384,7 +391,7 @@ describe("what is refused", function () {
       change: { configuration: { init_connect: statement } },
       given: () => full("orders-3"),
       says: [
-        "join orders-3: MariaDB does not start on orders-3: …. Its volume is full: … MiB. Way forward: see with `sudo du -xh --max-depth=2 /var/lib/datastore` what may go, make room, then run `pulumi up` again",
+        "join orders-3: MariaDB failed to start on orders-3: …. Its volume is full: … MiB. Way forward: find large files with `sudo du -xh --max-depth=2 /var/lib/datastore`. Free some space, then run `pulumi up` again",
       ],
     },
   ];
@@ -420,13 +427,13 @@ describe("what is refused", function () {
         what: "a volume that is smaller than before",
         change: { ...options, volume: { size: 1, keep: false } },
         says: [
-          "volume.size: what is there was made with 2, and changing it makes volumes smaller, which no cloud does; set it back",
+          "volume.size: the existing resources were created with 2, and changing it would shrink volumes, which OpenStack does not support. Revert the change",
         ],
       },
       {
         what: "another zone, while nobody is made again",
         change: { ...options, availabilityZones: ["az2"] },
-        says: ["availabilityZones: moves no member by itself, for none may be away while another is: "],
+        says: ["availabilityZones: cannot move members automatically, because they must be replaced one at a time: "],
       },
     ])
       it(named(refusal), () => refused(refusal, ["preview"]));

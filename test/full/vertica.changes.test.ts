@@ -72,13 +72,13 @@ describe("a cluster of Vertica's stand-in that is changed, on real guests", func
     await fixture.wantRelease("25.2.0-0");
     match(await fixture.refused(["preview"]), /to a release of 25\.1 first/);
     await fixture.wantRelease("25.1.0-0", "25.2.0-0");
-    match(await fixture.refused(["up", "--yes", "--skip-preview"]), /it is vertica 25\.2\.0-0/);
+    match(await fixture.refused(["up", "--yes", "--skip-preview"]), /the file contains vertica 25\.2\.0-0/);
     deepEqual(await processes(), before);
   });
 
   it("gets the next release in an outage that the preview announces, though the run is killed", async () => {
     await fixture.wantRelease("25.1.0-0");
-    match((await fixture.previewed()).join("; "), /an outage: the database is down until all have 25\.1\.0-0/);
+    match((await fixture.previewed()).join("; "), /outage: the database is down until all nodes have 25\.1\.0-0/);
     const upgrade = async () => {
       await fixture.cutAndUp("install", kill, 3000);
       await fixture.untilItWrites();

@@ -40,7 +40,10 @@ describe("a cluster of Vertica's stand-in on real guests, each step cut", functi
     const [guest, filler] = [fixture.cluster.guest("warehouse-3"), "/var/lib/datastore/filler"];
     await guest.probe(`fallocate -l $(($(df -k --output=avail /var/lib/datastore | tail -n 1) - 4096))KiB ${filler}`);
     await fixture.setConfig({ members: 3, without: ["warehouse-2"] });
-    match(await fixture.refused(["up", "--yes", "--skip-preview"]), /has room for them.*warehouse-3 needs/);
+    match(
+      await fixture.refused(["up", "--yes", "--skip-preview"]),
+      /cannot rebalance unless every member has enough free space.*warehouse-3 needs/,
+    );
     await guest.probe(`rm ${filler}`);
   });
 

@@ -46,7 +46,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
   it("gives a member whose server and volume are gone its rows again", async () => {
     await fixture.during("a lost member", async () => {
       await fixture.lose("warehouse-2");
-      match((await fixture.previewed()).join("; "), /join warehouse-2 \(gets all rows from its buddies\)/);
+      match((await fixture.previewed()).join("; "), /join warehouse-2 \(recovers all rows from its buddies\)/);
       await fixture.up();
     });
     await fixture.isWell(3, 1);
@@ -65,7 +65,10 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
       const { said, recovery } = await fixture.loseAllPower();
       match(said, /last good epoch of .* is \d+, which ended at \d{4}-/);
       await fixture.setConfig({ recovery: { ...recovery, evidence: "000000000000" } });
-      match(await fixture.refused(["up", "--yes", "--skip-preview"]), /only by a person's decision/);
+      match(
+        await fixture.refused(["up", "--yes", "--skip-preview"]),
+        /without a `recovery` argument that matches the current state/,
+      );
       await fixture.setConfig({ recovery });
       await fixture.up();
       await fixture.untilItWrites();

@@ -17,7 +17,7 @@ describe("one node of Vertica's stand-in, with a K-safety of 0, on real guests",
 
   it("gets a parameter and a flavor in an outage that the preview announces, though the run is killed", async () => {
     await fixture.setConfig({ configuration: { HTTPServerPortOffset: 3011 }, flavor: "m1.medium" });
-    match((await fixture.previewed()).join("; "), /an outage: the database is down until all have started again/);
+    match((await fixture.previewed()).join("; "), /outage: the database is down until all nodes have restarted/);
     const change = async () => {
       await fixture.cutAndUp("resize", kill, 3000);
       await fixture.untilItWrites();
