@@ -21,7 +21,7 @@ interface Named {
 }
 
 /**
- * What an ordinary member can do, through OpenStack's APIs, and what guests then are. The tests go on from one another.
+ * Tests what an ordinary user can do through OpenStack's APIs, and how guests behave. The tests depend on their order.
  */
 describe("devcloud", function () {
   this.timeout("10m");
@@ -55,13 +55,13 @@ describe("devcloud", function () {
     if (group) await removeAll();
   });
 
-  it("is up in a moment when it is up", async () => {
+  it("returns quickly from `up` when it is already running", async () => {
     const start = Date.now();
     await up(() => undefined);
     ok(Date.now() - start < 10_000);
   });
 
-  it("keeps its passwords in files of root's, out of its logs and of what processes were started with", async () => {
+  it("keeps its passwords in root-only files, and out of its logs and command lines", async () => {
     const home = dirname(cloudsYaml);
     const passwords = Object.values(
       JSON.parse(readFileSync(join(home, "etc/secrets.json"), "utf8")) as Record<string, string>,
@@ -92,7 +92,7 @@ describe("devcloud", function () {
     );
   });
 
-  it("makes servers in the zones asked for, and each answers SSH", async () => {
+  it("creates servers in the requested zones, and each accepts SSH", async () => {
     await Promise.all(
       Object.entries({ one: "az1", three: "az3" }).map(async ([name, zone]) => {
         servers[name] = await create(name, { availability_zone: zone });
@@ -103,7 +103,7 @@ describe("devcloud", function () {
     );
   });
 
-  it("lets each count its uptime from its own boot", async () => {
+  it("counts each guest's uptime from its own boot", async () => {
     ok(Number(await ssh("one", "cut -d. -f1 /proc/uptime")) < 100);
     ok(Number(await ssh("one", "systemctl show -P UserspaceTimestampMonotonic")) < 10e6);
   });
@@ -113,7 +113,7 @@ describe("devcloud", function () {
     equal(await ssh("one", `python3 -c '${lock}'`), "0");
   });
 
-  it("lets the user of the image become root, and nobody else in", async () => {
+  it("lets the image's user become root, and rejects other keys", async () => {
     equal(await ssh("one", "sudo id -un"), "root");
     await rejects(
       execa("ssh", [...options(), "-o", "IdentitiesOnly=yes", "-i", "/dev/null", `debian@${addresses["one"]}`, "true"]),
@@ -121,7 +121,7 @@ describe("devcloud", function () {
     );
   });
 
-  it("answers at once for a name that nobody knows", async () => {
+  it("answers a DNS query for an unknown name immediately", async () => {
     const asked = await ssh("one", "time -p getent hosts nobody.example || true", { all: true });
     ok(Number(/real ([\d.]+)/.exec(asked)?.[1]) < 1, asked);
   });
@@ -201,7 +201,7 @@ describe("devcloud", function () {
     await admin.delete("compute", `/flavors/${id}`);
   });
 
-  it("leaves nothing of what was deleted", async () => {
+  it("leaves nothing behind of deleted resources", async () => {
     await removeAll();
     const gone = [...Object.values(servers), volume].flatMap((id) => ["-o", "-name", id]).slice(1);
     equal((await exec(["find", "/var/lib/devcloud", ...gone])).stdout, "");

@@ -79,7 +79,7 @@ export class Cloud {
 
 const post = (body: unknown): RequestInit => ({ method: "POST", body: JSON.stringify(body) });
 
-/** Waits until `look` gives something. */
+/** Polls until the callback returns a truthy value. */
 export async function until<T>(what: string, look: () => Promise<T | false | undefined>, seconds = 60): Promise<T> {
   let last: unknown;
   for (const end = Date.now() + seconds * 1000; Date.now() < end; await sleep(300)) {
@@ -91,7 +91,7 @@ export async function until<T>(what: string, look: () => Promise<T | false | und
   });
 }
 
-/** Guest tests need namespaces and mounts; without root they are skipped, and said to be. */
+/** Skips the test, with a message, unless it runs as root. Guest tests need namespaces and mounts. */
 export function rootOnly(context: Mocha.Context): void {
   if (process.getuid?.() === 0) return;
   console.log("    skipped: the devcloud needs root");

@@ -21,7 +21,7 @@ import { Servers } from "./servers";
 
 const both = ["left", "right"];
 
-/** What befalls machines, and what their volumes hold after it. The tests go on from one another. */
+/** Tests the injected faults, and what the volumes hold afterwards. The tests depend on their order. */
 describe("faults", function () {
   this.timeout("5m");
   inOrder(this);
@@ -51,7 +51,7 @@ describe("faults", function () {
     if (servers) await servers.remove();
   });
 
-  it("a power cut takes what was not synced and leaves what was", async () => {
+  it("a power loss discards unsynced data and keeps synced data", async () => {
     const synced = await write("left", "one");
     await powerCut(["left"]);
     equal(await servers.status("left"), "SHUTOFF");
@@ -60,7 +60,7 @@ describe("faults", function () {
     deepEqual(await files("left"), [synced]);
   });
 
-  it("a power cut takes two servers at once", async () => {
+  it("a power loss can hit two servers at once", async () => {
     const synced = await Promise.all(both.map((name) => write(name, "two")));
     await powerCut(both);
     await powerOn(both);
@@ -68,7 +68,7 @@ describe("faults", function () {
     deepEqual([(await files("left"))[1], ...(await files("right"))], synced);
   });
 
-  it("a kill takes nothing", async () => {
+  it("a hard reboot loses no data", async () => {
     const synced = await write("right", "three");
     await servers.ssh("right", "sudo touch /run/before");
     await servers.act("right", { reboot: { type: "HARD" } });
@@ -79,7 +79,7 @@ describe("faults", function () {
     ok(found.some((file) => file.endsWith("three-plain")));
   });
 
-  it("a power cut leaves what was acknowledged, and a whole file system, also of a server that writes without end", async () => {
+  it("a power loss during continuous writes keeps acknowledged data and a consistent file system", async () => {
     const load = "while true; do rm -rf /srv/data/load; cp -r /usr/lib/python3 /srv/data/load; done";
     const count = "n=0; while n=$((n+1)); do echo $n >>/srv/data/count; sync /srv/data/count; echo $n; done";
     const counting = servers.start("left", `(${load}) & ${count}`);
@@ -98,7 +98,7 @@ describe("faults", function () {
     await servers.ssh("left", `sudo systemctl stop srv-data.mount && sudo xfs_repair -n ${disks["left"]}`);
   });
 
-  it("a frozen server answers nobody until it thaws, and Nova does not know", async () => {
+  it("a frozen server does not respond until it is thawed, and Nova does not notice", async () => {
     const boot = await servers.ssh("right", "cat /proc/sys/kernel/random/boot_id");
     await freeze(["right"]);
     await rejects(servers.ssh("right", "true"));
@@ -107,7 +107,7 @@ describe("faults", function () {
     equal(await servers.ssh("right", "cat /proc/sys/kernel/random/boot_id"), boot);
   });
 
-  it("a name that no server has is refused, and nothing happens to the others", async () => {
+  it("refuses an unknown server name, and leaves the other servers untouched", async () => {
     await rejects(powerCut(["right", "middle"]), /no server is named middle/);
     equal(await servers.ssh("right", "hostname"), "right");
   });
@@ -123,7 +123,7 @@ describe("faults", function () {
     await rejects(fillDisk("right", "/tmp"), /no volume is mounted on \/tmp: there are \/srv\/data/);
   });
 
-  it("cuts the network between two in one direction, and mends it", async () => {
+  it("blocks traffic between two servers in one direction, and unblocks it", async () => {
     const heard = async (by: string, from: string) => {
       const heard = servers.ssh(
         by,
@@ -159,7 +159,7 @@ describe("faults", function () {
     await delayBoots(0);
   });
 
-  it("stops a service and starts it again; no other is touched", async () => {
+  it("stops and starts a service without affecting the others", async () => {
     const proxy = await startApiProxy();
     const through = await Cloud.connect("devcloud", proxy.cloudsYaml);
     await stopService("cinder-api");
@@ -203,7 +203,7 @@ describe("faults", function () {
     head -c 4M /dev/urandom >${what}-plain`,
     );
 
-  /** Every file with its sum, also one of which only the name is left. */
+  /** Returns each file with its checksum, including files that lost their content. */
   const files = async (name: string): Promise<string[]> =>
     (await until(`SSH on ${name}`, () => servers.ssh(name, "cd /srv/data && sha256sum *"))).split("\n");
 });

@@ -4,7 +4,7 @@ import { inOrder } from "../support/inOrder";
 import { rootOnly, until } from "./cloud";
 import { Servers } from "./servers";
 
-/** What a guest's machine does that a virtual one would. The tests go on from one another. */
+/** Tests that a guest behaves like a virtual machine. The tests depend on their order. */
 describe("hypervisor", function () {
   this.timeout("5m");
   inOrder(this);
@@ -31,12 +31,12 @@ describe("hypervisor", function () {
     notEqual(left!.split(" ")[1], right!.split(" ")[1]);
   });
 
-  it("tells cloud-init what the server was made with", async () => {
+  it("passes the server's metadata to cloud-init", async () => {
     equal(await servers.ssh("left", "cloud-init status --wait | tail -1"), "status: done");
     equal(await servers.ssh("left", "cloud-init query instance_id"), servers.ids["left"]);
   });
 
-  it("answers guests for their gateway from one hardware address", async () => {
+  it("answers ARP requests for the gateway from a single MAC address", async () => {
     const asked = await servers.ssh(
       "right",
       "sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends arping && sudo arping -c 3 -i ens3 $(ip -4 route show default | cut -d' ' -f3)",
@@ -44,7 +44,7 @@ describe("hypervisor", function () {
     equal(new Set(asked.match(/from (([0-9a-f]{2}:){5}[0-9a-f]{2})/g)).size, 1, asked);
   });
 
-  it("names a file system within a second of its making", async () => {
+  it("lists a new file system by UUID within a second", async () => {
     await servers.ssh("left", "sudo apt-get update -q && sudo apt-get install -qy --no-install-recommends xfsprogs");
     await servers.ssh(
       "left",
@@ -72,11 +72,11 @@ describe("hypervisor", function () {
     equal(await servers.status("left"), "ACTIVE");
   });
 
-  it("holds a guest to its flavor's memory", async () => {
+  it("limits a guest to its flavor's memory", async () => {
     equal(await servers.ssh("right", "python3 -c 'bytearray(700 << 20)'; echo $?"), "137");
   });
 
-  it("lets guests live while nova-compute is started again", async () => {
+  it("keeps guests running while nova-compute restarts", async () => {
     const boot = await servers.ssh("left", "cat /proc/sys/kernel/random/boot_id");
     await exec(["supervisorctl", "-c", "/etc/devcloud/supervisord.conf", "restart", "nova-compute"]);
     equal(await servers.ssh("left", "cat /proc/sys/kernel/random/boot_id"), boot);
@@ -86,7 +86,7 @@ describe("hypervisor", function () {
     equal(await until("SSH", () => servers.ssh("left", "ls /srv/data")), "file");
   });
 
-  it("pulls a disk that is mounted", async () => {
+  it("detaches a mounted disk", async () => {
     await servers.settled("left", "ACTIVE");
     await servers.cloud.delete(
       "compute",
@@ -101,7 +101,7 @@ describe("hypervisor", function () {
     ok(!stdout.includes(servers.volumes["left"]!), stdout);
   });
 
-  it("tells Nova of a guest that powers off", async () => {
+  it("reports a guest's power-off to Nova", async () => {
     await servers.ssh("right", "sudo systemctl --no-block poweroff");
     await servers.settled("right", "SHUTOFF");
   });

@@ -11,8 +11,8 @@ import { Servers } from "./servers";
 const root = dirname(dirname(__dirname));
 const quiet = () => undefined;
 
-/** How a devcloud begins and ends, also when it is not asked to. */
-describe("devcloud's life", function () {
+/** Tests how a devcloud starts and stops, including after a crash. */
+describe("devcloud lifecycle", function () {
   this.timeout("15m");
   inOrder(this);
   let untouched: Traces;
@@ -27,7 +27,7 @@ describe("devcloud's life", function () {
     if (process.getuid?.() === 0) await down(quiet);
   });
 
-  it("ends whole when it is interrupted half up", async () => {
+  it("cleans up completely when it is interrupted during startup", async () => {
     const { half } = await halfUp();
     half.kill("SIGINT");
     const { exitCode, stdout } = await half;
@@ -55,7 +55,7 @@ describe("devcloud's life", function () {
     );
   });
 
-  it("leaves another folder's alone: two run side by side, each with its own guests", async () => {
+  it("runs independently of another folder's devcloud, each with its own guests", async () => {
     const folder = mkdtempSync(join(tmpdir(), "elsewhere-"));
     for (const part of ["cli", "devcloud", "tools", "package.json", "tsconfig.json"])
       cpSync(join(root, part), join(folder, part), { recursive: true });
@@ -77,7 +77,7 @@ describe("devcloud's life", function () {
     await ours.remove();
   });
 
-  it("serves again when all of its services were killed, and guests live on; a guest whose machine was killed starts again", async () => {
+  it("recovers after all its services are killed, keeps guests running, and can start a guest that was killed", async () => {
     const servers = await Servers.of("killed");
     await servers.create("one");
     const boot = () => servers.ssh("one", "systemctl show -P UserspaceTimestampMonotonic");
@@ -138,7 +138,7 @@ const program = (folder: string, name: string) => [
 ];
 const command = (folder: string, name: string) => execa("node", program(folder, name), { cwd: folder, reject: false });
 
-/** A command that brings the devcloud up and has come as far as the message queue. */
+/** Starts `devcloud up`, and returns once it has started the message queue. */
 async function halfUp(): Promise<{ half: execa.ExecaChildProcess }> {
   const half = command(root, "up");
   await new Promise<void>((resolve, reject) => {
@@ -178,7 +178,7 @@ async function serverWithVolume(cloud: Cloud): Promise<{ server: string; volume:
 
 type Traces = Record<string, string[]>;
 
-/** Whatever a devcloud could leave on the machine it ran on. */
+/** Lists everything that a devcloud could leave behind on the host. */
 async function traces(): Promise<Traces> {
   const lines = async (file: string, ...args: string[]) =>
     (await execa(file, args, { reject: false })).stdout?.split("\n").sort() ?? [];

@@ -9,7 +9,7 @@ interface Made {
   id: string;
 }
 
-/** Networks of a user's own, and who reaches whom in them. The tests go on from one another. */
+/** Tests user-created networks and reachability within them. The tests depend on their order. */
 describe("networks", function () {
   this.timeout("5m");
   inOrder(this);
@@ -30,7 +30,7 @@ describe("networks", function () {
     if (floating) await servers.cloud.delete("network", `/floatingips/${floating.id}`);
     await servers.remove();
     if (router) {
-      // It has none where its test failed early.
+      // The router has no interface if its test failed early.
       await servers.cloud
         .put("network", `/routers/${router}/remove_router_interface`, { subnet_id: subnet })
         .catch(() => undefined);
@@ -39,7 +39,7 @@ describe("networks", function () {
     if (own) await servers.cloud.delete("network", `/networks/${own}`);
   });
 
-  it("gives a server a foot in each of two networks", async () => {
+  it("connects a server to two networks", async () => {
     own = await make("network", { name: "own" });
     subnet = await make("subnet", {
       network_id: own,
@@ -58,7 +58,7 @@ describe("networks", function () {
     );
   });
 
-  it("reaches a server of that network from here by a floating IP, and lets it out", async () => {
+  it("gives a server in that network inbound access through a floating IP, and outbound access", async () => {
     const external = (await servers.cloud.get<{ networks: Made[] }>("network", "/networks?router:external=true"))
       .networks[0]!.id;
     router = await make("router", { name: "own", external_gateway_info: { network_id: external } });
@@ -75,7 +75,7 @@ describe("networks", function () {
     equal(await servers.ssh("inner", "hostname"), "inner");
   });
 
-  it("lets a group's members reach each other where a rule names the group, and nobody else", async () => {
+  it("allows only a group's members to connect when a rule names that group", async () => {
     const [address] = (await servers.ssh("inner", "hostname --all-ip-addresses")).split(" ");
     const [outer] = (await servers.ssh("both", "hostname --all-ip-addresses"))
       .split(" ")
@@ -102,7 +102,7 @@ describe("networks", function () {
     await until("this machine to reach it", async () => (await fromHere()) === "reached");
   });
 
-  it("knows servers by their names, for as long as they are there", async () => {
+  it("resolves server names for as long as the servers exist", async () => {
     const [address] = (await servers.ssh("both", "hostname --all-ip-addresses")).split(" ");
     const asked = (name: string) => servers.ssh("inner", `getent ahostsv4 ${name} | cut -d' ' -f1 | sort -u`);
     equal(await asked("both.devcloud.internal"), address);
@@ -111,7 +111,7 @@ describe("networks", function () {
     await until("the name to go", async () => (await asked("both.devcloud.internal || true")) === "");
   });
 
-  it("refuses to cut between servers that share no network, where nothing would be cut", async () => {
+  it("refuses to block traffic between servers that share no network", async () => {
     const far = {
       name: "far",
       imageRef: await servers.image(),

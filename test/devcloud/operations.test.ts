@@ -4,7 +4,7 @@ import { inOrder } from "../support/inOrder";
 import { rootOnly, until } from "./cloud";
 import { Servers } from "./servers";
 
-/** What a cloud does with a server that is there. The tests go on from one another. */
+/** Tests operations on an existing server. The tests depend on their order. */
 describe("operations on a server", function () {
   this.timeout("5m");
   inOrder(this);
@@ -33,7 +33,7 @@ describe("operations on a server", function () {
     deepEqual(await aside(), []);
   });
 
-  it("takes a resize back with all that was there before it", async () => {
+  it("reverts a resize and restores the previous state", async () => {
     await resized("m1.tiny");
     equal(await memory(), 512);
     await servers.ssh("one", "sudo rm /root/kept");
@@ -43,14 +43,14 @@ describe("operations on a server", function () {
     deepEqual(await aside(), []);
   });
 
-  it("refuses what a locked server is asked for by its user", async () => {
+  it("refuses its user's requests while it is locked", async () => {
     const admin = await servers.administrator();
     await admin.post("compute", `/servers/${one()}/action`, { lock: { locked_reason: "kept" } });
     await rejects(servers.act("one", { reboot: { type: "HARD" } }), /409/);
     await admin.post("compute", `/servers/${one()}/action`, { unlock: null });
   });
 
-  it("plugs an interface into it and pulls it again", async () => {
+  it("attaches and detaches an interface", async () => {
     const { interfaceAttachment } = await servers.cloud.post<{
       interfaceAttachment: { port_id: string; mac_addr: string };
     }>("compute", `/servers/${one()}/os-interface`, { interfaceAttachment: { net_id: await servers.network() } });
@@ -66,8 +66,7 @@ describe("operations on a server", function () {
     equal(port.status, "ACTIVE");
     await servers.cloud.delete("compute", `/servers/${one()}/os-interface/${interfaceAttachment.port_id}`);
     await until("the interface to go", async () => !(await macs()).includes(interfaceAttachment.mac_addr));
-    // Until Nova itself is done with it, it would give the port to a server that is built anew, and wait in vain for a
-    // word of it.
+    // Until Nova has finished the detach, a rebuild would get this port and then wait for an event that never comes.
     await until(
       "Nova to be done",
       async () =>
@@ -76,7 +75,7 @@ describe("operations on a server", function () {
     );
   });
 
-  it("builds it anew from its image: the root disk is new, address and volumes are as before", async () => {
+  it("rebuilds it from its image with a new root disk, and keeps its address and volumes", async () => {
     const hostKey = () => servers.ssh("one", "cat /etc/ssh/ssh_host_ed25519_key.pub");
     const before = await hostKey();
     await servers.act("one", { rebuild: { imageRef: await servers.image() } });
@@ -86,7 +85,7 @@ describe("operations on a server", function () {
     equal(await kept(), false);
   });
 
-  it("tells what was done to it, by whom and with which end", async () => {
+  it("lists its past actions and their results", async () => {
     const all = await actions();
     const done = all
       .filter(({ message }) => !message)
@@ -101,7 +100,7 @@ describe("operations on a server", function () {
     );
   });
 
-  it("starts one from a volume, which keeps what it wrote when the server is gone", async () => {
+  it("boots one from a volume, which keeps its data after the server is deleted", async () => {
     const root = {
       boot_index: 0,
       uuid: await servers.image(),
@@ -124,7 +123,7 @@ describe("operations on a server", function () {
     equal(await servers.ssh("three", "sudo cat /root/written; hostname"), "stays\nthree");
   });
 
-  it("tells a server through its config drive all that it is to know, and cloud-init does it", async () => {
+  it("passes metadata through a config drive, and cloud-init applies it", async () => {
     const port = await servers.port(await servers.network());
     const told = "#cloud-config\nwrite_files: [{path: /run/said, content: by its user}]\n";
     await servers.boot("five", [port], port.address, {
@@ -173,7 +172,7 @@ describe("operations on a server", function () {
     );
   });
 
-  it("starts Debian 13 as well, with everything that systemd has to start, and its disks on another bus", async () => {
+  it("boots Debian 13 with all systemd units running and its disks on a SCSI bus", async () => {
     await servers.create("four", { imageRef: await servers.image("debian-13") });
     await servers.attach("four");
     equal(
@@ -189,7 +188,7 @@ describe("operations on a server", function () {
     );
   });
 
-  /** What was done to it, the latest first. */
+  /** Returns the server's actions, newest first. */
   const actions = async () =>
     (
       await servers.cloud.get<{ instanceActions: { action: string; message: string | null; request_id: string }[] }>(
@@ -211,7 +210,7 @@ describe("operations on a server", function () {
     await until("SSH", () => servers.ssh("one", "hostname"));
   }
 
-  /** Of its control group: what /proc/meminfo says is this machine's. */
+  /** Returns the memory limit of the server's cgroup, because /proc/meminfo shows the host's memory. */
   const memory = async () =>
     Number(
       (

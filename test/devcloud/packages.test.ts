@@ -9,14 +9,14 @@ import { mavenOnly } from "../support/maven";
 import { rootOnly } from "./cloud";
 import { Servers } from "./servers";
 
-describe("what a devcloud serves", () => {
+describe("a repository that a devcloud publishes", () => {
   let scratch: string;
   beforeEach(() => {
     scratch = mkdtempSync(join(tmpdir(), "served-"));
   });
   afterEach(() => rmSync(scratch, { recursive: true }));
 
-  it("is a copy of a repository, laid once, and anew once that was signed anew", async () => {
+  it("is copied once, and again after it has been signed again", async () => {
     const folder = join(scratch, "repository");
     mkdirSync(join(folder, "dists/50x"), { recursive: true });
     const signed = "dists/50x/InRelease";
@@ -50,7 +50,7 @@ describe("packages for guests", function () {
     if (servers) await servers.remove();
   });
 
-  it("has Cassandra's repository for a guest's apt, and the same for all who ask", async () => {
+  it("serves Cassandra's repository to a guest's apt, and gives all callers the same source", async () => {
     const [{ source, key }, again] = await Promise.all([
       serveCassandra("5.0", console.log),
       serveCassandra("5.0", console.log),

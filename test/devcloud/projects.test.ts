@@ -7,7 +7,7 @@ interface Made {
   id: string;
 }
 
-/** Who may do how much. The tests go on from one another. */
+/** Tests project isolation, quotas and credentials. The tests depend on their order. */
 describe("projects", function () {
   this.timeout("5m");
   inOrder(this);
@@ -34,7 +34,7 @@ describe("projects", function () {
       await other.delete(service, path).catch(() => undefined);
   });
 
-  it("keeps what is one project's from another", async () => {
+  it("hides one project's resources from another", async () => {
     const server = await make("compute", "servers", { server: { name: "theirs", ...(await pretended()) } });
     const devcloud = await Cloud.connect("devcloud");
     await rejects(devcloud.get("compute", `/servers/${server}`), /403/);
@@ -79,7 +79,7 @@ describe("projects", function () {
       await limit(-1, quota);
     });
 
-  it("lets in who has an application credential, until it is taken back", async () => {
+  it("accepts an application credential until it is deleted", async () => {
     const credentials = `/users/${other.who.user.id}/application_credentials`;
     type Credential = { application_credential: { id: string; secret: string } };
     const {
@@ -95,7 +95,7 @@ describe("projects", function () {
     await rejects(signIn(), /404/);
   });
 
-  /** Of one quota, or of all. */
+  /** Sets the limit of one quota, or of all quotas. */
   async function limit(count: number, quota?: string): Promise<void> {
     const project = other.who.project.id;
     const sets = { compute: ["instances", "cores", "ram", "server_groups"], "block-storage": ["volumes", "gigabytes"] };

@@ -3,18 +3,18 @@ import { findMissingFeatures, requireKernelFeatures } from "../../devcloud/requi
 import { buildControlPlaneRootfs } from "../../devcloud/rootfs";
 import { rootOnly } from "./cloud";
 
-describe("what a devcloud requires", function () {
+describe("the devcloud's kernel requirements", function () {
   this.timeout("10m");
   before(function () {
     rootOnly(this);
   });
 
-  it("finds it in the kernel of this machine", async () => {
+  it("are met by this machine's kernel", async () => {
     await requireKernelFeatures();
     await requireKernelFeatures(await buildControlPlaneRootfs(() => undefined));
   });
 
-  it("names what a kernel lacks, and tries the rest", async () => {
+  it("are all checked, and each missing feature is named", async () => {
     deepEqual(
       await findMissingFeatures({
         bridges: "ip link add bridge0 type bridge",

@@ -12,7 +12,7 @@ interface Server {
   "OS-EXT-SRV-ATTR:host": string;
 }
 
-/** Where servers are put: five hosts in three zones. Nothing boots, so the tests are quick. */
+/** Tests server placement on five hosts in three zones. Nothing boots, so the tests are quick. */
 describe("the scheduler", function () {
   this.timeout("5m");
   inOrder(this);
@@ -35,10 +35,9 @@ describe("the scheduler", function () {
     await servers.remove();
   });
 
-  it("puts the members of a strict group on hosts of their own, and says when there are no more", async () => {
+  it("puts the members of a strict group on separate hosts, and fails when no host is left", async () => {
     const group = await make("anti-affinity");
-    // One after another: of those that are asked for at once some meet on one host, and Nova gives up on one that did
-    // so three times.
+    // Create them one at a time: concurrent requests can collide on a host, and Nova gives up after three collisions.
     const five: Server[] = [];
     for (let count = 0; count < 5; count++) five.push(await create({ group }));
     equal(new Set(five.map((each) => each["OS-EXT-SRV-ATTR:host"])).size, 5);
@@ -47,7 +46,7 @@ describe("the scheduler", function () {
     match(sixth.fault!.message, /No valid host/);
   });
 
-  it("spreads a soft group, and puts more than it has hosts", async () => {
+  it("spreads a soft group, and accepts more servers than there are hosts", async () => {
     const group = await make("soft-anti-affinity");
     const six: Server[] = [];
     for (let count = 0; count < 6; count++) six.push(await create({ group }));
@@ -65,7 +64,7 @@ describe("the scheduler", function () {
     equal(hosts.size, 1);
   });
 
-  it("keeps to zones, and refuses one that there is not", async () => {
+  it("respects zones, and refuses an unknown zone", async () => {
     const hosts = await Promise.all([1, 2, 3, 4].map(() => create({}, "az2")));
     for (const host of hosts) match(host["OS-EXT-SRV-ATTR:host"], /^host[34]$/);
     equal((await create({}, "az3"))["OS-EXT-SRV-ATTR:host"], "host5");

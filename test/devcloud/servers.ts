@@ -9,7 +9,7 @@ interface Named {
   name: string;
 }
 
-/** Of a network, made before the server that gets it. */
+/** A network port, which is created before its server. */
 export interface Port {
   id: string;
   address: string;
@@ -27,8 +27,8 @@ export function sshTo(address: string, key: string, command: string): execa.Exec
 }
 
 /**
- * Small servers that a test reaches by SSH, and their volumes. All of it is called by the test's name and goes with
- * `remove`.
+ * Small servers that a test reaches over SSH, and their volumes. The resources are named after the test, and `remove`
+ * deletes them.
  */
 export class Servers {
   readonly ids: Record<string, string> = {};
@@ -63,17 +63,14 @@ export class Servers {
     await this.open({ port_range_min: 22, port_range_max: 22 });
   }
 
-  /** One more thing that is let in. */
+  /** Adds an ingress rule to the security group. */
   async open(rule: object): Promise<void> {
     await this.cloud.post("network", "/security-group-rules", {
       security_group_rule: { security_group_id: this.group, direction: "ingress", protocol: "tcp", ...rule },
     });
   }
 
-  /**
-   * Returns when it answers SSH. `more` is added to what Nova is asked for; the first network is the one that it is
-   * reached by.
-   */
+  /** Creates a server and waits until it accepts SSH on its first network. `more` is added to the Nova request. */
   async create(name: string, more: object = {}, networks?: string[]): Promise<void> {
     const ports: Port[] = [];
     for (const network of networks ?? [await this.network()]) ports.push(await this.port(network));

@@ -11,7 +11,7 @@ interface Volume {
   volume_type: string;
 }
 
-/** What a volume is worth beside the server that has it. The tests go on from one another. */
+/** Tests volumes, snapshots and attachments. The tests depend on their order. */
 describe("volumes", function () {
   this.timeout("5m");
   inOrder(this);
@@ -38,14 +38,14 @@ describe("volumes", function () {
     await servers.remove();
   });
 
-  it("has several on one server, each by its own name", async () => {
+  it("attaches several to one server, each under its own name", async () => {
     const second = await create({ size: 2 });
     await attach("one", second);
     const sizes = await servers.ssh("one", `sudo blockdev --getsize64 ${disk} ${byId(second)}`);
     deepEqual(sizes.split("\n").map(Number), [2 ** 30, 2 * 2 ** 30]);
   });
 
-  it("grows one under the server that uses it", async () => {
+  it("extends one while a server uses it", async () => {
     await act(servers.volumes["one"]!, { "os-extend": { new_size: 3 } });
     await servers.volumeIs("one", "in-use");
     await until(
@@ -56,7 +56,7 @@ describe("volumes", function () {
     await rejects(act(servers.volumes["one"]!, { "os-extend": { new_size: 1 } }), /400/);
   });
 
-  it("keeps a snapshot of one that is written to, and makes a volume of it", async () => {
+  it("takes a snapshot of one during writes, and creates a volume from the snapshot", async () => {
     const writing = servers.start("one", "n=0; while n=$((n+1)); do echo $n >>/mnt/count; done");
     await until(
       "the first lines",
@@ -92,7 +92,7 @@ describe("volumes", function () {
     );
   });
 
-  it("clones one, and makes one of an image, which a server may start from", async () => {
+  it("creates a bootable one from an image, and clones it", async () => {
     const image = await create({ imageRef: await servers.image(), size: 2 });
     const { bootable, volume_image_metadata } = (await show(image)) as Volume & {
       bootable: string;
@@ -103,12 +103,12 @@ describe("volumes", function () {
     equal((await show(clone)).status, "available");
   });
 
-  it("offers types, and refuses one that there is not", async () => {
+  it("offers volume types, and refuses an unknown type", async () => {
     equal((await show(await create({ size: 1, volume_type: "fast" }))).volume_type, "fast");
     await rejects(create({ size: 1, volume_type: "golden" }), /404/);
   });
 
-  it("takes one from a server that is gone to another, under the same name", async () => {
+  it("moves one from a deleted server to another, under the same device name", async () => {
     await servers.ssh("one", "sync");
     await servers.delete("one");
     await servers.volumeIs("one", "available");

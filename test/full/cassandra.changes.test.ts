@@ -15,7 +15,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.write();
   });
 
-  it("gets a setting that servers take while they run, and none restarts", async () => {
+  it("applies a dynamic setting without a restart", async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ configuration: { compaction_throughput: "32MiB/s" } });
     deepEqual(await fixture.previewed(), [`configure ${three.join(" ")} (compaction_throughput live)`, verified]);
@@ -26,7 +26,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("gets one that needs a restart, one member after another, though the run is killed", async () => {
+  it("applies a static setting with a rolling restart, although the run is killed", async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ configuration: { compaction_throughput: "32MiB/s", concurrent_reads: "16" } });
     deepEqual(await fixture.previewed(), [
@@ -41,7 +41,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("gets the rows of a member again whose server and volume are gone", async () => {
+  it("restores the rows of a member whose server and volume are lost", async () => {
     await fixture.during("a lost member", async () => {
       await fixture.lose("events-2");
       deepEqual(await fixture.previewed(), [
@@ -59,7 +59,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("comes back with all that was acknowledged when all lose power at once, without a run", async () => {
+  it("recovers all acknowledged rows without a run after all members lose power at once", async () => {
     await fixture.during(
       "power lost on all",
       async () => {
@@ -97,7 +97,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("starts no member that was away for longer than deletes are remembered", async () => {
+  it("refuses to start a member that was down for longer than gc_grace_seconds", async () => {
     const guest = fixture.cluster.guest("events-3");
     const heartbeat = "/var/lib/datastore/cassandra/heartbeat";
     await fixture.during("a member away for long", async () => {
@@ -113,7 +113,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.whole(three);
   });
 
-  it("says how to open a member that was closed to clients, and restarts one that was drained", async () => {
+  it("explains how to reopen a member's client port, and restarts a drained member", async () => {
     const guest = fixture.cluster.guest("events-2");
     await fixture.during("a drained member", async () => {
       await guest.probe("nodetool disablebinary");
@@ -129,7 +129,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("has its authority rotated by three changes, without a restart, and then refuses the former", async () => {
+  it("rotates its CA in three changes without a restart, and then rejects the previous CA", async () => {
     const guest = fixture.cluster.guest("events-1");
     await guest.probe("cp /etc/datastores/cassandra/identity.pem /root/former.pem");
     const before = await fixture.starts();
@@ -158,7 +158,7 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("gets another flavor, one member after another", async () => {
+  it("changes its flavor, one member at a time", async () => {
     await fixture.setConfig({ flavor: "m1.medium" });
     deepEqual(await fixture.previewed(), [...three.map((name) => `resize ${name} (m1.medium)`), verified]);
     await fixture.during("another flavor", () => fixture.up(), { within: 120 });
@@ -166,9 +166,9 @@ describe("a Cassandra cluster that is changed, and that fails, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 
-  it("gets another password, and the former one ends", async () => {
+  it("changes its password and revokes the previous one", async () => {
     const { password: former } = await fixture.outputs<{ password: string }>();
     const password = "another-pass-w0rd";
     await fixture.setConfig({ password });

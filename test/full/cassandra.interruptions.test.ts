@@ -6,23 +6,23 @@ const creation = ["install", "mount", "configure", "bootstrap", "secure", "join"
 const three = ["events-1", "events-2", "events-3"];
 const four = [...three, "events-4"];
 
-describe("a Cassandra cluster on real guests, each step cut", function () {
+describe("a Cassandra cluster on real guests, with each step interrupted", function () {
   const fixture = new CassandraFixture(this);
-  /** Cuts the first of these steps that a run comes to. */
+  /** Interrupts the first of these steps that a run reaches. */
   const cutAt = (steps: string[], place: number) =>
     fixture.cutAt(steps, today.kind(steps[0]!, place), today.after(place));
 
   for (const [place, step] of creation.entries())
-    it(`while it is created, its ${step} is cut by ${today.kind(step, place)}`, () =>
+    it(`has its ${step} step interrupted by ${today.kind(step, place)} during creation`, () =>
       cutAt(creation.slice(place), place));
 
-  it("is a ring of three then, and takes rows from a client from now on all the time", async () => {
+  it("then forms a ring of three, and a client starts to write", async () => {
     await fixture.up();
     await fixture.whole(three);
     await fixture.write();
   });
 
-  it(`grows, though the join is cut by ${today.kind("join", 10)} and a tidy by ${today.kind("tidy", 11)}`, async () => {
+  it(`grows, although the join is interrupted by ${today.kind("join", 10)} and a tidy by ${today.kind("tidy", 11)}`, async () => {
     await fixture.setConfig({ members: 4 });
     await fixture.during(
       "grow 3 to 4, cut",
@@ -37,7 +37,7 @@ describe("a Cassandra cluster on real guests, each step cut", function () {
     await fixture.nothingToDo();
   });
 
-  it(`shrinks, though the leave is cut by ${today.kind("leave", 12)}`, async () => {
+  it(`shrinks, although the leave is interrupted by ${today.kind("leave", 12)}`, async () => {
     await fixture.setConfig({ members: 3 });
     await fixture.during(
       "shrink 4 to 3, cut",
@@ -52,7 +52,7 @@ describe("a Cassandra cluster on real guests, each step cut", function () {
     await fixture.nothingToDo();
   });
 
-  it(`gives a lost member its rows again, though the repair is cut by ${today.kind("repair", 13)} and the join by ${today.kind("join", 14)}`, async () => {
+  it(`restores a lost member, although the repair is interrupted by ${today.kind("repair", 13)} and the join by ${today.kind("join", 14)}`, async () => {
     await fixture.during(
       "a lost member, cut",
       async () => {
@@ -67,7 +67,7 @@ describe("a Cassandra cluster on real guests, each step cut", function () {
     await fixture.nothingToDo();
   });
 
-  it(`stops and starts, though that is cut by ${today.kind("hold", 15)} and by ${today.kind("start", 16)}`, async () => {
+  it(`stops and starts, although interrupted by ${today.kind("hold", 15)} and by ${today.kind("start", 16)}`, async () => {
     await fixture.during(
       "stop and start, cut",
       async () => {
@@ -86,5 +86,5 @@ describe("a Cassandra cluster on real guests, each step cut", function () {
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -13,7 +13,7 @@ const four = [...three, "events-4"];
 describe("a Cassandra cluster on real guests", function () {
   const fixture = new CassandraFixture(this);
 
-  it("is created, a rack in each zone, and lets in nobody who only knows Cassandra", async () => {
+  it("is created with a rack in each zone, and rejects Cassandra's default login", async () => {
     await fixture.up();
     await fixture.whole(three);
     await fixture.nothingToDo();
@@ -26,9 +26,9 @@ describe("a Cassandra cluster on real guests", function () {
     equal(await fixture.letsIn("events-1", "cassandra", "cassandra"), false);
   });
 
-  it("takes rows from a client over TLS, from now on all the time", () => fixture.write());
+  it("accepts continuous writes from a client over TLS", () => fixture.write());
 
-  it("answers its administrator at a command line of ours, and does the statements of a file", async () => {
+  it("runs statements from the `client` command's arguments and from standard input", async () => {
     match((await fixture.cli("client", "events-2", "SELECT cluster_name FROM system.local")).stdout, /events/);
     const file = fixture.cli("client", "events-2");
     file.stdin!.end(
@@ -39,7 +39,7 @@ describe("a Cassandra cluster on real guests", function () {
     equal(exitCode, 2);
   });
 
-  it("is reached by the program in the manual, which verifies whom it talks to", async () => {
+  it("works with the example program in the docs, which verifies the server", async () => {
     const folder = mkdtempSync(join(root, ".devcloud.client-"));
     try {
       const made = fixture.cli("client", "events-1");
@@ -76,7 +76,7 @@ await client.shutdown();`;
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 
   it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

@@ -9,7 +9,7 @@ import { until } from "../devcloud/cloud";
 const [old, next] = releases;
 const apt = "apt-get -q -y --no-install-recommends install";
 
-/** The tests go on from one another. */
+/** The tests depend on their order. */
 describe("the package `cassandra` in a Debian 12", function () {
   this.timeout("10m");
   inOrder(this);
@@ -72,7 +72,7 @@ APPLY BATCH;`);
     );
   });
 
-  it("says on standard error what went wrong, and in its exit status", async () => {
+  it("reports errors on standard error and in its exit status", async () => {
     const { stdout, stderr, exitCode } = await debian.try("cqlsh", "SELECT * FROM shop.nothing;\nCONSISTENCY;");
     deepEqual([stdout, exitCode], ["Current consistency level is ONE.", 2]);
     match(stderr, /^<stdin>:2:InvalidRequest: .*nothing/);
@@ -81,7 +81,7 @@ APPLY BATCH;`);
     match(refused.stderr, /^Connection error: .*9999/);
   });
 
-  it("logs in with a file that nobody else can read", async () => {
+  it("logs in with a credentials file only if other users cannot read it", async () => {
     await debian.run("echo 'authenticator: PasswordAuthenticator' >>/etc/cassandra/cassandra.yaml");
     await restart();
     await up();

@@ -25,7 +25,7 @@ describe("a Cassandra cluster that grows to six members and shrinks again, on re
     await fixture.nothingToDo();
   });
 
-  it("lets nobody leave while a member lacks room for the rows that it would get", async () => {
+  it("refuses to shrink while a member lacks the space for the rows that it would receive", async () => {
     const [guest, hog] = [fixture.cluster.guest("events-1"), "/var/lib/datastore/hog"];
     await guest.probe(`fallocate -l $(($(df -m --output=avail /var/lib/datastore | tail -n 1) - 700))M ${hog}`);
     await fixture.setConfig({ members: 3 });
@@ -55,5 +55,5 @@ describe("a Cassandra cluster that grows to six members and shrinks again, on re
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

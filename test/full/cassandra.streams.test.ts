@@ -20,7 +20,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
   }
   const countSingles = () => fixture.count("single");
 
-  /** Runs `pulumi up`, and kills the server of `victim` once `mover` has streamed 5 MB. What the run says then. */
+  /** Runs `pulumi up`, kills the server of `victim` once `mover` has streamed 5 MB, and returns the run's output. */
   async function breakStream(mover: string, victim: string): Promise<string> {
     const isUnderWay = async () => {
       const streams = await fixture.cluster.guest(mover).probe("sleep 4; nodetool netstats");
@@ -46,7 +46,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     await fixture.write();
   });
 
-  it("grows with the next run, after the member that gave the rows crashed", async () => {
+  it("grows in the next run after the stream's source crashed", async () => {
     await fixture.setConfig({ members: 4 });
     await fixture.during(
       "grow 3 to 4, the giver killed",
@@ -70,7 +70,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     await writeSingles();
   });
 
-  it("shrinks with these writes too, and though the member that took the rows crashed", async () => {
+  it("shrinks and keeps those writes, although the stream's target crashed", async () => {
     await fixture.during(
       "shrink 4 to 3, the taker killed",
       async () => {
@@ -84,7 +84,7 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     equal(await countSingles(), singles);
   });
 
-  it("replaces a lost member with the next run, after a member that gave the rows crashed", async () => {
+  it("replaces a lost member in the next run after a stream's source crashed", async () => {
     await fixture.asClient((driver) => driver.execute("DROP KEYSPACE single"));
     await fixture.during(
       "a lost member, a giver killed",
@@ -99,5 +99,5 @@ describe("a Cassandra cluster whose streams break in the middle, on real guests"
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -30,7 +30,7 @@ describe("a Cassandra cluster that gets another major version and image, on real
     await fixture.setConfig({ members: 3 });
   });
 
-  it("gets 5.0 one member after another, and then its files, though the run is killed twice", async () => {
+  it("upgrades to 5.0 one member at a time and then rewrites its SSTables, although the run is killed twice", async () => {
     match(
       (await fixture.previewed()).join("; "),
       /rebuild events-1 \(.*4\.1 to 5\.0\).*start events-3; upgrade events-1/,
@@ -45,13 +45,13 @@ describe("a Cassandra cluster that gets another major version and image, on real
     await fixture.nothingToDo();
   });
 
-  it("does not go back", async () => {
+  it("refuses a downgrade", async () => {
     await fixture.setConfig({ version: "4.1", image: "debian-12" });
     match(await fixture.refused(["preview"]), /cannot downgrade a member whose data were opened by a newer version/);
     await fixture.setConfig({ version: "5.0", image });
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 
   it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

@@ -18,7 +18,7 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
   const releasesThatRun = () =>
     Promise.all(three.map(async (name) => /[\d.]+$/m.exec(await on(name, "nodetool version"))?.[0]));
 
-  /** As if the members were from a time when there was no later release. That takes longer than a look may. */
+  /** Downgrades the members to the older release. This runs as a job, because it takes longer than a probe may. */
   async function goBack(): Promise<void> {
     const apt = "apt-get -qq -y --allow-downgrades --allow-change-held-packages -o Dpkg::Options::=--force-confold";
     const job = `systemctl stop cassandra; ${apt} install cassandra=${old}; apt-mark hold cassandra; systemctl start cassandra`;
@@ -32,7 +32,7 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
     await fixture.whole(three);
   }
 
-  it("is created, though Cassandra deals tokens for three copies to no ring of two racks", async () => {
+  it("is created, although Cassandra cannot allocate tokens for three replicas in two racks", async () => {
     await fixture.setConfig({ zones: ["az1", "az2"] });
     await fixture.up();
     await fixture.whole(three);
@@ -70,7 +70,7 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
     equal(await fixture.count("ballast"), 200);
   });
 
-  it(`gets another flavor, though a resize is cut by ${today.kind("resize", 20)}`, async () => {
+  it(`changes its flavor, although a resize is interrupted by ${today.kind("resize", 20)}`, async () => {
     await fixture.setConfig({ flavor: "m1.medium" });
     const change = () => fixture.cutAndUp("resize", today.kind("resize", 20), 15_000);
     await fixture.during("another flavor, cut", change, { within: 120 });
@@ -100,7 +100,7 @@ describe("a Cassandra cluster in two zones whose servers change, on real guests"
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 
   it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

@@ -6,10 +6,7 @@ import { until } from "../harness/fixture";
 const three = ["orders-1", "orders-2", "orders-3"];
 const five = [...three, "orders-4", "orders-5"];
 
-/**
- * What owners do besides growing and shrinking: take things back, ask for a new server, lose what cannot be brought
- * back.
- */
+/** Tests changes other than growing and shrinking: reverts, server replacements and permanent losses. */
 describe("a Galera cluster on real guests whose owner changes their mind, and loses servers and volumes", function () {
   const fixture = new GaleraFixture(this);
 
@@ -19,10 +16,10 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.write();
   });
 
-  /** How often orders-1 has missed a member that did not say that it leaves. */
+  /** Counts how often orders-1 lost contact with a member that did not announce that it was leaving. */
   const silences = () => fixture.told("orders-1", "suspecting");
 
-  it("takes back a grow that was cut: who had joined leaves, and the servers go", async () => {
+  it("reverts an interrupted grow: the members that joined leave, and their servers are deleted", async () => {
     await fixture.setConfig({ members: 5 });
     await fixture.during("grow cut, then taken back", async () => {
       await fixture.cutAt(["join orders-5"], "a lost SSH connection", 5000);
@@ -41,7 +38,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.nothingToDo();
   });
 
-  it("survives that a killed grow is taken back, though no state knows who had joined: they stop before they go", async () => {
+  it("reverts a killed grow, and stops the new members before deleting them although the state does not list them", async () => {
     const before = await silences();
     await fixture.setConfig({ members: 5 });
     await fixture.during("grow killed, then taken back", async () => {
@@ -64,7 +61,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.whole(five);
   });
 
-  it("makes a server again when asked to, from its own volume", async () => {
+  it("replaces a server on request, and keeps its volume", async () => {
     const [before, tablespaces] = [await silences(), await fixture.tablespaces()];
     await fixture.setConfig({ replace: ["orders-2"] });
     deepEqual(await fixture.previewed(), [
@@ -84,7 +81,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.whole(five);
   });
 
-  it("refuses to shrink while a leaver is gone, says how to forget it, and then does", async () => {
+  it("refuses to shrink while a leaving member is lost, and shrinks once it is listed in `forget`", async () => {
     await fixture.during("shrink with a leaver gone for ever", async () => {
       const before = await silences();
       await powerCut(["orders-5"]);
@@ -112,7 +109,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.nothingToDo();
   });
 
-  it("makes a member again that lost its server and its volume, by a full transfer", async () => {
+  it("recreates a member that lost its server and its volume, with a full state transfer", async () => {
     const before = await fixture.tablespaces();
     await exec(["openstack", "--os-cloud", "devcloud", "server", "delete", "--wait", "orders-3"]);
     const { stdout } = await exec([
@@ -143,7 +140,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.nothingToDo();
   });
 
-  it("joins a member anew whose last state transfer a power cut tore, so that MariaDB does not open what is left of it", async () => {
+  it("rejoins a member whose data MariaDB cannot open after a power loss during a state transfer", async () => {
     const before = await fixture.tablespaces();
     const on = (command: string) => fixture.cluster.guest("orders-3").probe(command);
     await on(
@@ -155,12 +152,12 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.whole(three);
     deepEqual(await fixture.gotAllAnew(before), ["orders-3"]);
     match(await on("cd /var/lib/datastore; stat -c %s mysql.cut-*/ibdata1"), /^1048576$/m);
-    // It may go, and what comes next needs the room of a small volume.
+    // The copy can be deleted, and the next test needs the space on this small volume.
     await on("rm -r /var/lib/datastore/mysql.cut-*");
     await fixture.nothingToDo();
   });
 
-  it("is recovered after all lost power in the middle of a change of tables, when Galera has forgotten where they were and with whom", async () => {
+  it("is recovered after all members lose power during DDL, when Galera has lost its position and its view", async () => {
     await fixture.cluster.sql(
       "orders-1",
       "CREATE TABLE written.wide (id INT PRIMARY KEY, filler CHAR(200)) ENGINE=InnoDB; USE written; INSERT INTO wide SELECT seq, REPEAT('x', 200) FROM seq_1_to_200000",
@@ -203,9 +200,9 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 
-  it("refuses to join members to a cluster that somebody started from older data, and recovers the newer", async () => {
+  it("refuses to join members to a cluster that was bootstrapped manually from older data, and recovers the newer data", async () => {
     const on = (name: string, command: string) => fixture.cluster.guest(name).probe(command);
     await on("orders-3", "systemctl stop mariadb");
     // More than a start writes by itself.

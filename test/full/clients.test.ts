@@ -13,7 +13,7 @@ import { drivers } from "./drivers";
 
 const password = "p@ss/w?rd %41#\"'\\ü:&=+;€";
 
-/** What follows the page's code: rows, each told once it was acknowledged. */
+/** Code that is appended to the page's examples. It writes rows and prints each one once it is acknowledged. */
 const rows = 40;
 const galera = {
   js: `for (let row = 0; row < ${rows}; row++) {
@@ -43,7 +43,7 @@ process.exit();
 }
 `,
 };
-/** What follows it, too: a transaction that says that it has changed a row, and commits a moment later. */
+/** Code that is appended instead: a transaction that changes a row, prints `held`, and commits a moment later. */
 const held = {
   js: `await transaction(async (connection) => {
   await connection.query("UPDATE things SET id = id + 1000 WHERE name = 'a lamp'");
@@ -203,7 +203,7 @@ public class Trial {
 type Language = keyof typeof galera;
 const languages: Language[] = ["js", "python", "java"];
 
-/** Where programs run: they find the outputs and their clients there. */
+/** A working folder for the programs, with the stack outputs and the client libraries. */
 class Desk {
   readonly folder = mkdtempSync(join(tmpdir(), "clients-of-databases-"));
 
@@ -239,7 +239,7 @@ class Desk {
     return execa("java", ["-cp", `${this.folder}:${path}`, "Trial"], options);
   }
 
-  /** Fails unless a client gets through by a URL, and only with the authority's certificate. */
+  /** Fails unless a client connects with this URL, and only with the right CA certificate. */
   async takes(client: keyof typeof urls, url: string, caCertificate: string): Promise<void> {
     const [language, code] = urls[client];
     writeFileSync(join(this.folder, "url"), url, { mode: 0o600 });
@@ -257,7 +257,7 @@ class Desk {
   remove = (): void => rmSync(this.folder, { recursive: true, force: true });
 }
 
-/** Lets a program go on while something happens once it has told a line, and gives back all its lines. */
+/** Calls `happens` once the program has printed `line`, waits for the program to end, and returns its output lines. */
 async function goesOn(
   program: execa.ExecaChildProcess,
   line: string,
@@ -275,7 +275,7 @@ async function goesOn(
   return told.trim().split("\n");
 }
 
-/** The page of clients, by clients that nobody here wrote, on real servers. */
+/** Tests the examples in the docs with third-party clients and real servers. */
 describe("docs/clients.md", function () {
   this.timeout("10m");
   const all = Array.from({ length: rows }, (_, row) => `${row}`);
@@ -316,18 +316,18 @@ describe("docs/clients.md", function () {
     it("has a URL for each kind of client", () =>
       deepEqual(table.map(({ kind }) => kind).sort(), Object.keys(connectionStrings([], "")).sort()));
     for (const { client, kind, rest } of table)
-      it(`${client} takes its URL, and verifies who answers`, () =>
+      it(`${client} accepts its URL and verifies the server`, () =>
         desk.takes(
           client,
           `${connectionStrings(members.map(cluster.endpoint), password)[kind]}${rest}`,
           cluster.caCertificate,
         ));
 
-    /** A member is cut off from the others and still answers clients, until it is let in again. */
+    /** Isolates a member from the others, or reconnects it. An isolated member still answers clients. */
     const isolate = (member: string, isolated: 0 | 1) =>
       cluster.sql(member, `SET GLOBAL wsrep_provider_options = "gmcast.isolate=${isolated}"`).then(() => undefined);
     const status = (member: string, name: string) => cluster.sql(member, `SHOW STATUS LIKE '${name}'`);
-    /** Others know sooner than a member itself that it was away. */
+    /** Waits until orders-1 has rejoined. The other members notice its absence before it does. */
     const isIn = () =>
       until("orders-1 to be in again", async () => {
         const observed = [
@@ -348,7 +348,7 @@ describe("docs/clients.md", function () {
       "is cut off": { fail: () => isolate("orders-1", 1), mend: () => isolate("orders-1", 0).then(isIn) },
     };
     for (const language of languages)
-      it(`in ${language}: a transaction that conflicts with one on another member is begun again`, async () => {
+      it(`in ${language}: retries a transaction that conflicts with one on another member`, async () => {
         await cluster.sql("orders-3", "DELETE FROM shop.things");
         const program = desk.start(language, `${codeOf("Galera", language)}${held[language]}`);
         const other = () => cluster.sql("orders-2", "UPDATE shop.things SET id = id + 5000 WHERE name = 'a lamp'");
@@ -370,7 +370,7 @@ describe("docs/clients.md", function () {
     });
     for (const { name, language, code } of programs)
       for (const [failure, { fail, mend }] of Object.entries(failures))
-        it(`in ${name}: what was acknowledged is there, also when the member that is written to ${failure}`, async () => {
+        it(`in ${name}: keeps acknowledged writes when the member that receives them ${failure}`, async () => {
           await cluster.sql("orders-3", "DELETE FROM shop.things");
           const told = await goesOn(desk.start(language, code), "5", fail);
           deepEqual(
@@ -405,7 +405,7 @@ describe("docs/clients.md", function () {
     });
 
     for (const client of ["ioredis", "node-redis", "redis-py", "Lettuce"] as const)
-      it(`${client} takes connectionString, and verifies who answers`, () =>
+      it(`${client} accepts connectionString and verifies the server`, () =>
         desk.takes(
           client,
           `rediss://default:${encodeURIComponent(password)}@${lab.members[0]!.address}:6379`,
@@ -415,13 +415,13 @@ describe("docs/clients.md", function () {
     for (const [index, language] of languages.entries()) {
       const code = `${codeOf("Redis and Valkey", language)}${redis[language]}`;
       const name = `db-${index + 1}-1`;
-      it(`in ${language}: what was acknowledged is there, also when a primary hangs`, async () => {
+      it(`in ${language}: keeps acknowledged writes when a primary hangs`, async () => {
         deepEqual(await goesOn(desk.start(language, code), "5", async () => void lab.signal(name, "SIGSTOP")), all);
         lab.signal(name, "SIGCONT");
         await lab.settled();
       });
 
-      it(`in ${language}: what was acknowledged is there, also when a primary crashes`, async () => {
+      it(`in ${language}: keeps acknowledged writes when a primary crashes`, async () => {
         const primary = (await lab.info(name, "replication")).role === "master" ? name : `db-${index + 1}-2`;
         deepEqual(await goesOn(desk.start(language, code), "5", () => lab.stop(primary)), all);
         await lab.start(primary);

@@ -3,7 +3,7 @@ import { dirname, join } from "node:path";
 
 export const page = readFileSync(join(dirname(dirname(__dirname)), "docs/clients.md"), "utf8");
 
-/** The code of a language that docs/clients.md has for a datastore. */
+/** Returns the example in docs/clients.md for a datastore and a language. */
 export function codeOf(datastore: string, language: string): string {
   const section = page.split(/^## /m).find((each) => each.startsWith(`${datastore}\n`))!;
   return new RegExp(`^\`\`\`${language}\n([^]*?)^\`\`\``, "m").exec(section)![1]!;

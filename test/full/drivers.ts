@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { cached } from "../../tools/cache";
 
-/** Clients of databases, each of a version that the page of clients is tried with. */
+/** The database clients, in the versions that docs/clients.md is tested with. */
 const packages = {
   npm: ["mysql2@3.27.0", "mariadb@3.5.5", "ioredis@6.2.0", "redis@6.4.0"],
   pip: ["pymysql==1.2.4", "sqlalchemy==2.1.10", "redis==8.2.1"],

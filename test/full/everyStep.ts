@@ -5,11 +5,12 @@ import { life as ofRedis } from "../harness/redis/lifecycle";
 const after = (place: number) => [0, 200, 700, 2000][place % 4]!;
 
 /**
- * Clusters' lives with each of their steps cut, one kind of cut a life: a file each, so that each can run alone.
+ * End-to-end suites in which every step is interrupted. Each kind of interruption has its own file, so it can run
+ * alone.
  */
 export const everyStepCutBy = {
   galera: (kind: Kind) =>
-    ofGalera(`a Galera cluster on real guests, each step cut by ${kind}`, { kind: () => kind, after }),
+    ofGalera(`a Galera cluster on real guests, each step interrupted by ${kind}`, { kind: () => kind, after }),
   redis: (kind: Kind) =>
-    ofRedis(`a Redis cluster on real guests, each step cut by ${kind}`, { kind: () => kind, after }),
+    ofRedis(`a Redis cluster on real guests, each step interrupted by ${kind}`, { kind: () => kind, after }),
 };

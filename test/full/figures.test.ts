@@ -6,10 +6,7 @@ import { inOrder } from "../support/inOrder";
 import { rootOnly } from "../devcloud/cloud";
 import { Servers } from "../devcloud/servers";
 
-/**
- * What a devcloud costs, and how long one waits for it. Each bound is far above what a machine with two processors
- * needs.
- */
+/** Measures a devcloud's memory use and startup times. Each limit is far above what a two-processor machine needs. */
 describe("a devcloud's figures", function () {
   this.timeout("15m");
   inOrder(this);
@@ -41,7 +38,7 @@ describe("a devcloud's figures", function () {
       ok(seconds < 40);
     });
 
-  it("holds idle ones in little memory", async () => {
+  it("uses little memory for idle servers", async () => {
     const found = (await status())!;
     const used = found.servers.map(({ mebibytes }) => mebibytes);
     console.log(

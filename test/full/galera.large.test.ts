@@ -3,7 +3,7 @@ import { GaleraFixture } from "../harness/galera/fixture";
 
 const rows = 2_000_000;
 const batchSize = 50_000;
-/** Rows that five members on a busy machine read within the minute that a look may take. */
+/** The number of rows that five members on a busy machine can read within a probe's one-minute limit. */
 const readable = 200_000;
 
 /** Data that take minutes to transfer. */
@@ -12,7 +12,7 @@ describe("a Galera cluster with 2 GB of data, on real guests", function () {
   this.timeout("40m");
   let sums: string[];
 
-  /** The number of rows and their sum, part by part. */
+  /** Returns the row count and the checksum of each range of rows. */
   const sumsOn = async (name: string) => {
     const parts = [];
     for (let at = 0; at < rows; at += readable)
@@ -25,7 +25,7 @@ describe("a Galera cluster with 2 GB of data, on real guests", function () {
     return parts;
   };
 
-  /** Each member has all rows, and each the same in them. */
+  /** Checks that all members have the same, complete rows. */
   const whole = async () => {
     for (const found of await Promise.all(fixture.cluster.names.map(sumsOn))) deepEqual(found, sums);
   };
@@ -83,7 +83,7 @@ describe("a Galera cluster with 2 GB of data, on real guests", function () {
     await whole();
   });
 
-  it("lost no acknowledged row in all that", async () => {
+  it("has lost no acknowledged row", async () => {
     await fixture.nothingLost();
     await whole();
   });

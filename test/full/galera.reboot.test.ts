@@ -199,7 +199,7 @@ systemctl daemon-reload`);
       await reboots.recoversFromRebootOfAll(`all of ${members} reboot`);
     });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });
 
 describe("a cluster of Percona XtraDB Cluster's stand-in whose members reboot, on real guests", function () {
@@ -210,5 +210,5 @@ describe("a cluster of Percona XtraDB Cluster's stand-in whose members reboot, o
 
   it("serves again after all members reboot at once", () => reboots.recoversFromRebootOfAll("all reboot at once"));
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -3,17 +3,17 @@ import { GaleraFixture } from "../harness/galera/fixture";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
-describe("a Galera cluster of which two members went on alone, on real guests", function () {
+describe("a Galera cluster in which two members each ran alone, on real guests", function () {
   const fixture = new GaleraFixture(this);
 
-  /** What is printed to be written, where it is refused. */
+  /** Returns the `recovery.evidence` value that a refusal prints. */
   const printed = (refusal: string): string => {
     const [, hash] = /recovery: \{ from: "orders-\d", evidence: "([0-9a-f]{12})" \}/.exec(refusal) ?? [];
     ok(hash !== undefined, refusal);
     return hash;
   };
 
-  /** As a person would by hand: it runs without the others, is written to, and ends in order. */
+  /** Bootstraps a member alone, as an operator would, writes to it, and shuts it down cleanly. */
   const runAlone = async (name: string) => {
     const guest = fixture.cluster.guest(name);
     await guest.probe(
@@ -40,7 +40,7 @@ describe("a Galera cluster of which two members went on alone, on real guests", 
     for (const name of ["orders-1", "orders-2"]) await runAlone(name);
   });
 
-  it("refuses to choose, and prints how a person does", async () => {
+  it("refuses to choose a member, and prints the `recovery` argument", async () => {
     await fixture.refresh();
     const refusal = await upRefused();
     match(
@@ -51,7 +51,7 @@ describe("a Galera cluster of which two members went on alone, on real guests", 
     equal(printed(await fixture.refused(["preview"])), hash);
   });
 
-  it("refuses a decision on what was seen before, also where only the run's own look shows it", async () => {
+  it("refuses outdated evidence, even if only the run's own observation shows that it is outdated", async () => {
     await fixture.setConfig({ recovery: { from: "orders-2", evidence: "000000000000" } });
     equal(printed(await fixture.refused(["preview"])), hash);
     await runAlone("orders-1");
@@ -64,7 +64,7 @@ describe("a Galera cluster of which two members went on alone, on real guests", 
       match(await fixture.cluster.guest(name).probe("systemctl is-active mariadb || true"), /inactive|failed/);
   });
 
-  it("goes on from the member that is chosen, though that is cut before the other's data are set aside", async () => {
+  it("recovers from the chosen member, although the run is killed before the other's data is moved aside", async () => {
     await fixture.refresh();
     await fixture.setConfig({ recovery: { from: "orders-2", evidence: hash } });
     deepEqual(await fixture.previewed(), [
@@ -81,7 +81,7 @@ describe("a Galera cluster of which two members went on alone, on real guests", 
     for (const name of three) deepEqual((await notes(name)).split("\n"), ["of all", "on orders-2 alone"]);
   });
 
-  it("has kept what the other held on its volume, and nothing of who held no more", async () => {
+  it("keeps the diverging member's data on its volume, and no copy on the other members", async () => {
     const aside = (name: string) =>
       fixture.cluster
         .guest(name)

@@ -9,7 +9,7 @@ describe("a Galera cluster that gets the newest release, on real guests", functi
   const installed = (name: string) =>
     fixture.cluster.guest(name).probe("dpkg-query -W -f '${Version}\\n' mariadb-server mariadb-server-core galera-4");
 
-  it("is created with packages that apt takes for older ones, and written to", async () => {
+  it("is created with packages that apt considers outdated, and written to", async () => {
     await fixture.up();
     await fixture.whole(three);
     for (const name of three) {
@@ -19,7 +19,7 @@ describe("a Galera cluster that gets the newest release, on real guests", functi
     await fixture.write();
   });
 
-  it("gets it one member after another, and the writes that each misses come incrementally", async () => {
+  it("upgrades one member at a time, with incremental state transfers", async () => {
     const [before, tablespaces] = [await fixture.starts(), await fixture.tablespaces()];
     await fixture.setConfig({ upgradeTrigger: "once" });
     deepEqual(await fixture.previewed(), [
@@ -39,5 +39,5 @@ describe("a Galera cluster that gets the newest release, on real guests", functi
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -15,7 +15,7 @@ describe("a Galera cluster whose key pair, zones and volume type change, on real
     await fixture.write();
   });
 
-  it("lets in a new key, though it is killed while it does and while it takes the former out; then the former is nobody's, and no server has restarted", async () => {
+  it("rotates its SSH key without a restart, although both steps are killed, and then rejects the previous key", async () => {
     const before = await fixture.starts();
     const former = await fixture.newKey();
     deepEqual(await fixture.previewed(), [
@@ -49,7 +49,7 @@ describe("a Galera cluster whose key pair, zones and volume type change, on real
     await fixture.nothingToDo();
   });
 
-  it("moves to other zones and another volume type one member at a time, each named, though a run is killed; nobody moves by itself", async () => {
+  it("moves members to new zones and a new volume type only as `replace` names them, although a run is killed", async () => {
     const wanted = {
       zones: { "orders-1": "az2", "orders-2": "az3", "orders-3": "az1" },
       types: { "orders-1": "fast", "orders-2": "fast", "orders-3": "fast" },
@@ -90,7 +90,7 @@ describe("a Galera cluster whose key pair, zones and volume type change, on real
     }
   });
 
-  it("has it let in by servers that are rebuilt after that, too", async () => {
+  it("accepts the new key on servers that are rebuilt later", async () => {
     await createImage("debian-12-next");
     await fixture.setConfig({ image: "debian-12-next" });
     await fixture.during("rebuild", () => fixture.up(), { within: 10 });
@@ -99,5 +99,5 @@ describe("a Galera cluster whose key pair, zones and volume type change, on real
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -30,7 +30,7 @@ describe("a Galera cluster whose servers get another flavor, and another image, 
     await fixture.write();
   });
 
-  it("resizes those that have another, one at a time, and the writes that they miss come incrementally", async () => {
+  it("resizes the members whose flavor differs, one at a time, with incremental state transfers", async () => {
     const tablespaces = await fixture.tablespaces();
     const before = await bootsOf();
     await fixture.setConfig({ flavor: "m1.medium" });
@@ -51,7 +51,7 @@ describe("a Galera cluster whose servers get another flavor, and another image, 
     await fixture.nothingToDo();
   });
 
-  it("gets another one again, though the run is killed while Nova is at it", async () => {
+  it("resizes again, although the run is killed during Nova's resize", async () => {
     const other = ["--ram", "2048", "--disk", "20", "--vcpus", "1", "m1.other"];
     await exec(["openstack", "--os-cloud", "devcloud-admin", "flavor", "create", ...other]);
     await fixture.setConfig({ flavor: "m1.other" });
@@ -72,7 +72,7 @@ describe("a Galera cluster whose servers get another flavor, and another image, 
     await fixture.nothingToDo();
   });
 
-  it("rebuilds all with another image, one at a time, over their volumes, and the writes that they miss come incrementally", async () => {
+  it("rebuilds all members with a new image, one at a time, keeping their volumes, with incremental state transfers", async () => {
     await createImage("debian-12-next");
     const tablespaces = await fixture.tablespaces();
     await fixture.setConfig({ image: "debian-12-next" });
@@ -95,5 +95,5 @@ describe("a Galera cluster whose servers get another flavor, and another image, 
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -3,7 +3,7 @@ import { GaleraFixture } from "../harness/galera/fixture";
 
 const three = ["orders-1", "orders-2", "orders-3"];
 
-describe("a Galera cluster whose changes come to a canary first, and that is maintained, on real guests", function () {
+describe("a Galera cluster with a canary rollout and maintenance mode, on real guests", function () {
   const fixture = new GaleraFixture(this);
   const settings = (of: string) => Promise.all(three.map((name) => fixture.settings(name, of)));
   const restarted = async (before: Record<string, string>) => {
@@ -17,7 +17,7 @@ describe("a Galera cluster whose changes come to a canary first, and that is mai
     await fixture.write();
   });
 
-  it("changes one member in the first run, which says who follows, and the others in the next, in which nothing else is wanted", async () => {
+  it("changes only the canary in the first run, and the other members in the next run", async () => {
     await fixture.setConfig({
       rollout: { canary: true },
       configuration: { max_connections: "322", performance_schema: "ON" },
@@ -64,7 +64,7 @@ describe("a Galera cluster whose changes come to a canary first, and that is mai
     await fixture.nothingToDo();
   });
 
-  it("touches no guest while it is maintained, and mends with the run that ends that", async () => {
+  it("touches no guest during maintenance, and repairs the cluster in the run that ends it", async () => {
     await fixture.setConfig({ maintenance: true });
     await fixture.during(
       "maintained",
@@ -104,5 +104,5 @@ describe("a Galera cluster whose changes come to a canary first, and that is mai
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -12,7 +12,7 @@ describe("a Galera cluster whose authority and password are rotated, on real gue
     await fixture.write();
   });
 
-  it("has its authority rotated by three changes under a client that verifies, though each is cut: nobody restarts before the former is dropped, and then it is nobody's", async () => {
+  it("rotates its CA in three interrupted changes under a verifying client, restarts only to drop the previous CA, and then rejects it", async () => {
     const [folder, former] = ["/etc/mysql/datastore", "-cert /root/former.pem -key /root/former.key"];
     const one = await fixture.trust();
     await fixture.cluster
@@ -97,5 +97,5 @@ describe("a Galera cluster whose authority and password are rotated, on real gue
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

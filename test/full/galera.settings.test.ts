@@ -7,7 +7,9 @@ import { until } from "../harness/fixture";
 import { Hogs } from "./hogs";
 
 const three = ["orders-1", "orders-2", "orders-3"];
-/** What it has from its first data on, and a log in a folder that Debian names and has not. */
+/**
+ * Settings that are fixed when the data is initialized, and a log in a folder that Debian names but does not create.
+ */
 const made = {
   innodb_page_size: "32K",
   default_time_zone: "Europe/Berlin",
@@ -15,12 +17,12 @@ const made = {
   slow_query_log_file: "/var/log/mysql/slow.log",
 };
 
-describe("a Galera cluster that a setting has silenced, or keeps from starting, on real guests", function () {
+describe("a Galera cluster that a setting makes unresponsive or unable to start, on real guests", function () {
   const fixture = new GaleraFixture(this);
   const hogs = new Hogs();
   this.afterAll(() => hogs.end());
 
-  it("is created with what only its first data can be given, and written to", async () => {
+  it("is created with settings that apply only at initialization, and written to", async () => {
     await fixture.setConfig({ configuration: made });
     await fixture.up();
     await fixture.whole(three);
@@ -34,7 +36,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     }
   });
 
-  it("keeps to what its data were made with, and is told so before anything changes", async () => {
+  it("refuses to change such a setting, before anything is changed", async () => {
     await fixture.setConfig({ configuration: { ...made, innodb_page_size: "16K" } });
     match(
       await fixture.refused(["up", "--yes", "--skip-preview"]),
@@ -68,7 +70,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.nothingToDo();
   });
 
-  it("takes few connections from now on, and administrators' own leave none for ours", async () => {
+  it("gets a low connection limit, and other administrators use up all connections", async () => {
     await fixture.setConfig({ configuration: { ...made, max_connections: "10" } });
     await fixture.up();
     const { rootPassword } = await fixture.outputs<{ rootPassword: string }>();
@@ -80,7 +82,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     );
   });
 
-  it("is refused while that is wanted, and says what was seen and what to do", async () => {
+  it("refuses a run that keeps this setting, and reports the cause and the remedy", async () => {
     await fixture.refresh();
     match(
       await fixture.refused(["up", "--yes", "--skip-preview"]),
@@ -88,7 +90,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     );
   });
 
-  it("takes it back: those that answer get it live, the others are restarted, one at a time", async () => {
+  it("reverts the setting: live on responsive members, and with a rolling restart on the others", async () => {
     await fixture.setConfig({ configuration: { ...made, max_connections: "321" } });
     deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (max_connections live)`,
@@ -108,7 +110,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.nothingToDo();
   });
 
-  it("restarts on demand, last the member that takes the writes", async () => {
+  it("restarts on demand, with the member that receives the writes last", async () => {
     await fixture.setConfig({ restartTrigger: "1" });
     const written = fixture.written;
     await fixture.during("rolling restart", () => fixture.up());
@@ -126,10 +128,10 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.nothingToDo();
   });
 
-  it("keeps to a bad setting no longer than until it is taken back: the first member does not start with it, and the others are untouched", async () => {
+  it("stops a rollout at the first member that a setting keeps from starting, and recovers when it is reverted", async () => {
     const before = await fixture.starts();
     const good = { ...made, max_connections: "321" };
-    // That there is no key for it only a start can tell.
+    // Only a start reveals that the encryption key is missing.
     await fixture.setConfig({ configuration: { ...good, innodb_encrypt_log: "ON" } });
     const said = await fixture.refused(["up", "--yes", "--skip-preview"]);
     const [, sick] = /MariaDB failed to start on (orders-\d): .*encrypt/s.exec(said) ?? [];
@@ -145,7 +147,7 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.nothingToDo();
   });
 
-  it("is freed of a run that hangs by its name, and that run does nothing more", async () => {
+  it("is unlocked from a hung run, which can then run no more commands", async () => {
     const { guest, close } = await connect(
       { name: "orders-2", address: fixture.cluster.address("orders-2") },
       {
@@ -184,5 +186,5 @@ describe("a Galera cluster that a setting has silenced, or keeps from starting, 
     await fixture.whole(three);
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

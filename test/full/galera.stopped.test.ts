@@ -21,7 +21,7 @@ describe("a Galera cluster that is stopped, and started again, on real guests", 
     await fixture.write();
   });
 
-  it("stops in order though the run is killed, stays so over a boot, and starts from who was last though that is killed", () =>
+  it("stops in order, stays stopped after a reboot, and starts from the last member, although both runs are killed", () =>
     fixture.during(
       "stop, boot, start, each killed",
       async () => {
@@ -79,7 +79,7 @@ describe("a Galera cluster that is stopped, and started again, on real guests", 
       { within: 900 },
     ));
 
-  it("is whole then, and boots as ever", async () => {
+  it("is healthy afterwards, and its members start at boot again", async () => {
     await fixture.whole(three);
     await fixture.nothingToDo();
     await fixture.during("boot of a member", async () => {
@@ -88,7 +88,7 @@ describe("a Galera cluster that is stopped, and started again, on real guests", 
     });
   });
 
-  it("that somebody has stopped by hand is held as it is, and not started for that", async () => {
+  it("is held without being started if it was already stopped manually", async () => {
     await fixture.setConfig({ state: "stopped" });
     await fixture.during(
       "stopped by hand, held, started",
@@ -111,5 +111,5 @@ describe("a Galera cluster that is stopped, and started again, on real guests", 
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

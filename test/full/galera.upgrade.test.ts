@@ -9,7 +9,7 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     Promise.all(three.map(async (name) => (await fixture.cluster.guest(name).probe(command)).trim()));
   const held = () => each("apt-mark showhold | grep -cxE 'mariadb-(server|server-core|backup)|galera-4' || true");
 
-  /** What all members answer alike. */
+  /** Runs a query on all members, checks that they agree, and returns the result. */
   const same = async (query: string): Promise<string> => {
     const answers = await Promise.all(
       three.map((name) => fixture.cluster.sql(name, `SET SESSION wsrep_sync_wait = 15; ${query}`)),
@@ -21,8 +21,8 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     return answers[0]!.trim();
   };
   /**
-   * Tables whose collations the server decides, and rows that are equal by some of them; one with history that the
-   * former version has made.
+   * Writes to tables with the server's default collation, using rows that are equal in some collations, and to a
+   * system-versioned table that the previous version created.
    */
   const writeToAll = async () => {
     for (const [index, name] of three.entries()) {
@@ -51,7 +51,7 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     await fixture.write();
   });
 
-  it("has packages held that somebody let go, without a restart", async () => {
+  it("holds packages again that were unheld manually, without a restart", async () => {
     const before = await fixture.starts();
     await fixture.cluster.guest("orders-2").probe("apt-mark unhold mariadb-server >/dev/null");
     await fixture.refresh();
@@ -62,7 +62,7 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     await fixture.nothingToDo();
   });
 
-  it("is refused a version that its image has not, that no vendor has tried, or that is older", async () => {
+  it("refuses a version without a new image, an unsupported upgrade path, and a downgrade", async () => {
     await fixture.setConfig({ version: "11.8" });
     match(
       await fixture.refused(["preview"]),
@@ -80,7 +80,7 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     );
   });
 
-  it("gets more room for what a member misses, one member at a time", async () => {
+  it("enlarges its gcache, one member at a time", async () => {
     await fixture.setConfig({ gcacheSize: "192M", version: "10.11", image: "debian-12" });
     deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (gcacheSize at a restart)`,
@@ -93,7 +93,7 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     await fixture.nothingToDo();
   });
 
-  it("gets it one member at a time, each by the writes that it missed, though the run is killed", async () => {
+  it("upgrades one member at a time with incremental state transfers, although the run is killed", async () => {
     await fixture.setConfig({ version: "11.8", image: "debian-13" });
     const anew = (name: string) => [
       `rebuild ${name} (debian-13, 10.11 to 11.8)`,
@@ -137,7 +137,7 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     await fixture.nothingToDo();
   });
 
-  it("never goes back, by a version or by an image", async () => {
+  it("refuses a downgrade afterwards", async () => {
     await fixture.setConfig({ version: "10.11", image: "debian-12" });
     match(
       await fixture.refused(["preview"]),
@@ -147,5 +147,5 @@ describe("a Galera cluster that gets another major version, on real guests", fun
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

@@ -4,7 +4,7 @@ import { createConnection, type Connection } from "mysql2/promise";
 export class Hogs {
   private readonly all: { destroy(): unknown }[] = [];
 
-  /** At most so many administrators of a MariaDB server: as many as it lets in. */
+  /** Opens administrator connections to a MariaDB server until it rejects one, up to `most`. */
   async mysql(host: string, password: string, most: number): Promise<void> {
     for (let count = 0; count < most; count++) {
       const connection: Connection | undefined = await createConnection({

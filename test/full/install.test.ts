@@ -8,7 +8,7 @@ import { states } from "../package/stored";
 
 const root = dirname(dirname(__dirname));
 
-/** As teams pin a commit that is not published: npm makes the package from its sources. */
+/** Installs an unpublished commit, as teams do to pin one. npm then builds the package from its sources. */
 describe("the package, installed from the URL of its repository", function () {
   ofProject(this);
   this.timeout("10m");

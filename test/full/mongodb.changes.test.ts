@@ -38,7 +38,7 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     await fixture.assertHealthy();
   });
 
-  it("gets another password, and lets nobody in with the former", async () => {
+  it("changes its password, and then rejects the previous one", async () => {
     const former = await fixture.outputs<Access>();
     await fixture.setConfig({ password: "another/pass:w0rd@" });
     await fixture.during("another password", async () => {
@@ -85,5 +85,5 @@ describe("a MongoDB cluster that is changed, on real guests", function () {
     await fixture.assertHealthy();
   });
 
-  it("lost no acknowledged document in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged document", () => fixture.nothingLost());
 });

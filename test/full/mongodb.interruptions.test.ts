@@ -3,37 +3,39 @@ import { today } from "../harness/interruptions";
 import { MongoDbFixture } from "../harness/mongodb/fixture";
 
 const creation = ["install", "mount", "configure", "bootstrap", "join", "initiate", "start", "add", "verify"];
-/** The first of them began the replica set, and is its primary unless a cut has changed that. */
+/** The first of these initiated the replica set, and is its primary unless an interruption has changed that. */
 const leaving = ["catalog-1-1", "catalog-1-2"];
 
-describe("a MongoDB cluster on real guests, each step cut", function () {
+describe("a MongoDB cluster on real guests, with each step interrupted", function () {
   const fixture = new MongoDbFixture(this);
   const membersOfShard = async () => (await fixture.servers()).filter((name) => name.startsWith("catalog-1-"));
 
-  /** Cuts one run in each of these steps, and lets the next run end. `first` is the place of the first in the life. */
+  /**
+   * Interrupts one run in each of these steps, then completes a run. `first` is the first step's index in the suite.
+   */
   async function cutEach(steps: string[], first: number): Promise<void> {
     await fixture.cutEach(steps, first);
     await fixture.up();
   }
 
   for (const [place, step] of creation.entries())
-    it(`while it is created, its ${step} is cut by ${today.kind(step, place)}`, () =>
+    it(`has its ${step} step interrupted by ${today.kind(step, place)} during creation`, () =>
       fixture.cutAt(creation.slice(place), today.kind(step, place), today.after(place)));
 
-  it("is whole then, and takes documents from a client from now on all the time", async () => {
+  it("is then healthy, and a client starts to write", async () => {
     await fixture.setConfig({ routers: 2 });
     await fixture.up();
     await fixture.hasShards(["catalog-1"]);
     await fixture.write();
   });
 
-  it("grows by two members, though a join is cut", async () => {
+  it("grows by two members, although a join is interrupted", async () => {
     await fixture.setConfig({ membersPerShard: 5 });
     await fixture.during("grow 3 to 5, cut", () => cutEach(["join"], 10), { within: 120 });
     await fixture.assertHealthy();
   });
 
-  it("takes back a shrink after two members have left, though a leave and a clean are cut", async () => {
+  it("reverts a shrink after two members have left, although a leave and a clean are interrupted", async () => {
     const thereAndBack = async () => {
       await fixture.setConfig({ membersPerShard: 3, without: leaving });
       await fixture.cutEach(["leave"], 11);
@@ -48,7 +50,7 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await fixture.assertHealthy();
   });
 
-  it("shrinks by a router, a member that runs and one that is gone, though its removal is cut", async () => {
+  it("shrinks by a router, a running member and a lost member, although the removal is interrupted", async () => {
     const stay = ["catalog-1-3", "catalog-1-4", "catalog-1-5"];
     const shrink = async () => {
       await fixture.lose("catalog-1-2");
@@ -61,14 +63,14 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await fixture.assertHealthy();
   });
 
-  it("restarts its config servers, though the pause, a restart and the resumption are cut", async () => {
+  it("restarts its config servers, although the pause, a restart and the resume are interrupted", async () => {
     await fixture.setConfig({ configuration: JSON.stringify({ config: { "net.maxIncomingConnections": 500 } }) });
     await fixture.during("a setting, cut", () => cutEach(["pause", "restart", "resume"], 12), { within: 120 });
     deepEqual(await fixture.said("catalog-router-1", "sh.getBalancerState()"), "true");
     await fixture.assertHealthy();
   });
 
-  it("gets another password, though that is cut", async () => {
+  it("changes its password, although the change is interrupted", async () => {
     await fixture.setConfig({ password: "another password" });
     const change = async () => {
       await cutEach(["secure"], 17);
@@ -79,7 +81,7 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await fixture.assertHealthy();
   });
 
-  it("stops and starts, though both are cut", async () => {
+  it("stops and starts, although both are interrupted", async () => {
     const pause = async () => {
       await fixture.setConfig({ state: "stopped" });
       await cutEach(["hold"], 15);
@@ -91,5 +93,5 @@ describe("a MongoDB cluster on real guests, each step cut", function () {
     await fixture.assertHealthy();
   });
 
-  it("lost no acknowledged document in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged document", () => fixture.nothingLost());
 });

@@ -26,7 +26,7 @@ describe("a MongoDB cluster on real guests", function () {
     );
   };
 
-  it("is created, and lets in its administrator alone", async () => {
+  it("is created, and requires authentication", async () => {
     await fixture.up();
     await fixture.hasShards(["catalog-1"]);
     const access = await fixture.outputs<Access>();
@@ -109,7 +109,7 @@ describe("a MongoDB cluster on real guests", function () {
     await fixture.nothingToDo();
   });
 
-  it("gives a member whose server and volume are gone all data again", async () => {
+  it("resyncs a member whose server and volume are lost", async () => {
     await fixture.during("a lost member", async () => {
       await fixture.lose("catalog-1-2");
       match((await fixture.previewed()).join("; "), /join catalog-1-2 \(resyncs all data from the other members\)/);
@@ -118,7 +118,7 @@ describe("a MongoDB cluster on real guests", function () {
     await fixture.assertHealthy();
   });
 
-  it("goes on without most of a shard only by a person's decision, though the run is killed", async () => {
+  it("recovers a shard that lost its majority only with `recovery`, although the run is killed", async () => {
     const recover = async () => {
       // Else a write may be on the two lost members alone.
       await powerCut(["catalog-router-1"]);
@@ -137,7 +137,7 @@ describe("a MongoDB cluster on real guests", function () {
     await hasBallast();
   });
 
-  it("has all that was acknowledged after all lost power at once, without a run", async () => {
+  it("keeps all acknowledged writes without a run after all members lose power at once", async () => {
     const outage = async () => {
       await powerCut(fixture.cluster.names);
       await powerOn(fixture.cluster.names);
@@ -147,7 +147,7 @@ describe("a MongoDB cluster on real guests", function () {
     await hasBallast();
   });
 
-  it("stops, and starts again with a new key where a person has deleted the former", async () => {
+  it("stops, and starts again with a new key file after the previous one was deleted", async () => {
     const keyFile = "/etc/datastores/mongodb/keyfile";
     const sumOfKey = () => fixture.cluster.guest("catalog-1-1").probe(`sha256sum ${keyFile}`);
     const former = await sumOfKey();
@@ -167,7 +167,7 @@ describe("a MongoDB cluster on real guests", function () {
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged document in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged document", () => fixture.nothingLost());
 
   it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

@@ -10,7 +10,7 @@ import { makersOnly } from "../support/programs";
 
 const apt = "apt-get -q -y --no-install-recommends install";
 
-/** What a member of a cluster has: others of it know it by the key, clients by the authority. */
+/** A cluster member's security settings: other members authenticate it by the key file, and clients by the CA. */
 const secure = `
 net: { port: 27017, bindIp: 127.0.0.1, tls: { mode: requireTLS, certificateKeyFile: /etc/mongo/own.pem, CAFile: /etc/mongo/ca.pem,
   allowConnectionsWithoutCertificates: true } }
@@ -24,7 +24,7 @@ cat ca.pem own.key >own.pem
 openssl rand -base64 96 >key
 chown mongodb: *; chmod 400 *`;
 
-/** The tests go on from one another. */
+/** The tests depend on their order. */
 describe("MongoDB's packages in a Debian 12", function () {
   this.timeout("10m");
   inOrder(this);

@@ -6,7 +6,7 @@ import { engines } from "../../package.json";
 import { programs } from "../package/cluster";
 import { npm, ofProject, project } from "../package/project";
 
-/** The oldest that the package is for, and what follows. */
+/** The oldest Node.js version that the package supports. */
 const floor = engines.node.replace(">=", "");
 
 describe("the published package previews a cluster", function () {

@@ -7,7 +7,7 @@ import { rootOnly, until } from "../devcloud/cloud";
 import { sshTo } from "../devcloud/servers";
 import { Clients } from "./clients";
 
-/** Every kind of resource by the command line that operators use. The tests go on from one another. */
+/** Manages every kind of resource with the operators' command line. The tests depend on their order. */
 describe("python-openstackclient", function () {
   this.timeout("15m");
   inOrder(this);
@@ -62,7 +62,7 @@ describe("python-openstackclient", function () {
     match(await client("console log show client"), /login:|cloud-init/i);
   });
 
-  it("gives it a volume, a snapshot of that, and more room while it is in use", async () => {
+  it("attaches a volume, takes a snapshot of it, and extends it while it is in use", async () => {
     await ask("volume create --size 1 --type fast client");
     await until("the volume", async () => (await ask<Shown>("volume show client"))["status"] === "available");
     await client("server add volume client client");
@@ -103,7 +103,7 @@ describe("python-openstackclient", function () {
     deepEqual([made["name"], made["roles"]], ["client", "member"]);
   });
 
-  it("shows what a project may have, and where", async () => {
+  it("shows a project's limits, zones and images", async () => {
     ok((await ask<Shown[]>("limits show --absolute")).some((each) => each["Name"] === "maxTotalInstances"));
     deepEqual((await ask<Shown[]>("availability zone list --compute")).map((each) => each["Zone Name"]).sort(), [
       "az1",

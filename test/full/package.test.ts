@@ -36,8 +36,8 @@ module.exports = { endpoints, connectionString, rootPassword, caCertificate, pla
 `;
 
 /**
- * What a user does who installs the package. Of this repository there are the engine and the cloud, and nothing else.
- * The tests go on from one another.
+ * Tests the package as a user installs it. Only the engine and the cloud come from this repository. The tests depend on
+ * their order.
  */
 describe("the published package, in an empty project and on a devcloud", function () {
   before(function () {
@@ -51,7 +51,7 @@ describe("the published package, in an empty project and on a devcloud", functio
 
   before(async () => {
     release = await reserve((line) => console.log(`    ${line}`));
-    // What an earlier run left, or a demo that was kept, has servers of the same names.
+    // An earlier run or a kept demo may have left servers with the same names.
     await down(quiet);
     await up(quiet);
     const files = { "package.json": '{ "main": "index.js" }', "index.js": index };
@@ -65,7 +65,7 @@ describe("the published package, in an empty project and on a devcloud", functio
     release();
   });
 
-  it("is a folder there and no link, and what states name is found in it", async () => {
+  it("is installed as a folder, not a link, and provides the module that states refer to", async () => {
     const installed = join((await project()).folder, "node_modules", name);
     ok(lstatSync(installed).isDirectory());
     const { stdout } = await shop.run("node", ["--print", `require.resolve("${name}/provider")`]);
@@ -90,13 +90,13 @@ describe("the published package, in an empty project and on a devcloud", functio
 
   it("has nothing to do after that", () => shop.pulumi(["preview", "--expect-no-changes"]));
 
-  it("tells by its own command that all is well", async () =>
+  it("reports with its `status` command that all members are healthy", async () =>
     match(
       (await shop.run("npx", ["--no-install", name, "status"])).stdout,
       /^orders \(galera, 3 members\)$[^]*^all healthy$/m,
     ));
 
-  it("puts into the state the names of its code, and nothing of this machine, of the cloud's key or of a password", async () => {
+  it("stores only references to its code in the state, and no local paths, cloud credentials or passwords", async () => {
     const state = await exported(shop);
     const { resources } = (JSON.parse(state) as { deployment: { resources: { inputs?: { __provider?: string } }[] } })
       .deployment;
@@ -113,7 +113,7 @@ describe("the published package, in an empty project and on a devcloud", functio
     const { auth_url, password } = clouds.devcloud.auth;
     const { stdout: rootPassword } = await shop.pulumi(["stack", "output", "rootPassword", "--show-secrets"]);
     const foreign = { root, devcloud, project: (await project()).folder, auth_url, password, rootPassword };
-    // By their names, for a failure is printed.
+    // Compare names instead of values, because a failure prints them.
     deepEqual(
       Object.entries(foreign)
         .filter(([, words]) => state.includes(words))
@@ -123,7 +123,7 @@ describe("the published package, in an empty project and on a devcloud", functio
     if (process.env.GOLDEN && !existsSync(stored("json"))) store(state);
   });
 
-  it("takes all of it away, once it is not protected any more", async () => {
+  it("deletes everything once deletion protection is off", async () => {
     await shop.pulumi(["config", "set", "deletionProtection", "false"]);
     await shop.pulumi(["up", "--yes", "--skip-preview"]);
     await shop.pulumi(["destroy", "--yes", "--skip-preview"]);
@@ -137,7 +137,7 @@ describe("the published package, in an empty project and on a devcloud", functio
     });
   });
 
-  it("has stored such a state for the versions that follow", () =>
+  it("has a stored copy of this state for testing later versions", () =>
     ok(existsSync(stored("json")), "GOLDEN=1 npx mocha test/full/package.test.ts stores it"));
 
   const stored = (more: string) => join(states, version, `${real}.${more}`);

@@ -33,7 +33,7 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that is changed, on rea
     await fixture.nothingToDo();
   });
 
-  it("gets another password, beside which the former works until it is taken out", async () => {
+  it("changes its password, and accepts the previous one until it is removed", async () => {
     const { rootPassword: former } = await fixture.outputs<{ rootPassword: string }>();
     await fixture.setConfig({ rootPassword: "another-pass-w0rd", formerPasswords: [former] });
     await fixture.during("another password", () => fixture.up());
@@ -64,7 +64,7 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that is changed, on rea
     await fixture.whole(three);
   });
 
-  it("gets 8.4 with another image, though the run is killed, and nobody needs all data anew", async () => {
+  it("upgrades to 8.4 with a new image and no full state transfer, although the run is killed", async () => {
     const before = await fixture.tablespaces();
     await createImage(image);
     await fixture.wantVersion("8.4");
@@ -76,5 +76,5 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that is changed, on rea
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

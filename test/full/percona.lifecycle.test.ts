@@ -9,7 +9,7 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that grows, shrinks and
   const fixture = new PerconaFixture(this, "8.4");
   const on = (name: string, command: string) => fixture.cluster.guest(name).probe(command);
 
-  it("is created though the run is killed, and lets in its administrator alone", async () => {
+  it("is created although the run is killed, and accepts only its administrator's password", async () => {
     await fixture.cutAndUp("bootstrap", "kill -9 of the CLI", 2000);
     await fixture.whole(three);
     const { rootPassword } = await fixture.outputs<{ rootPassword: string }>();
@@ -22,7 +22,7 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that grows, shrinks and
     await fixture.write();
   });
 
-  it("is strict on each member, also on the one that began it, and starts no server in another unit", async () => {
+  it("enforces strict mode on every member, including the bootstrap member, and masks the bootstrap unit", async () => {
     await fixture.cluster.sql(
       "orders-1",
       "CREATE DATABASE own; CREATE TABLE own.old (id INT PRIMARY KEY) ENGINE=MyISAM",
@@ -57,7 +57,7 @@ describe("a cluster of Percona XtraDB Cluster's stand-in that grows, shrinks and
     deepEqual(await fixture.gotAllAnew(before), []);
   });
 
-  it("keeps the rows of a member that the others excluded, also when somebody restarts it", async () => {
+  it("keeps the rows of an evicted member, even if it is restarted manually", async () => {
     await fixture.during("an excluded member", async () => {
       await fixture.cluster.sql(
         "orders-2",
@@ -87,7 +87,7 @@ SET SESSION wsrep_on = OFF; INSERT INTO own.rows_of_2 VALUES (1); SET SESSION ws
     await fixture.whole(three);
   });
 
-  it("has all that was acknowledged after all lost power at once", async () => {
+  it("keeps all acknowledged writes after all members lose power at once", async () => {
     const outage = async () => {
       await powerCut(three);
       await powerOn(three);
@@ -112,7 +112,7 @@ SET SESSION wsrep_on = OFF; INSERT INTO own.rows_of_2 VALUES (1); SET SESSION ws
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 
   it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

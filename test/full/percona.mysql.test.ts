@@ -38,7 +38,7 @@ function optionsWith(configuration: Options["configuration"] = {}): string {
 }
 
 for (const release of Object.values(releases))
-  describe(`what the provider tells Percona's server, told to MySQL ${release}`, function () {
+  describe(`the provider's commands for Percona, run on MySQL ${release}`, function () {
     this.timeout("10m");
     let room: Room;
     let guest: GaleraGuest;
@@ -64,7 +64,7 @@ for (const release of Object.values(releases))
     });
     after(() => room?.end());
 
-    it("has options judged before there are data, and leaves no data folder by that", async () => {
+    it("validates options before any data exists, without creating a data directory", async () => {
       equal(await validateOptionsOnServer(guest, optionsWith()), undefined);
       match(
         (await validateOptionsOnServer(guest, optionsWith({ no_such: "1" }))) ?? "",
@@ -74,7 +74,7 @@ for (const release of Object.values(releases))
       deepEqual(room.said.splice(0), []);
     });
 
-    it("makes data in which only root on the guest logs in", async () => {
+    it("initializes data that only the guest's root can log in to", async () => {
       await guest.write(vendor.optionsFile, optionsWith());
       await guest.run(initializeDataScript(guest, dataPath));
       match(await room.start(), /ready for connections/);
@@ -82,7 +82,7 @@ for (const release of Object.values(releases))
       await rejects(guest.probe("runuser -u mysql -- mysql -uroot -e 'SELECT 1'"), /Access denied/);
     });
 
-    it("keeps two passwords, and ends the former", async () => {
+    it("keeps two passwords, and revokes the previous one", async () => {
       const [old, next] = ["old-pass-w0rd", `it's a "new" \\ one # ü`];
       const steps: [string, ...string[]][] = [[old], [next, old], [next]];
       for (const passwords of steps) {
@@ -103,13 +103,13 @@ for (const release of Object.values(releases))
       binlog_encryption: "yes",
       character_set_server: "nonsense",
     }))
-      it(`refuses ${key} = ${value} beside a server that runs`, async () => {
+      it(`refuses ${key} = ${value} while a server is running`, async () => {
         const refusal = (await validateOptionsOnServer(guest, optionsWith({ [key]: value }))) ?? "";
         match(refusal, new RegExp(`would not start.*${value}`));
         equal(await room.ask("SELECT 1"), "1");
       });
 
-    it("knows the options that are refused for 8.4 only if it is older", async () => {
+    it("accepts the options that were removed in 8.4 only in older versions", async () => {
       for (const name of optionsRemovedIn84) {
         const refusal = (await validateOptionsOnServer(guest, optionsWith({ [name]: "1" }))) ?? "";
         equal(refusal.includes("unknown variable"), release.startsWith("8.4"), name);
@@ -121,7 +121,7 @@ for (const release of Object.values(releases))
       match((await validateOptionsOnServer(guest, options)) ?? "", /unknown variable 'no_such=1'/);
     });
 
-    it("sets live what a restart would set, and takes it back", async () => {
+    it("applies settings live with the same result as a restart, and reverts them", async () => {
       const settings = {
         max_connections: 333,
         max_allowed_packet: "128M",
@@ -155,13 +155,13 @@ for (const release of Object.values(releases))
       deepEqual(room.said, []);
     });
 
-    it("starts with its configuration, whatever somebody has persisted", async () => {
+    it("starts with its configuration, and ignores SET PERSIST", async () => {
       await room.ask("SET PERSIST max_connections = 7");
       await restartWith(optionsWith({ max_connections: 200 }));
       equal(await room.ask("SELECT @@max_connections"), "200");
     });
 
-    it("refuses the name of a time zone until the command that it gives has loaded the names", async () => {
+    it("refuses a named time zone until the suggested command has loaded the time zones", async () => {
       const options = optionsWith({ default_time_zone: "Europe/Helsinki" });
       const provide = () => ensureSettingPrerequisites(guest, optionsWith(), options);
       await room.stop();
@@ -177,13 +177,13 @@ for (const release of Object.values(releases))
       equal(await room.ask("SELECT @@time_zone"), "Europe/Helsinki");
     });
 
-    it("tells of rows that would not be replicated, and of no long write", async () => {
+    it("reports unreplicated tables, and no slow write", async () => {
       await room.ask("CREATE DATABASE shop; CREATE TABLE shop.own (i int) ENGINE=MyISAM; INSERT shop.own VALUES (1)");
       deepEqual(await findUnreplicatedTables(guest), ["shop.own (MyISAM)"]);
       equal(await findSlowWrite(guest), undefined);
     });
 
-    it("lets root in again after a restored dump has given it a password", async () => {
+    it("restores root's access after a restored dump has given it a password", async () => {
       await room.ask("ALTER USER root@localhost IDENTIFIED WITH caching_sha2_password BY 'unknown'");
       await rejects(room.ask("SELECT 1"), /Access denied/);
       await restartWithRootReset(guest, () => restartWith(optionsWith()));

@@ -27,7 +27,7 @@ setpriv --reuid=mysql --regid=mysql --init-groups --inh-caps=+sys_nice --ambient
   mysqld $EXTRA_ARGS $position >/dev/null 2>&1 &
 timeout 100 mysql-systemd start-post $!`;
 
-/** The tests go on from one another. */
+/** The tests depend on their order. */
 describe("the packages of the stand-in for Percona XtraDB Cluster in a Debian 12", function () {
   this.timeout("10m");
   inOrder(this);
@@ -81,11 +81,11 @@ describe("the packages of the stand-in for Percona XtraDB Cluster in a Debian 12
     }
   });
 
-  it("have no program of MariaDB's where programs are looked for", async () => {
+  it("put no MariaDB program on the PATH", async () => {
     equal((await one.try("command -v mariadb mariadb-backup mariadbd galera_new_cluster")).stdout, "");
   });
 
-  it("let in nobody whose certificates another authority signed", async () => {
+  it("reject a member whose certificates another CA signed", async () => {
     const { exitCode } = await two.try(begin().replace("timeout 100", "timeout 15"));
     equal(exitCode, 124);
     match(await two.run("cat /var/log/mysql/error.log"), /Failed to establish connection: /);
@@ -132,7 +132,7 @@ describe("the packages of the stand-in for Percona XtraDB Cluster in a Debian 12
     match(await login("two"), /^Ssl_cipher\tTLS_/);
   });
 
-  it("tell a position that a member can start from, also after it was killed", async () => {
+  it("report a start position, even after the server was killed", async () => {
     await two.run("pkill -KILL -x mysqld; sleep 1");
     match(await two.run("cat /var/lib/mysql/grastate.dat"), /^seqno: +-1$/m);
     match(await two.run("mysql-systemd galera-recovery"), /^--wsrep_start_position=[0-9a-f-]{36}:\d+$/);

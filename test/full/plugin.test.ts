@@ -18,8 +18,8 @@ interface Outputs {
 }
 
 /**
- * The OpenStack plugin through the real engine: what it makes is there, and what it reads is what it made. The tests go
- * on from one another.
+ * Tests that the OpenStack plugin, run by the real engine, creates resources and reads them back unchanged. The tests
+ * depend on their order.
  */
 describe("the OpenStack plugin on a devcloud", function () {
   this.timeout("10m");
@@ -56,7 +56,7 @@ describe("the OpenStack plugin on a devcloud", function () {
     await plugin.pulumi(["preview", "--expect-no-changes"]);
   });
 
-  it("changes in place what can be", async () => {
+  it("updates resources in place where possible", async () => {
     await set("description", "after");
     await set("size", "2");
     await pulumiUp();
@@ -73,7 +73,7 @@ describe("the OpenStack plugin on a devcloud", function () {
     await plugin.pulumi(["preview", "--refresh", "--expect-no-changes"]);
   });
 
-  it("builds the server anew for another image", async () => {
+  it("rebuilds the server for a new image", async () => {
     await set("image", "debian-13");
     await pulumiUp();
     equal((await outputs()).id, first.id);
@@ -89,7 +89,7 @@ describe("the OpenStack plugin on a devcloud", function () {
     equal(await until("SSH", () => ssh(`hostname; readlink -e ${first.device}`)), "own\n/dev/vdb");
   });
 
-  it("sees what others did behind its back", async () => {
+  it("detects changes made outside Pulumi", async () => {
     await cloud.delete("compute", `/servers/${(await outputs()).id}`);
     await until(
       "the server to go",

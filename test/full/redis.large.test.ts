@@ -33,7 +33,7 @@ describe("a Redis cluster with 2 GB of data, on real guests", function () {
     fixture.settles = 600;
     await fixture.setConfig({ restartTrigger: "once" });
     await fixture.during("2 GB: restart of all six", () => fixture.up(), { within: 5 });
-    // What is not on a disk by now is gone after this: of the writes of the last moments it may be some.
+    // This loses everything that is not on disk yet, which may include the most recent writes.
     await fixture.during(
       "2 GB: power cut of all members",
       async () => {
@@ -60,7 +60,7 @@ describe("a Redis cluster with 2 GB of data, on real guests", function () {
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", async () => {
+  it("has lost no acknowledged key", async () => {
     await fixture.nothingLost();
     await whole();
   });

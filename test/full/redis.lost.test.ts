@@ -14,7 +14,7 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
   const stopped = (names: string[]) => Promise.all(names.map((name) => on(name, "systemctl stop redis-server")));
   const emptied = (names: string[]) => Promise.all(names.map((name) => on(name, `mv ${data} ${data}.lost`)));
   const started = (names: string[]) => Promise.all(names.map((name) => on(name, "systemctl start redis-server")));
-  /** The commands of ours that a refusal names, one after another. Pulumi prints it more than once. */
+  /** Runs the package's commands that a refusal suggests, in order. Pulumi prints the refusal more than once. */
   const followed = async (refusal: string): Promise<void> => {
     const commands = new Set(
       [...refusal.matchAll(/`npx pulumi-openstack-datastores ([^`]*)`/g)].map(([, words]) => words!),
@@ -33,7 +33,7 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
     await fixture.fill(20_000);
   });
 
-  it("serves what a replica got of a primary whose data are lost, once a person has decided so", async () => {
+  it("promotes a replica whose primary lost its data, after the suggested manual recovery", async () => {
     const [primary, replica] = await pair("1");
     await fixture.during(
       "a primary's data lost while its replica was down",
@@ -58,7 +58,7 @@ describe("a Redis cluster that lost data of its own, on real guests", function (
     await fixture.nothingToDo();
   });
 
-  it("goes on without the keys of a shard that lost all of them, once a person has decided so", async () => {
+  it("continues without the keys of a shard that lost all of them, after the suggested manual recovery", async () => {
     const both = await pair("3");
     const keys = async () =>
       new Map(

@@ -9,7 +9,7 @@ describe("a Redis cluster that gets the newest release, on real guests", functio
   const installed = (name: string) =>
     fixture.cluster.guest(name).probe("dpkg-query -W -f '${Version}\\n' redis-server redis-tools");
 
-  it("is created with packages that apt takes for older ones, and written to", async () => {
+  it("is created with packages that apt considers outdated, and written to", async () => {
     await fixture.up();
     await fixture.whole(three);
     for (const name of three) {
@@ -19,7 +19,7 @@ describe("a Redis cluster that gets the newest release, on real guests", functio
     await fixture.write();
   });
 
-  it("gets it shard by shard, each primary once another has taken over", async () => {
+  it("upgrades shard by shard, and each primary after a switchover", async () => {
     await fixture.setConfig({ upgradeTrigger: "once" });
     const steps = await fixture.previewed();
     equal(steps.filter((line) => line.startsWith("restart ")).length, three.length);
@@ -34,5 +34,5 @@ describe("a Redis cluster that gets the newest release, on real guests", functio
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

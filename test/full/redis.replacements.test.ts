@@ -14,7 +14,7 @@ describe("a Redis cluster whose key pair, zones and volume type change, on real 
     await fixture.write();
   });
 
-  it("lets in a new key, though it is killed while it does; then the former is nobody's, and no server has restarted", async () => {
+  it("rotates its SSH key without a restart, although the run is killed, and then rejects the previous key", async () => {
     const before = [await fixture.starts(), await fixture.primaries()];
     const former = await fixture.newKey();
     deepEqual(await fixture.previewed(), [
@@ -91,5 +91,5 @@ describe("a Redis cluster whose key pair, zones and volume type change, on real 
     }
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

@@ -22,7 +22,7 @@ describe("a Redis cluster whose servers get another flavor, and another image, o
     await fixture.write();
   });
 
-  it("resizes by shard, replicas first and each primary once another has taken over, though the run is killed while Nova is at it", async () => {
+  it("resizes by shard, replicas first and each primary after a switchover, although the run is killed during Nova's resize", async () => {
     const primaries = await fixture.primaries();
     await fixture.setConfig({ flavor: "m1.medium" });
     const steps = await fixture.previewed();
@@ -46,7 +46,7 @@ describe("a Redis cluster whose servers get another flavor, and another image, o
     await fixture.nothingToDo();
   });
 
-  it("rebuilds all with another image, over their volumes", async () => {
+  it("rebuilds all members with a new image, and keeps their volumes", async () => {
     await createImage("debian-12-next");
     await fixture.setConfig({ image: "debian-12-next" });
     match(
@@ -60,5 +60,5 @@ describe("a Redis cluster whose servers get another flavor, and another image, o
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

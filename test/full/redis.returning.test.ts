@@ -37,7 +37,7 @@ describe("a Redis cluster to which members come back, on real guests", function 
     await fixture.nothingToDo();
   });
 
-  it("takes in again a member that lost power when it had been met, before it wrote down by whom", async () => {
+  it("rejoins a member that lost power after CLUSTER MEET, before it had saved its peers", async () => {
     const name = await replica();
     await fixture.during(
       "a member that all know and that knows nobody",
@@ -58,5 +58,5 @@ sync -f ${data}`);
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

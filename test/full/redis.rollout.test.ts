@@ -3,11 +3,12 @@ import { named, RedisFixture } from "../harness/redis/fixture";
 
 const six = named(3, 1);
 
-describe("a Redis cluster of which two members may be away at a time, on real guests", function () {
+describe("a Redis cluster with a maxUnavailable of 2, on real guests", function () {
   const fixture = new RedisFixture(this);
 
   /**
-   * Restarts all by another text; the seconds that it took, and in the members' own words how many were away at a time.
+   * Restarts all members by changing `restartTrigger`. Returns the duration, and the most members that were down at
+   * once according to systemd.
    */
   const rolled = async (text: string): Promise<{ seconds: number; away: number }> => {
     const before = await fixture.starts();
@@ -53,7 +54,7 @@ describe("a Redis cluster of which two members may be away at a time, on real gu
     equal(alone.away, 1);
   });
 
-  it("restarts two at a time, of two shards and none a primary that another follows, in less time", async () => {
+  it("restarts faster two at a time, from different shards and never a primary that has a replica", async () => {
     await fixture.setConfig({ rollout: { maxUnavailable: 4 } });
     match(
       await fixture.refused(["preview"]),
@@ -77,7 +78,7 @@ describe("a Redis cluster of which two members may be away at a time, on real gu
     await fixture.nothingToDo();
   });
 
-  it("goes on where it is killed while two are away", async () => {
+  it("resumes after the run is killed while two members are down", async () => {
     await fixture.setConfig({ restartTrigger: "killed" });
     await fixture.during("rolling restart of two, killed", () => fixture.cutAndUp("restart", "kill -9 of the CLI", 0), {
       within: 2,
@@ -86,5 +87,5 @@ describe("a Redis cluster of which two members may be away at a time, on real gu
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

@@ -12,7 +12,7 @@ describe("a Redis cluster whose authority and password are rotated, on real gues
     await fixture.write();
   });
 
-  it("has its authority rotated by three changes under a client that verifies, though each is cut: no server restarts, and the former is nobody's then", async () => {
+  it("rotates its CA in three interrupted changes under a verifying client, without a restart, and then rejects the previous CA", async () => {
     const [folder, former] = ["/etc/datastores/redis", "-cert /root/former.pem -key /root/former.key"];
     const one = await fixture.trust();
     await fixture.cluster
@@ -45,7 +45,7 @@ describe("a Redis cluster whose authority and password are rotated, on real gues
     await fixture.during("drop the former authority, cut", () => fixture.cutAndUp("configure", "Ctrl-C, twice", 300));
     const two = await fixture.trust();
     deepEqual(await fixture.starts(), before);
-    // New connections to all others, on the bus and to whom it follows.
+    // Force new connections to all other members, on the cluster bus and to its primary.
     const primaries = Object.values(await fixture.primaries());
     await fixture.cluster
       .guest(three.find((name) => !primaries.includes(name))!)
@@ -100,5 +100,5 @@ describe("a Redis cluster whose authority and password are rotated, on real gues
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

@@ -3,7 +3,7 @@ import { named, RedisFixture } from "../harness/redis/fixture";
 
 const three = named(3, 1);
 
-describe("a Redis cluster that a setting has silenced, on real guests", function () {
+describe("a Redis cluster that a setting makes unresponsive, on real guests", function () {
   const fixture = new RedisFixture(this);
 
   it("is created, and written to", async () => {
@@ -12,7 +12,7 @@ describe("a Redis cluster that a setting has silenced, on real guests", function
     await fixture.write();
   });
 
-  it("is told at once by a setting that leaves no connection for ours: the members' own among each other count, too", async () => {
+  it("fails immediately when maxclients leaves no connection for the provider, because cluster connections count too", async () => {
     await fixture.setConfig({ configuration: { maxclients: "12" } });
     deepEqual(await fixture.previewed(), [
       `configure ${three.join(" ")} (maxclients live)`,
@@ -24,7 +24,7 @@ describe("a Redis cluster that a setting has silenced, on real guests", function
     );
   });
 
-  it("takes it back: who answers nobody is restarted, one at a time", async () => {
+  it("reverts the setting, and restarts the unresponsive members one at a time", async () => {
     const before = await fixture.starts();
     await fixture.setConfig({ configuration: { maxclients: "5000" } });
     const steps = await fixture.previewed();
@@ -53,5 +53,5 @@ describe("a Redis cluster that a setting has silenced, on real guests", function
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

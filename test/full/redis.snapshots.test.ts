@@ -5,13 +5,13 @@ import { until } from "../harness/fixture";
 
 const six = named(3, 1);
 
-/** With no setting `save` a server writes none by itself: all that is on the disks is what a step has it write. */
+/** With an empty `save` setting, servers write no snapshots by themselves, so only the steps put data on disk. */
 describe("a Redis cluster that keeps snapshots, on real guests", function () {
   const fixture = new RedisFixture(this);
   const snapshots = () =>
     Promise.all(six.map((name) => fixture.cluster.guest(name).probe("stat -c %Y /var/lib/datastore/redis/dump.rdb")));
 
-  it("is created, and comes back by itself when all lose power before one was due", async () => {
+  it("is created, and recovers by itself when all members lose power before a snapshot is due", async () => {
     await fixture.setConfig({ persistence: "snapshots", configuration: { save: "" } });
     await fixture.up();
     await fixture.whole(six);
@@ -26,7 +26,7 @@ describe("a Redis cluster that keeps snapshots, on real guests", function () {
     await fixture.nothingToDo();
   });
 
-  it("restarts each member with all that it has in memory alone", async () => {
+  it("keeps the data that is only in memory during a rolling restart", async () => {
     await fixture.write();
     await fixture.fill(20_000);
     const before = await fixture.starts();
@@ -61,5 +61,5 @@ describe("a Redis cluster that keeps snapshots, on real guests", function () {
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

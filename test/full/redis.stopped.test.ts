@@ -36,7 +36,7 @@ describe("a Redis cluster that is stopped, and started again, on real guests", f
     primaries = await fixture.primaries();
   });
 
-  it("stops replicas and then primaries though the run is killed, stays so over boots, and starts as it was though that is killed", () =>
+  it("stops replicas before primaries, stays stopped after reboots, and starts again, although the runs are killed", () =>
     fixture.during(
       "stop, boots, start, each killed",
       async () => {
@@ -88,11 +88,11 @@ describe("a Redis cluster that is stopped, and started again, on real guests", f
       { within: 900 },
     ));
 
-  it("is whole then, each shard with the primary that it had", async () => {
+  it("is healthy afterwards, and each shard has the same primary", async () => {
     await fixture.whole(six);
     deepEqual(await fixture.primaries(), primaries);
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

@@ -19,7 +19,7 @@ describe("a Redis cluster that gets another major version, on real guests", func
     await fixture.write();
   });
 
-  it("gets it shard by shard, replicas first and each primary once one of them has taken over, though the run is killed", async () => {
+  it("upgrades shard by shard, replicas first and each primary after a switchover, although the run is killed", async () => {
     const primaries = await fixture.primaries();
     await fixture.setConfig({ version: "8.0", image: "debian-13" });
     const steps = await fixture.previewed();
@@ -51,7 +51,7 @@ describe("a Redis cluster that gets another major version, on real guests", func
     await fixture.nothingToDo();
   });
 
-  it("never goes back", async () => {
+  it("refuses a downgrade", async () => {
     await fixture.setConfig({ version: "7.0", image: "debian-12" });
     match(
       await fixture.refused(["preview"]),
@@ -61,5 +61,5 @@ describe("a Redis cluster that gets another major version, on real guests", func
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

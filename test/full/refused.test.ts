@@ -14,26 +14,23 @@ import { sshTo } from "../devcloud/servers";
 const folder = `${devcloud}.refused`;
 const quiet = () => undefined;
 
-/**
- * What a program asks for, of which cloud, and what Pulumi then prints; `…` stands for ids, addresses, keys and
- * versions.
- */
+/** A request that is refused, and the expected output. `…` stands for IDs, addresses, keys and versions. */
 interface Refusal {
-  /** How the cluster is another than one that is right. */
+  /** The arguments that differ from those of a valid cluster. */
   change?: Record<string, unknown>;
   says: string[];
-  /** Default: the change. */
+  /** The test's title. Defaults to the change. */
   what?: string;
-  /** All clusters of the program, where there is not the one. */
+  /** All clusters of the program, if it has other clusters than the default one. */
   clusters?: [name: string, change: object][];
-  /** Makes the cloud so that it fits, and answers how that is taken back. */
+  /** Prepares the cloud for the test. May return a function that undoes this. */
   given?: () => Promise<unknown>;
 }
 
 const named = ({ what, change }: Pick<Refusal, "what" | "change">): string =>
   what ?? inspect(change, { breakLength: Infinity });
 
-/** These words on one line, as they are, but for what differs from run to run. */
+/** Returns a pattern that matches this text literally on one line, with `…` as a wildcard. */
 const pattern = (words: string): RegExp =>
   new RegExp(
     words
@@ -43,10 +40,10 @@ const pattern = (words: string): RegExp =>
   );
 
 /**
- * Whatever cannot be had: where a run ends that asks for it, and its words. One cluster comes in the end to what it was
- * always to be. Mocha runs a suite's own tests before those within, so each is within one.
+ * Tests at which stage each invalid request fails, and with which message. The same cluster is finally created
+ * successfully. Mocha runs a suite's own tests before nested suites, so every test is in a nested suite.
  */
-describe("what is refused", function () {
+describe("requests that are refused", function () {
   this.timeout("10m");
   let begun = false;
   let release: () => void = () => undefined;
@@ -61,7 +58,7 @@ describe("what is refused", function () {
     rmSync(folder, { recursive: true, force: true });
     const tools = await engine(quiet);
     release = await reserve((line) => console.log(`    ${line}`));
-    // What an earlier run left has servers of the same names.
+    // An earlier run may have left servers with the same names.
     await down(quiet);
     await up(quiet);
     galera = await stack(tools, join(__dirname, "refusals"), folder, "test");
@@ -69,7 +66,7 @@ describe("what is refused", function () {
     [cloud, admin] = await Promise.all([Cloud.connect("devcloud"), Cloud.connect("devcloud-admin")]);
   });
 
-  // Also of one that did not begin well. Servers and volumes go with their cloud.
+  // This also runs after a failed setup. Servers and volumes are deleted with their cloud.
   after(async () => {
     if (!begun) return;
     await down(quiet);
@@ -131,7 +128,7 @@ describe("what is refused", function () {
       ],
     },
     {
-      what: "a name whose keypair a cluster has that the stack does not know",
+      what: "a name whose keypair already exists outside the stack",
       given: () => keyPair("refusals-test-orders"),
       says: [
         "name: cannot create the keypair refusals-test-orders, because it already exists. It may belong to another cluster orders with the same project and stack names. Choose a different name. If nothing uses the keypair, delete it with `openstack keypair delete refusals-test-orders`",
@@ -154,7 +151,7 @@ describe("what is refused", function () {
     },
     { what: "a key that is encrypted", change: { access: { privateKey: encrypted } }, says: [`${key}: ${copy}`] },
     {
-      what: "a key that is none",
+      what: "a value that is not a private key",
       change: { access: { privateKey: "ssh-ed25519 AAAA" } },
       says: [
         `${key}: pass the full contents of the private key file, not its path or the public key. If the key has a passphrase, ${copy}`,
@@ -284,7 +281,7 @@ describe("what is refused", function () {
   });
 
   describe("without a preview too", () => {
-    it("all of it at once, and before anything is made", async () => {
+    it("reports all problems at once, before anything is created", async () => {
       await refused(
         {
           change: {
@@ -312,7 +309,7 @@ describe("what is refused", function () {
     });
   });
 
-  describe("by the cloud, which alone can tell, while it makes what was asked for", () => {
+  describe("by the cloud, while it creates the resources", () => {
     for (const refusal of [
       {
         what: "a network without port security",
@@ -343,7 +340,7 @@ describe("what is refused", function () {
     "Way forward: start the server, fix its network, attach its volume or get its database to respond, then run `pulumi up` again";
   const keptOut = (member: string) =>
     `${member} is unreachable (waited 180 s for SSH to ${member} (…); last seen: All configured authentication methods failed. Check that access.user is the image's default user, and that the server was created with the public key of access.privateKey)`;
-  /** All that a file of options could take for the end of a value. */
+  /** Contains every character that could end a value in an option file. */
   const statement = `SET @a = "it's 50 % off; # \\\\ [client]", @b = 'two'`;
   const onGuests: Refusal[] = [
     {
@@ -355,7 +352,7 @@ describe("what is refused", function () {
       ],
     },
     {
-      what: "a user whom no guest lets in, and a guest that never answers",
+      what: "a user that every guest rejects, and a guest that never answers",
       change: { access: { user: "nobody" } },
       given: () => never("orders-3"),
       says: [
@@ -364,7 +361,7 @@ describe("what is refused", function () {
       ],
     },
     {
-      what: "packages that nobody offers",
+      what: "packages that no source offers",
       given: async () => {
         await stopService("package-cache");
         return () => startService("package-cache");
@@ -396,12 +393,12 @@ describe("what is refused", function () {
     },
   ];
 
-  describe("by a run that looks at its guests, which the next goes on from", () => {
+  describe("by a run that observes its guests, after which the next run continues", () => {
     for (const refusal of onGuests) it(named(refusal), () => refused(refusal, ["up", "--yes", "--skip-preview"]));
   });
 
-  describe("nothing any more once all is mended", () => {
-    it("but what was asked for is had: a cluster whose options are what was given, to the letter", async () => {
+  describe("no longer, once all problems are fixed", () => {
+    it("creates a cluster with exactly the given options", async () => {
       await spec([["orders", { configuration: { init_connect: statement } }]]);
       await galera.pulumi(["up", "--yes", "--skip-preview"]);
       const cluster = await members(galera);
@@ -420,7 +417,7 @@ describe("what is refused", function () {
     });
   });
 
-  describe("of a cluster that runs, by the preview", () => {
+  describe("by the preview, for a running cluster", () => {
     const options = { configuration: { init_connect: statement } };
     for (const refusal of [
       {
@@ -431,7 +428,7 @@ describe("what is refused", function () {
         ],
       },
       {
-        what: "another zone, while nobody is made again",
+        what: "a new zone without `replace`",
         change: { ...options, availabilityZones: ["az2"] },
         says: ["availabilityZones: cannot move members automatically, because they must be replaced one at a time: "],
       },
@@ -439,14 +436,14 @@ describe("what is refused", function () {
       it(named(refusal), () => refused(refusal, ["preview"]));
   });
 
-  describe("nothing of a destroy", () => {
-    it("which leaves nothing", async () => {
+  describe("never for a destroy", () => {
+    it("leaves nothing in the cloud", async () => {
       await galera.pulumi(["destroy", "--yes", "--skip-preview"]);
       deepEqual(await made(), []);
     });
   });
 
-  /** Runs Pulumi, which has to fail with these words, and gives back all that it printed. */
+  /** Runs Pulumi, checks that it fails with the expected messages, and returns its output. */
   async function refused(
     { change = {}, clusters = [["orders", change]], given, says }: Refusal,
     command: string[],
@@ -464,14 +461,14 @@ describe("what is refused", function () {
   }
 
   async function spec(clusters: [name: string, change: object][]): Promise<void> {
-    // Read from its input, where no key is seen by others.
+    // Pass the value on standard input, so that no key appears in the process list.
     await galera.pulumi(["config", "set", "--plaintext", "clusters"], {
       stdin: "pipe",
       input: JSON.stringify(clusters),
     });
   }
 
-  /** What the cloud has of a cluster. */
+  /** Lists the cluster's resources in the cloud. */
   async function made(): Promise<string[]> {
     const lists = [
       ["compute", "/servers", "servers"],
@@ -521,7 +518,7 @@ describe("what is refused", function () {
     return () => cloud.delete("compute", `/os-keypairs/${called}`);
   }
 
-  /** A server that boots, and never ends it, until it boots once more. */
+  /** Reboots a server into a boot that never finishes. Returns a function that reboots it normally. */
   async function never(called: string): Promise<() => Promise<unknown>> {
     await delayBoots("never");
     try {
@@ -538,7 +535,7 @@ describe("what is refused", function () {
     await until(`${called} to be ACTIVE`, async () => (await server(called)).status === "ACTIVE");
   }
 
-  /** A disk that has no room for what MariaDB is to receive. */
+  /** Fills a member's volume, so that MariaDB has no space for a state transfer. */
   async function full(called: string): Promise<() => Promise<unknown>> {
     await on(called, "sudo install -d -o mysql -g mysql -m 700 /var/lib/datastore/mysql");
     await fillDisk(called, "/var/lib/datastore");

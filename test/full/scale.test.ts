@@ -4,7 +4,6 @@ import { inOrder } from "../support/inOrder";
 import { Cloud, rootOnly, until } from "../devcloud/cloud";
 import { Servers } from "../devcloud/servers";
 
-/** What a devcloud bears. */
 describe("a devcloud with many servers", function () {
   this.timeout("20m");
   inOrder(this);
@@ -20,7 +19,7 @@ describe("a devcloud with many servers", function () {
 
   after(() => servers?.remove());
 
-  it("pretends a hundred of a flavor that boots nothing, spread over its hosts", async () => {
+  it("simulates a hundred servers of a flavor that does not boot, spread over its hosts", async () => {
     const began = Date.now();
     await cloud.post("compute", "/servers", {
       server: {

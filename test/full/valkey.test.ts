@@ -6,8 +6,8 @@ import { until } from "../harness/fixture";
 const [three, four, tripled] = [named(3, 1), named(4, 1), named(3, 2)];
 
 /**
- * The same code as for Redis, with the packages of Debian 13: what differs is tried once, and what the life of a Redis
- * cluster does not come to.
+ * Valkey uses the same code as Redis, with Debian 13's packages. This suite tests the differences, and the cases that
+ * the Redis suites do not cover.
  */
 describe("a Valkey cluster on real guests", function () {
   const fixture = new RedisFixture(this, "valkey-server");
@@ -61,7 +61,7 @@ describe("a Valkey cluster on real guests", function () {
     await fixture.nothingToDo();
   });
 
-  it("does not start a primary whose data volume is not there, whose replica took over; it comes back with it", async () => {
+  it("does not start a primary whose volume is detached, fails over, and restores it when the volume is back", async () => {
     const old = (await fixture.primaries())["3"]!;
     const server = (...words: string[]) => exec(["openstack", "--os-cloud", "devcloud", "server", ...words]);
     await fixture.during(
@@ -105,5 +105,5 @@ describe("a Valkey cluster on real guests", function () {
     await fixture.nothingToDo();
   });
 
-  it("lost no acknowledged key in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged key", () => fixture.nothingLost());
 });

@@ -67,7 +67,7 @@ describe("a cluster of Vertica's stand-in that is changed, on real guests", func
     await fixture.isWell(3, 1);
   });
 
-  it("refuses a release that leaves one out, and a package of another release, and runs on", async () => {
+  it("refuses to skip a release, or to install a package of another release, and keeps running", async () => {
     const before = await processes();
     await fixture.wantRelease("25.2.0-0");
     match(await fixture.refused(["preview"]), /to a release of 25\.1 first/);
@@ -101,5 +101,5 @@ describe("a cluster of Vertica's stand-in that is changed, on real guests", func
     await fixture.isWell(3, 1);
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

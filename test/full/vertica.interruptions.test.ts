@@ -5,10 +5,10 @@ import { VerticaFixture } from "../harness/vertica/fixture";
 const creation = ["install", "mount", "configure", "enrol", "bootstrap", "secure", "verify"];
 const ballastMib = 4;
 
-describe("a cluster of Vertica's stand-in on real guests, each step cut", function () {
+describe("a cluster of Vertica's stand-in on real guests, with each step interrupted", function () {
   const fixture = new VerticaFixture(this);
 
-  /** Cuts one run in each of these steps, lets the next run end, and waits for the client. */
+  /** Interrupts one run in each of these steps, completes a run, and waits until the client writes. */
   async function cutEach(steps: string[], first: number): Promise<void> {
     await fixture.cutEach(steps, first);
     await fixture.up();
@@ -16,17 +16,17 @@ describe("a cluster of Vertica's stand-in on real guests, each step cut", functi
   }
 
   for (const [place, step] of creation.entries())
-    it(`while it is created, its ${step} is cut by ${today.kind(step, place)}`, () =>
+    it(`has its ${step} step interrupted by ${today.kind(step, place)} during creation`, () =>
       fixture.cutAt(creation.slice(place), today.kind(step, place), today.after(place)));
 
-  it("is whole then, and takes rows from a client from now on all the time", async () => {
+  it("is then healthy, and a client starts to write", async () => {
     await fixture.up();
     await fixture.again();
     await fixture.loadBallast(ballastMib);
     await fixture.write();
   });
 
-  it("grows by a member, though each step is cut", async () => {
+  it("grows by a member, although each step is interrupted", async () => {
     await fixture.wantLicense();
     await fixture.setConfig({ members: 4 });
     await fixture.during("grow 3 to 4, cut", () => cutEach(["enrol", "tune", "join", "rebalance"], 10), {
@@ -47,26 +47,26 @@ describe("a cluster of Vertica's stand-in on real guests, each step cut", functi
     await guest.probe(`rm ${filler}`);
   });
 
-  it("shrinks by a member, though each step is cut", async () => {
+  it("shrinks by a member, although each step is interrupted", async () => {
     await fixture.during("shrink 4 to 3, cut", () => cutEach(["drain", "leave"], 14), { within: 120 });
     await fixture.isWell(3, 1);
     await fixture.hasBallast(ballastMib);
   });
 
-  it("restarts its nodes, though a restart is cut", async () => {
+  it("restarts its nodes, although a restart is interrupted", async () => {
     await fixture.setConfig({ configuration: { HTTPServerPortOffset: 3011 } });
     await fixture.during("a restart, cut", () => cutEach(["restart"], 16), { within: 120 });
     await fixture.isWell(3, 1);
   });
 
-  it("gets the next release, though the fetch, the stop and the start are cut", async () => {
+  it("upgrades to the next release, although the fetch, the stop and the start are interrupted", async () => {
     await fixture.wantRelease("25.1.0-0");
     await fixture.during("24.4 to 25.1, cut", () => cutEach(["fetch", "hold", "start"], 17), { within: 900 });
     match((await fixture.column("SELECT version()"))[0]!, /v25\.1\.0-0/);
     await fixture.isWell(3, 1);
   });
 
-  it("starts by a decision after all lost power, though that is cut", async () => {
+  it("starts with `recovery` after all members lose power, although the recovery is interrupted", async () => {
     const outage = async () => {
       await fixture.setConfig({ recovery: (await fixture.loseAllPower()).recovery });
       await cutEach(["recover"], 20);
@@ -76,5 +76,5 @@ describe("a cluster of Vertica's stand-in on real guests, each step cut", functi
     await fixture.hasBallast(ballastMib);
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

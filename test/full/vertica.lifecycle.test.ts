@@ -9,7 +9,7 @@ const kill = "kill -9 of the CLI";
 describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real guests", function () {
   const fixture = new VerticaFixture(this);
 
-  it("is created though the run is killed, and lets in its superuser alone, over TLS", async () => {
+  it("is created although the run is killed, and accepts only its superuser, over TLS", async () => {
     await fixture.cutAndUp("bootstrap", kill, 4000);
     await fixture.again();
     const access = await fixture.access();
@@ -43,7 +43,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
     equal(keys, "3\n");
   });
 
-  it("gives a member whose server and volume are gone its rows again", async () => {
+  it("restores the rows of a member whose server and volume are lost", async () => {
     await fixture.during("a lost member", async () => {
       await fixture.lose("warehouse-2");
       match((await fixture.previewed()).join("; "), /join warehouse-2 \(recovers all rows from its buddies\)/);
@@ -52,7 +52,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
     await fixture.isWell(3, 1);
   });
 
-  it("has a member back that lost power, without a run", async () => {
+  it("recovers a member after a power loss, without a run", async () => {
     await fixture.during("power lost on one", async () => {
       await powerCut(["warehouse-3"]);
       await fixture.untilItWrites();
@@ -60,7 +60,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
     });
   });
 
-  it("starts from its last good epoch after all lost power only by a person's decision", async () => {
+  it("starts from its last good epoch after a total power loss only with a matching `recovery`", async () => {
     const outage = async () => {
       const { said, recovery } = await fixture.loseAllPower();
       match(said, /last good epoch of .* is \d+, which ended at \d{4}-/);
@@ -77,7 +77,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
     await fixture.isWell(3, 1);
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 
   it("leaves nothing in the cloud when it is destroyed", async () => deepEqual(await fixture.destroy(), []));
 });

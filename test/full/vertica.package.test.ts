@@ -19,7 +19,7 @@ const installer = (name: string) => `runuser -u operator1 -- sudo /opt/vertica/s
   --ssh-identity /home/operator1/key --dba-user dbadmin --dba-user-password-disabled --data-dir /data \\
   --point-to-point --accept-eula --license CE --failure-threshold NONE`;
 
-/** The tests go on from one another. */
+/** The tests depend on their order. */
 describe("the package of the stand-in for Vertica in a Debian 12", function () {
   const lab = labFor(this);
   inOrder(this);
@@ -56,7 +56,7 @@ describe("the package of the stand-in for Vertica in a Debian 12", function () {
     ok(Number(kib) < 60_000, kib);
   });
 
-  it("goes on without a node that is cut off, which acknowledges nothing and ends", async () => {
+  it("continues without an isolated node, which acknowledges nothing and exits", async () => {
     await a.run("ip link set eth0 down");
     const [alone] = await Promise.all([a.trySql("INSERT INTO t VALUES (0, 'x'); COMMIT"), b.write(1001, 1100)]);
     notEqual(alone.exitCode, 0);
@@ -66,7 +66,7 @@ describe("the package of the stand-in for Vertica in a Debian 12", function () {
     await c.answers(states, "UP\nUP\nUP");
   });
 
-  it("goes on without a node that stands still, which ends when it wakes", async () => {
+  it("continues without a frozen node, which exits when it resumes", async () => {
     await b.signal("STOP");
     await a.write(1101, 1200);
     await b.signal("CONT");

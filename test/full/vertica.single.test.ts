@@ -6,7 +6,7 @@ const kill = "kill -9 of the CLI";
 describe("one node of Vertica's stand-in, with a K-safety of 0, on real guests", function () {
   const fixture = new VerticaFixture(this);
 
-  it("is created only once the risk is named", async () => {
+  it("is created only once `allowUnsafe` accepts the risk", async () => {
     await fixture.setConfig({ members: 1 });
     match(await fixture.refused(["preview"]), /allowUnsafe: \["under-three-members"\]/);
     await fixture.setConfig({ allowUnsafe: ["under-three-members"] });
@@ -42,5 +42,5 @@ describe("one node of Vertica's stand-in, with a K-safety of 0, on real guests",
     await fixture.hasBallast(2);
   });
 
-  it("lost no acknowledged row in all that", () => fixture.nothingLost());
+  it("has lost no acknowledged row", () => fixture.nothingLost());
 });

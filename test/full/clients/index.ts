@@ -5,9 +5,9 @@ import execa from "execa";
 import { cloudsYaml } from "../../../devcloud";
 import { buildDebianRootfs } from "../../../devcloud/rootfs";
 
-/** OpenStack's own command line and tests, as Debian packages them: clients that nobody here wrote. */
+/** OpenStack's own command line and tests, as Debian packages them. */
 export class Clients {
-  /** Theirs is /work. */
+  /** The folder that the clients see as /work. */
   readonly folder = mkdtempSync(join(tmpdir(), "clients-"));
 
   private constructor(private readonly tree: string) {
@@ -28,7 +28,7 @@ export class Clients {
     );
   }
 
-  /** Runs a command of theirs. */
+  /** Runs a command in the clients' root file system. */
   run(command: string[], options: execa.Options = {}): execa.ExecaChildProcess {
     const enter = ["bash", join(__dirname, "enter.sh"), this.tree, this.folder, ...command];
     return execa("unshare", ["--mount", "--pid", "--fork", "--kill-child", ...enter], {
@@ -38,7 +38,7 @@ export class Clients {
     });
   }
 
-  /** What `openstack` prints for words, of which each is an argument. */
+  /** Runs `openstack` with space-separated arguments and returns its output. */
   async openstack(cloud: string, words: string): Promise<string> {
     return (await this.run(["openstack", "--os-cloud", cloud, ...words.split(" ")])).stdout;
   }

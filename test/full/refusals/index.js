@@ -1,4 +1,4 @@
-// In JavaScript, in which no type keeps anybody from saying anything.
+// This is JavaScript, so that no type check prevents invalid arguments.
 const { readFileSync } = require("fs");
 const pulumi = require("@pulumi/pulumi");
 const { GaleraCluster } = require("pulumi-openstack-datastores");
@@ -6,9 +6,7 @@ const { GaleraCluster } = require("pulumi-openstack-datastores");
 const config = new pulumi.Config();
 const privateKey = readFileSync(config.require("privateKeyFile"), "utf8");
 
-/**
- * Each is a name and what its cluster has otherwise than one that is right; null is for an argument that is left out.
- */
+/** Each entry has a cluster name and its differences from a valid cluster. null omits an argument. */
 const [orders] = config.requireObject("clusters").map(([name, { access, ...otherwise }]) => {
   const args = {
     members: 3,
