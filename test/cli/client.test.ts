@@ -73,7 +73,7 @@ describe("client", () => {
           code: 2,
           out: "",
           error:
-            "error: say what orders-2 is to do: words after its name, or statements by standard input, as in `client orders-2 <dump.sql`\n--help tells more\n",
+            "error: must give a statement to run on orders-2. Pass it after the member's name, or redirect standard input, as in `client orders-2 <dump.sql`\nRun with --help for usage.\n",
         },
         [],
       ],
@@ -84,7 +84,7 @@ describe("client", () => {
     deepEqual(await at.run("client orders-9 SELECT 1"), {
       code: 2,
       out: "",
-      error: "pulumi-openstack-datastores: the stack has no member orders-9; it has orders-1, orders-2, orders-3\n",
+      error: "pulumi-openstack-datastores: cannot find member orders-9 in the stack. Available members: orders-1, orders-2, orders-3\n",
     });
   });
 });

@@ -53,7 +53,7 @@ describe("logs", () => {
     deepEqual(await at.run("logs orders-9"), {
       code: 2,
       out: "",
-      error: "pulumi-openstack-datastores: the stack has no member orders-9; it has orders-1, orders-2, orders-3\n",
+      error: "pulumi-openstack-datastores: cannot find member orders-9 in the stack. Available members: orders-1, orders-2, orders-3\n",
     });
   });
 });

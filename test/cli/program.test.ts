@@ -22,14 +22,14 @@ describe("the command line", () => {
       "logs",
       "client",
       "unlock",
-      "changes nothing, but for `unlock --force` and what `client` is told",
+      "Only `unlock --force` and the statements that you pass to `client` change anything",
     ])
       ok(out.replace(/\s+/g, " ").includes(words), words);
     for (const [command, ...words] of [
-      ["status --help", "--cwd", "--stack", "--cluster", "--json", "Exit code: 0 all well; 1", '"clusters"'],
+      ["status --help", "--cwd", "--stack", "--cluster", "--json", "Exit codes:\n  0  all clusters are healthy\n  1", '"clusters"'],
       ["logs --help", "<member>", "--follow", "--lines", "Exit code"],
-      ["client --help", "<member>", "[words...]", "standard input", "Exit code"],
-      ["unlock --help", "<cluster>", "--force", "Without --force it changes nothing", "Exit code: 0"],
+      ["client --help", "<member>", "[args...]", "standard input", "Exit code"],
+      ["unlock --help", "<cluster>", "--force", "Without --force, this command changes nothing", "Exit codes:\n  0"],
     ] as const) {
       const help = await at.run(command);
       equal(help.code, 0);
@@ -54,7 +54,7 @@ describe("the command line", () => {
     it(`ends with 2 and asks nobody when it is told to \`${command}\``, async () => {
       const { code, out, error } = await at.run(command);
       deepEqual([code, out, at.fleet.dialled], [2, "", []]);
-      match(error, /^error: .*\n(.*\n)?--help tells more\n$/);
+      match(error, /^error: .*\n(.*\n)?Run with --help for usage\.\n$/);
     });
 
   it("that is told nothing tells its commands, and ends with 2", async () => {

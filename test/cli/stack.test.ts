@@ -54,7 +54,7 @@ describe("the clusters of a stack", function () {
         return words.test(error.message) || error.message;
       });
     });
-  tells("of a stack that holds none", { stack: "empty" }, /^the stack has no cluster of this package; `pulumi up`/);
+  tells("of a stack that holds none", { stack: "empty" }, /^cannot find any database cluster in the stack\. .*`pulumi up`/);
   tells(
     "when no stack is selected",
     {},
@@ -63,17 +63,17 @@ describe("the clusters of a stack", function () {
   tells(
     "of a stack that is not there",
     { stack: "prod" },
-    /^pulumi stack export: no stack named 'prod' found; `pulumi stack ls` lists those that there are$/,
+    /^pulumi stack export: no stack named 'prod' found; `pulumi stack ls` lists the available stacks$/,
   );
   tells(
     "in a folder without a program",
     { cwd: tmpdir() },
-    /^pulumi stack export: no Pulumi\.yaml project file found .*; go to the folder of your Pulumi program, or name it with --cwd$/,
+    /^pulumi stack export: no Pulumi\.yaml project file found .*; run this command in the folder of your Pulumi program, or pass that folder with --cwd$/,
   );
   tells(
     "in no folder at all",
     { cwd: "/no/such/folder" },
-    /^pulumi stack export: chdir .*; go to the folder of your Pulumi program, or name it with --cwd$/,
+    /^pulumi stack export: chdir .*; run this command in the folder of your Pulumi program, or pass that folder with --cwd$/,
   );
   tells(
     "with a wrong passphrase",

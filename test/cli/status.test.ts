@@ -183,12 +183,12 @@ describe("status", () => {
           wrong: [
             {
               member: "orders-2",
-              what: "MariaDB does not run on orders-2: its unit is failed",
+              what: "MariaDB is not running on orders-2: its unit is failed",
               next: "npx pulumi-openstack-datastores logs orders-2",
             },
             {
               member: null,
-              what: "as it is now, the next run would do: join orders-2; verify orders-1 orders-2 orders-3",
+              what: "the next run would perform these steps: join orders-2; verify orders-1 orders-2 orders-3",
               next: "pulumi refresh && pulumi up",
             },
           ],
@@ -256,11 +256,11 @@ describe("status", () => {
 
   it("says that the last run did not end, with what is left to do, or when that is nothing", async () => {
     at.pulumi({ prints: JSON.stringify(exported([{ ...orders, status: "failed" }])) });
-    deepEqual(await wrongs(), ["the last `pulumi up` did not come to its end"]);
+    deepEqual(await wrongs(), ["the last `pulumi up` did not finish"]);
     at.see({ "orders-2": "ready" });
     deepEqual((await wrongs()).slice(1), [
-      "the last `pulumi up` did not come to its end",
-      "as it is now, the next run would do: join orders-2; verify orders-1 orders-2 orders-3",
+      "the last `pulumi up` did not finish",
+      "the next run would perform these steps: join orders-2; verify orders-1 orders-2 orders-3",
     ]);
   });
 
@@ -268,7 +268,7 @@ describe("status", () => {
     at.see({ "orders-2": "emptied" });
     const { plan, wrong } = await json();
     deepEqual(plan, []);
-    match(wrong.at(-1)!.what, /^refused: a member whose data vanished .*Way forward: /);
+    match(wrong.at(-1)!.what, /^refused: cannot bootstrap or join a cluster with a member whose data has disappeared\. .*Way forward: /);
     equal(wrong.at(-1)!.next, null);
   });
 
@@ -284,14 +284,14 @@ describe("status", () => {
     const { answer } = at.fleet;
     at.fleet.answer = (name, command) => {
       if (name === "orders-2" && command.includes("df "))
-        throw new Error("orders-2: `df` failed (exit code 124): it did not end within 60 s");
+        throw new Error("orders-2: `df` failed (exit code 124): the command did not finish within 60 s");
       return answer(name, command);
     };
     deepEqual(
       (await json()).members.map(({ role }) => role),
       ["in cluster", "unreachable", "in cluster"],
     );
-    match((await wrongs())[0]!, /^orders-2 cannot be looked at: .*did not end within 60 s$/);
+    match((await wrongs())[0]!, /^cannot inspect orders-2: .*did not finish within 60 s$/);
   });
 
   describe("of a stack with several clusters", () => {
@@ -303,7 +303,7 @@ describe("status", () => {
     it("shows all of them, and one that is not well makes the exit code", async () => {
       const { code, out } = await at.run("status");
       equal(code, 0);
-      match(out, /orders \(galera, 3 members\)[^]*all well\n\nstock \(galera, 3 members\)[^]*all well\n$/);
+      match(out, /orders \(galera, 3 members\)[^]*all healthy\n\nstock \(galera, 3 members\)[^]*all healthy\n$/);
       at.see({ "stock-5": "whole:9" });
       equal((await at.run("status")).code, 1);
     });
@@ -322,7 +322,7 @@ describe("status", () => {
       const { code, out, error } = await at.run("status --cluster sales");
       deepEqual(
         [code, out, error],
-        [2, "", "pulumi-openstack-datastores: the stack has no cluster sales; it has orders, stock\n"],
+        [2, "", "pulumi-openstack-datastores: cannot find cluster sales in the stack. Available clusters: orders, stock\n"],
       );
     });
   });
@@ -389,37 +389,37 @@ describe("status", () => {
     says(
       "without pulumi",
       () => at.without(),
-      /^pulumi-openstack-datastores: there is no `pulumi` on PATH: install it as https:/,
+      /^pulumi-openstack-datastores: cannot find `pulumi` on PATH\. Install it \(see https:/,
     );
     says(
       "of a stack without a cluster",
       () => at.pulumi({ prints: JSON.stringify(exported([])) }),
-      /the stack has no cluster of this package; `pulumi up` /,
+      /cannot find any database cluster in the stack\. .*`pulumi up` /,
     );
     says(
       "of a stack that nothing was made in yet",
       () => at.pulumi({ prints: '{"version":3,"deployment":{"manifest":{}}}' }),
-      /the stack has no cluster of this package/,
+      /cannot find any database cluster in the stack/,
     );
     says(
       "when pulumi prints no JSON, of which it shows nothing",
       () => at.pulumi({ prints: `${rootPassword} ${privateKey}` }),
-      /pulumi stack export printed no state with its secrets that can be read$/m,
+      /cannot parse the output of `pulumi stack export --show-secrets` as a state with readable secrets$/m,
     );
     says(
       "when pulumi does not reveal the secrets",
       () => at.pulumi({ prints: JSON.stringify(exported([orders])).replaceAll('"plaintext"', '"ciphertext"') }),
-      /pulumi stack export printed no state with its secrets that can be read$/m,
+      /cannot parse the output of `pulumi stack export --show-secrets` as a state with readable secrets$/m,
     );
     says(
       "when pulumi says nothing",
       () => at.pulumi({ code: 255 }),
-      /pulumi stack export: it ended with 255 and said nothing/,
+      /pulumi stack export: exited with code 255 and no error message/,
     );
     says(
       "of a state of another version",
       () => at.pulumi({ prints: JSON.stringify(exported([{ ...orders, stateVersion: 2 as never }])) }),
-      /the state of orders is not as this version of the package writes it: use the version that made it: .*stateVersion/,
+      /cannot read the state of orders with this version of the package\. Use the version that wrote the state: .*stateVersion/,
     );
   });
 });

@@ -38,13 +38,13 @@ describe("unlock", () => {
       [
         1,
         [
-          `orders-1  held by ${title}; its lease has 22 s left`,
-          "orders-2  free: the lease has ended of dead run",
-          "orders-2  kept by process 4711, for 03:12 now: mkfs.xfs -q /dev/disk/by-id/virtio-1",
-          "orders-2  kept by process 4712, for 03:12 now: mkfs.xfs -q /dev/disk/by-id/virtio-1",
+          `orders-1  held by ${title}; the lease expires in 22 s`,
+          "orders-2  free; expired lease of dead run",
+          "orders-2  locked by process 4711 (running for 03:12): mkfs.xfs -q /dev/disk/by-id/virtio-1",
+          "orders-2  locked by process 4712 (running for 03:12): mkfs.xfs -q /dev/disk/by-id/virtio-1",
           "orders-3  free",
           "",
-          "A lease ends by itself 30 s after its run, unless a command of that still runs. To end both, and with them a run that is alive:",
+          "A lease expires 30 s after its run ends, unless one of the run's commands is still running.", "To remove the leases and terminate those commands now, which also stops an active run:",
           "  npx pulumi-openstack-datastores unlock orders --force --stack dev",
           "",
         ],
@@ -59,9 +59,9 @@ describe("unlock", () => {
       code: 0,
       error: "",
       out: [
-        `orders-1  its lease is removed: ${title}`,
-        "orders-2  ended process 4711, for 03:12 now: sleep 900",
-        "orders-2  ended, only by KILL, process 4712, for 03:12 now: mount /mnt",
+        `orders-1  removed the lease of ${title}`,
+        "orders-2  terminated process 4711 (running for 03:12): sleep 900",
+        "orders-2  terminated with KILL: process 4712 (running for 03:12): mount /mnt",
         "orders-3  free",
         "",
       ].join("\n"),
@@ -75,14 +75,14 @@ describe("unlock", () => {
     deepEqual(code, 1);
     match(
       out,
-      /^orders-1 {2}free\norders-2 {2}still kept by process 4711, for 03:12 now: dd if=\/dev\/vdb\. Not even KILL ends it: .*\norders-3 {2}cannot be asked: .*ECONNREFUSED/,
+      /^orders-1 {2}free\norders-2 {2}still locked by process 4711 \(running for 03:12\): dd if=\/dev\/vdb\. The process survived KILL, .*\norders-3 {2}cannot check the lock: .*ECONNREFUSED/,
     );
   });
 
   it("of a cluster that is not there ends with 2 and asks nobody", async () => {
     const { code, error } = await at.run("unlock carts --force");
     deepEqual([code, at.fleet.dialled], [2, []]);
-    match(error, /the stack has no cluster carts; it has orders/);
+    match(error, /cannot find cluster carts in the stack\. Available clusters: orders/);
   });
 
   it("shows a terminal nothing that it obeys, no more than a line of a command, and no secret", async () => {

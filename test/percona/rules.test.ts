@@ -27,7 +27,7 @@ const syntax =
   "version for the right syntax to use";
 
 const python = (args: string[], input = "") =>
-  execa("python3", ["-m", "stand_in.trial", ...args], { cwd: __dirname, input });
+  execa("python3", ["-m", "stand_in.fixture", ...args], { cwd: __dirname, input });
 
 /** What the stand-in makes of each: the statement for MariaDB, or the error. */
 async function tried(trials: Fixture[]): Promise<string[]> {

@@ -22,7 +22,7 @@ describe("the provider's own account in Cassandra", () => {
     const { ring, done } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
     await rejects(
       fast(() => secure(ring, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" })),
-      /Cassandra on db-2 cannot check a password, for most of the members that hold the account do not answer it/,
+      /Cassandra on db-2 cannot verify passwords, because it cannot reach a quorum of the account's replicas/,
     );
     equal(done(), "");
   });

@@ -70,7 +70,7 @@ describe("Cassandra's settings of a member", () => {
     deepEqual(wrong({ packages: { source: "http://example.org", key: "x" } }), ["packages.source", "packages.key"]);
     match(
       validationFailuresOf(optionsSchema, { ...given, configuration: { num_tokens: 4 } })[0]!.reason,
-      /is set by the package itself: leave it out; .*numTokens/,
+      /cannot be set, because this package manages it: .*numTokens.*Remove it/,
     );
   });
 });

@@ -17,9 +17,9 @@ describe("a server of Cassandra that has ended", () => {
     await throwIfServerExited(guest("", "active") as never);
     await rejects(
       throwIfServerExited(guest("ERROR no disk") as never),
-      /Cassandra on db-1 has ended: ERROR no disk\. See/,
+      /Cassandra on db-1 exited: ERROR no disk\. Check/,
     );
-    await rejects(throwIfServerExited(guest("") as never), /its journal does not say why/);
+    await rejects(throwIfServerExited(guest("") as never), /its journal shows no error/);
   });
 
   it("is made anew where it was away for longer than deletes are remembered", () =>
@@ -27,7 +27,7 @@ describe("a server of Cassandra that has ended", () => {
       throwIfServerExited(
         guest("There are tables for which gc_grace_seconds is older than the lastly known time") as never,
       ),
-      /is not started\. Seen: .*Way forward: if other members ran on meanwhile, .*: delete its server and its volume.*Only if all members went down together, run `sudo rm \/var\/lib\/datastore\/cassandra\/heartbeat`/,
+      /cannot start a member that was down for longer than gc_grace_seconds.*\. Seen: .*Way forward: if other members kept running, .*: delete the member's server and volume.*Only if all members went down together, run `sudo rm \/var\/lib\/datastore\/cassandra\/heartbeat`/,
     ));
 });
 
@@ -40,7 +40,7 @@ describe("a server of Cassandra that lists itself as up and normal", () => {
   it("passes no gate until it listens for clients", async () => {
     const { ring, second } = servers({ mode: "NORMAL", unit: "activating", letters: "UN" });
     const passed = () => fast(async () => waitForHealthyRing(ring, ["db-1", "db-2"], await ring.guest("db-1")));
-    await rejects(passed(), /the port for clients is closed on db-2/);
+    await rejects(passed(), /the client port is closed on db-2/);
     second.unit = "active";
     await passed();
   });
@@ -55,7 +55,7 @@ describe("a ring of Cassandra with two versions of the schema", () => {
   };
 
   it("passes a gate only while it runs two major versions", async () => {
-    await rejects(passed("5.0.8", "5.0.9"), /they have 2 versions of the schema/);
+    await rejects(passed("5.0.8", "5.0.9"), /the ring has 2 schema versions/);
     await passed("4.1.10", "5.0.9");
   });
 });

@@ -14,7 +14,7 @@ describe("a member of Cassandra that joins", () => {
     const { ring, done } = servers(down, { "systemctl start": failed });
     await rejects(
       fast(() => join(ring, member("db-2"), step)),
-      /db-2 did not get all its rows.*Run `pulumi up` again/,
+      /db-2 could not join, because a stream failed.*Run `pulumi up` again/,
     );
     doesNotMatch(done(), /"hasHadData":true/);
   });

@@ -19,7 +19,7 @@ describe("a member of Cassandra that leaves", () => {
 
   it("is neither marked nor stopped if its server is a normal member again", async () => {
     const both = servers(normal);
-    await rejects(left(both), /db-2 could not hand over its rows, and still has them/);
+    await rejects(left(both), /db-2 could not decommission, and still has its data/);
     doesNotMatch(both.done(), /"left":true|systemctl stop/);
   });
 

@@ -26,7 +26,7 @@ describe("a member of Cassandra", () => {
       leaving: members.slice(1),
       guest: async (n: string) => guest(n),
     };
-    await rejects(leave(cluster as never, members[1]!, { do: "leave", on: ["db-2"] }), /db-1 did not say whether db-2/);
+    await rejects(leave(cluster as never, members[1]!, { do: "leave", on: ["db-2"] }), /whether db-2 owns data, because nodetool does not respond on db-1/);
     deepEqual(done, []);
   });
 
@@ -41,7 +41,7 @@ describe("a member of Cassandra", () => {
         match(command, /systemd-run .* nodetool repair --full/);
       },
     };
-    await runNodetoolJob(guest as never, "compare its rows", ["repair", "--full"]);
+    await runNodetoolJob(guest as never, "complete a full repair", ["repair", "--full"]);
     deepEqual(states, []);
   }).timeout(20_000);
 
@@ -49,7 +49,7 @@ describe("a member of Cassandra", () => {
     for (const password of ["secret\n---\nDROP", " secret", "secret "])
       throws(
         () => cqlshCredentials({ name: "admin", password }),
-        ({ message }: Error) => message.startsWith("`password` must be one line") && !message.includes("secret"),
+        ({ message }: Error) => message.startsWith("`password` must be a single line") && !message.includes("secret"),
       );
   });
 });

@@ -94,13 +94,13 @@ describe("cassandra: what a preview remembers", () => {
       "repair db-1",
       "repair db-2",
       "repair db-3",
-      "remove db-1 (db-4 is gone for good)",
+      "remove db-1 (db-4 is permanently gone)",
       "verify db-1 db-2 db-3",
     ]);
   });
 
   it("of a ring with strangers is that it has them", () =>
-    match(answer({ members: named(3) }, recalled(seenAs(3, "all=sees:198.18.0.9:UN")))[0]!, /one ring of nobody else/));
+    match(answer({ members: named(3) }, recalled(seenAs(3, "all=sees:198.18.0.9:UN")))[0]!, /one ring, with no unmanaged nodes/));
 
   it("is nothing that changes by itself", () => {
     const observed = seenAs(3);
@@ -135,7 +135,7 @@ describe("cassandra: a server that is made again", () => {
       answer({ members: named(3) }, { ...bereft(others, { "db-3": gone! }), "db-3": cassandra.model.newServer }).slice(
         3,
       ),
-      ["repair db-1", "repair db-2", "join db-3 (gets all rows from the others)", "verify db-1 db-2 db-3"],
+      ["repair db-1", "repair db-2", "join db-3 (streams all its data from the other members)", "verify db-1 db-2 db-3"],
     );
   });
 

@@ -22,9 +22,9 @@ describe("what decides where the rows of a Cassandra member lie", () => {
   const step = { do: "configure" as const, on: ["db-2"] };
   const answers = { "rack.properties": "dc=dc1\nrack=az1\n", "/run/datastores/options": "num_tokens: 16\n" };
   const changes = [
-    [{ numTokens: 4 }, /`numTokens`.*db-2 runs with 16, and would get 4/],
-    [{ dataCenter: "dc2" }, /`dataCenter`.*db-2 runs with dc1, and would get dc2/],
-    [{ racks: ["az1", "az2"] }, /`availabilityZones`.*db-2 runs with az1, and would get az2/],
+    [{ numTokens: 4 }, /`numTokens`.*db-2 runs with 16, but the new value is 4/],
+    [{ dataCenter: "dc2" }, /`dataCenter`.*db-2 runs with dc1, but the new value is dc2/],
+    [{ racks: ["az1", "az2"] }, /`availabilityZones`.*db-2 runs with az1, but the new value is az2/],
   ] as const;
 
   it("is not changed while its server runs", async () => {

@@ -10,7 +10,7 @@ describe("the status of a Cassandra member that lists itself as up and normal", 
 
   it("is well only while clients can connect", async () => {
     equal(await wrongOf({}), undefined);
-    match((await wrongOf({ unit: "activating" }))!, /closed on db-2: it still starts, or gets its rows/);
+    match((await wrongOf({ unit: "activating" }))!, /closed on db-2: it is still starting or joining/);
     match((await wrongOf({ answers: { "ss -Hltn": "" } }))!, /sudo nodetool enablebinary/);
   });
 });

@@ -36,7 +36,7 @@ describe("a restart of a Cassandra member", () => {
     for (const act of [restart, rebuild])
       await rejects(
         fast(() => act(ring, member("db-2"), step)),
-        /the streams of db-2 to end.*Repair 5e1f/,
+        /the streams on db-2 to finish.*Repair 5e1f/,
       );
     equal(done(), "");
   });

@@ -19,6 +19,6 @@ describe("a member of Cassandra that starts", () => {
   it("ends the run once its server has given up", () =>
     fast(async () => {
       const { ring } = servers(down, { "systemctl start": { unit: "failed" } });
-      await rejects(start(ring, member("db-2"), step), /Cassandra on db-2 has ended/);
+      await rejects(start(ring, member("db-2"), step), /Cassandra on db-2 exited/);
     }));
 });

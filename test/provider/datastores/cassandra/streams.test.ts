@@ -15,7 +15,7 @@ describe("the progress of a Cassandra member", () => {
   it("adds up its streams with all others", async () =>
     deepEqual(await readStreamProgress(guestThat(netstats) as never), {
       "MiB streamed": 1025,
-      "MiB to stream in all": 6146,
+      "MiB to stream in total": 6146,
     }));
 
   it("names no stream if there is none", async () =>

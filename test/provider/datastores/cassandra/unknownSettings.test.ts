@@ -7,7 +7,7 @@ describe("the names of Cassandra's settings", () => {
     deepEqual(unknownSettings(["concurrent_reads", "compaction_throughput_mb_per_sec"], wanted), []);
     deepEqual(unknownSettings(["concurrent_reads"], {}), []);
     const [misspelt, strange] = unknownSettings(["concurent_reads", "quantum_reads"], wanted);
-    match(misspelt!.why, /did you mean concurrent_reads\?/);
-    match(strange!.why, /is no setting of Cassandra 5\.0 that this package knows/);
+    match(misspelt!.why, /Did you mean concurrent_reads\?/);
+    match(strange!.why, /is not a known Cassandra 5\.0 setting/);
   });
 });

@@ -46,8 +46,8 @@ describe("mongodb options", () => {
   const wrong = (given: object): string => schema.safeParse(given).error?.message ?? "";
 
   it("refuse what the package itself decides, and what is no setting", () => {
-    ok(wrong({ configuration: { shard: { "net.port": 1 } } }).includes("is set by the package itself"));
-    ok(wrong({ configuration: { router: { cache: 1 } } }).includes("is not the name of a setting"));
+    ok(wrong({ configuration: { shard: { "net.port": 1 } } }).includes("cannot be set, because members, clients and this package depend on"));
+    ok(wrong({ configuration: { router: { cache: 1 } } }).includes("must be a dotted mongod.conf setting name"));
     ok(wrong({ configuration: { member: {} } }).includes("member"));
     ok(wrong({ vendor: "ferret" }).includes("must be"));
   });

@@ -33,7 +33,7 @@ describe("mongodb: a member that has lost its data", () => {
     const { set, done } = servers(lost);
     await rejects(
       initiate(set, member("db-1-3"), step),
-      /no replica set is begun while another of its members has data/,
+      /cannot initiate a replica set while another of its members has data/,
     );
     deepEqual(done, []);
   });

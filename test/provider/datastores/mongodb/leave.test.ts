@@ -25,7 +25,7 @@ describe("mongodb: a member of a shard that is removed", () => {
 
   it("keeps running while its shard is still draining", async () => {
     const { done, step } = leaveWith([{ _id: "db-1", draining: true }, { _id: "db-2" }]);
-    await rejects(step, /the cluster still has the shard db-1/);
+    await rejects(step, /shard db-1 is still part of the cluster/);
     deepEqual(done, []);
   });
 
@@ -50,7 +50,7 @@ describe("mongodb: a primary that leaves", () => {
 
   it("stays while nobody can take over", async () => {
     const shard = servers(whole, { replSetStepDown: "ExceededTimeLimit" });
-    await rejects(primaryLeaves(shard), /another to take over from db-1-1/);
+    await rejects(primaryLeaves(shard), /another member to take over as primary from db-1-1/);
     deepEqual(shard.done, []);
   });
 
@@ -64,7 +64,7 @@ describe("mongodb: a primary that leaves", () => {
 
   it("stays while another voter is down", async () => {
     const shard = servers({ ...whole, "db-1-3": "down" });
-    await rejects(primaryLeaves(shard), /db-1-3 does not answer: MongoDB is inactive/);
+    await rejects(primaryLeaves(shard), /db-1-3 is not responding \(MongoDB is inactive\)/);
     deepEqual(shard.done, []);
   });
 });

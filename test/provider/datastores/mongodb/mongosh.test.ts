@@ -27,7 +27,7 @@ describe("mongodb: the shell", () => {
     const { guest, commands } = guestThatPrints('[{"ok":1,"writeConcernError":{"errmsg":"timed out"}}]\n');
     await rejects(
       runCommand(guest, { createUser: "admin", pwd: "a-secret" }),
-      ({ message }: Error) => message.includes("createUser with: timed out") && !message.includes("a-secret"),
+      ({ message }: Error) => message.includes("createUser failed on db-1-1: timed out") && !message.includes("a-secret"),
     );
     ok(!commands.join().includes("a-secret"));
   });
@@ -37,7 +37,7 @@ describe("mongodb: the shell", () => {
     const silent = { ok: 0, errmsg: "not now" };
     await rejects(
       async () => parseShardingState([silent, silent, silent]),
-      /does not say which shards there are: not now/,
+      /cannot read the list of shards from the config server: not now/,
     );
   });
 });

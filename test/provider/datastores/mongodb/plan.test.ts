@@ -107,7 +107,7 @@ describe("mongodb: what a preview remembers", () => {
     const there = cluster.filter((name) => !gone.includes(name));
     const observed = { ...recall(there, kept(seenAs())), "db-2-2": unreachableStatus("gone") };
     deepEqual(answer({ members: there, forget: gone }, observed).slice(0, 1), [
-      "remove db-2-1 (db-2-2 is gone for good)",
+      "remove db-2-1 (db-2-2 is permanently lost)",
     ]);
   });
 
@@ -140,7 +140,7 @@ describe("mongodb: a server that is made again", () => {
   it("with a new volume gets its data from the others, of which one is primary", () => {
     const { "db-1-1": _, ...others } = running(cluster);
     deepEqual(answer({ members: cluster }, { ...bereft(others), "db-1-1": blank }).slice(3, 4), [
-      "join db-1-1 (gets all data from the others)",
+      "join db-1-1 (resyncs all data from the other members)",
     ]);
   });
 });

@@ -220,7 +220,7 @@ describe("mongodb plan, whatever may have happened", () => {
           if (!(error instanceof Refused)) throw error;
           ok(lost.length > count / 2, error.message);
           const best = shard.filter((name) => !lost.includes(name)).at(-1);
-          if (best) ok(error.message.includes(`go on with what ${best} has`), error.message);
+          if (best) ok(error.message.includes(`To recover from ${best} instead`), error.message);
         }
       }),
       { numRuns: scaled(200) },

@@ -21,7 +21,7 @@ describe("mongodb: a replica set that goes on from one member", () => {
   };
   for (const [why, { set, done }] of Object.entries(cases))
     it(`is not forced if ${why}`, async () => {
-      await rejects(recover(set, member("db-1-1"), step), /is forced only without most of its votes/);
+      await rejects(recover(set, member("db-1-1"), step), /cannot force a recovery unless the replica set has lost its majority/);
       deepEqual(done, []);
     });
 });

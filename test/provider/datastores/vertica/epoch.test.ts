@@ -16,7 +16,7 @@ describe("the refusal to start Vertica from its last good epoch", () => {
   it("does not give it the time of another epoch", () => {
     match(
       recoveryRefusal({ epoch: 32, logs: { "w-1": logOf("0x1f", "10:00:00") } }).message,
-      /is 32, and no Epoch\.log says when it ended; w-1 has epoch 31/,
+      /is 32, whose end time is not in any Epoch\.log; w-1 has epoch 31/,
     );
   });
 

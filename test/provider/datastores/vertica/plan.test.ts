@@ -38,7 +38,7 @@ describe("vertica: what a preview assumes", () => {
   it("names the parameters that change, and restarts that they may need", () =>
     deepEqual(previewed({ memberConfiguration: { "db-2": { LockTimeout: 5 } } }).slice(0, 2), [
       "tune db-1 (LockTimeout)",
-      "restart db-1 (only if a parameter waits for a restart)",
+      "restart db-1 (only if a parameter needs a restart)",
     ]));
 
   it("is no restart for another licence or password", () => {
@@ -46,7 +46,7 @@ describe("vertica: what a preview assumes", () => {
     deepEqual(previewed({}, "new password"), ["secure db-1 (new password)", "verify db-1 db-2 db-3"]);
   });
 
-  it("is an outage for another release", () => match(previewed({ version: "25.1.0-0" })[1]!, /^hold .*an outage/));
+  it("is an outage for another release", () => match(previewed({ version: "25.1.0-0" })[1]!, /^hold .*\(outage:/));
 
   it("is that a tool which worked at the last look has ended", () =>
     deepEqual(
@@ -60,8 +60,8 @@ describe("vertica's options", () => {
 
   it("refuse Eon mode by name", () => match(wrong({ configuration: { DepotOperationsForQuery: "ALL" } }), /Eon mode/));
   it("refuse what the package sets", () =>
-    match(wrong({ configuration: { EncryptSpreadComm: "" } }), /package itself/));
-  it("refuse a name that is a statement", () => match(wrong({ configuration: { "a = 1; DROP": 1 } }), /not the name/));
+    match(wrong({ configuration: { EncryptSpreadComm: "" } }), /cannot be set, because this package manages TLS/));
+  it("refuse a name that is a statement", () => match(wrong({ configuration: { "a = 1; DROP": 1 } }), /must be the name of a configuration parameter/));
   it("refuse a version that is no release", () => match(wrong({ version: "24.4" }), /such as \\"24\.4\.0-0/));
   it("refuse a package that is nowhere", () => match(wrong({ deb: "vertica.deb" }), /path of a \.deb/));
 });
@@ -84,6 +84,6 @@ describe("room for Vertica's rows", () => {
 
   it("is what a member gains, and twice its part of the largest table", () => {
     equal(withFree(180), undefined);
-    match(withFree(179)!.message, /Seen: db-1 needs 180\.00 GiB, and has 179\.00 GiB free\. Way/);
+    match(withFree(179)!.message, /Seen: db-1 needs 180\.00 GiB but has 179\.00 GiB free\. Way/);
   });
 });
