@@ -57,6 +57,13 @@ function hashStartupSettings(options: Options): string {
 /** Returns the first line of the options file. A server that was started with a different line needs a restart. */
 export const optionsFileHeader = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
 
+/** The TLS files for both internode and client connections. */
+const tls = {
+  ssl_context_factory: { class_name: "org.apache.cassandra.security.PEMBasedSslContextFactory" },
+  keystore: keystoreFile,
+  truststore: authorityFile,
+};
+
 /** Returns the contents of cassandra.yaml for one member. */
 export function renderCassandraYaml(
   spec: ClusterSpec<Options>,
@@ -65,11 +72,6 @@ export function renderCassandraYaml(
   seeds: Member[],
 ): string {
   const { owner, options } = spec;
-  const tls = {
-    ssl_context_factory: { class_name: "org.apache.cassandra.security.PEMBasedSslContextFactory" },
-    keystore: keystoreFile,
-    truststore: authorityFile,
-  };
   const settings = {
     cluster_name: owner.cluster,
     num_tokens: options.numTokens,
