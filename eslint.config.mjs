@@ -124,10 +124,10 @@ const importRules = [
     ],
   },
   {
-    place: ["requirements", "clusterRequest", "quota", "cloudResources"].map((file) => `provider/preview/${file}.ts`),
+    place: ["requirements", "asked", "quota", "supply"].map((file) => `provider/preview/${file}.ts`),
     forbidden: [
       evaluatesOnly("requirement checks do no I/O", [
-        ...["./clusterRequest", "./earlyChecks", "./memory", "./quota", "./refusals", "./cloudResources"],
+        ...["./asked", "./before", "./memory", "./quota", "./refusals", "./supply"],
         ...["../document/servers", "../document/volumes", "../document/unknowns"],
       ]),
     ],

@@ -137,7 +137,7 @@ describe("import rules", function () {
         for (const other of [...layers.slice(0, index), "errors", "eventually"])
           if (other !== beside[layer]) allows(file, value(`${up}/${other}${layers.includes(other) ? "/any" : ""}`));
     });
-    allows("provider/preview/earlyChecks.ts", 'import type { Before } from "../index"; export type { Before };');
+    allows("provider/preview/before.ts", 'import type { Before } from "../index"; export type { Before };');
   });
 
   describe("guests are reached in one place", () => {
