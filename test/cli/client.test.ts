@@ -26,7 +26,7 @@ describe("client", () => {
     "orders-2: rm -f /run/datastores/lease",
   ];
 
-  it("prints what the member's database answers, under the member's lease, and asks no other guest", async () => {
+  it("prints the database's reply, holds the member's lease, and connects to no other guest", async () => {
     deepEqual(await at.run("client orders-2 SHOW PROCESSLIST --cwd /srv/shop --stack prod"), {
       code: 0,
       out: "| 4 | root |\n",
@@ -39,7 +39,7 @@ describe("client", () => {
     deepEqual(at.asked, ["stack export --show-secrets --non-interactive --cwd /srv/shop --stack prod"]);
   });
 
-  it("says what the database refuses, and gives the lease back", async () => {
+  it("reports a database error and releases the lease", async () => {
     const { code, out, error } = await at.run("client orders-2 nobody knows this");
     deepEqual([code, out, acts.at(-1)], [2, "", given]);
     deepEqual(
@@ -48,7 +48,7 @@ describe("client", () => {
     );
   });
 
-  it("without words has the member do what standard input says, under its lease", async () => {
+  it("runs statements from standard input under the lease if no arguments are given", async () => {
     at.fleet.act = (member, command, stdin) => {
       acts.push(`${member}: ${command} ${stdin}`.trim());
       return command.startsWith("mariadb") ? "id\n1\n" : "";
@@ -65,7 +65,7 @@ describe("client", () => {
     deepEqual(at.fleet.leases, ["orders-2: shop/test: client orders-2"]);
   });
 
-  it("without words at a keyboard says how it is told, and reaches nobody", async () => {
+  it("prints a usage error and connects to no guest if no statement is given on a terminal", async () => {
     deepEqual(
       [await at.run("client orders-2"), at.fleet.dialled],
       [
@@ -80,11 +80,12 @@ describe("client", () => {
     );
   });
 
-  it("of a member that is not there says which are", async () => {
+  it("lists the available members if the member does not exist", async () => {
     deepEqual(await at.run("client orders-9 SELECT 1"), {
       code: 2,
       out: "",
-      error: "pulumi-openstack-datastores: cannot find member orders-9 in the stack. Available members: orders-1, orders-2, orders-3\n",
+      error:
+        "pulumi-openstack-datastores: cannot find member orders-9 in the stack. Available members: orders-1, orders-2, orders-3\n",
     });
   });
 });

@@ -9,7 +9,7 @@ describe("logs", () => {
   afterEach(() => at.end());
   const listeners = () => process.listenerCount("SIGINT");
 
-  it("prints the journal of the member's database, and asks no other guest", async () => {
+  it("prints the journal of the member's database, and connects to no other guest", async () => {
     deepEqual(await at.run("logs orders-2"), { code: 0, out: "orders-2 told this\n", error: "" });
     deepEqual(
       [at.fleet.followed, at.fleet.dialled, at.fleet.printed],
@@ -17,15 +17,15 @@ describe("logs", () => {
     );
   });
 
-  it("prints as many lines as are asked for, of the stack that is named", async () => {
+  it("uses the requested number of lines and the given stack", async () => {
     await at.run("logs orders-1 --lines 7 --cwd /srv/shop --stack prod");
     deepEqual(at.fleet.followed, ["orders-1: journalctl --quiet --no-pager --unit=mariadb.service --lines=7"]);
     deepEqual(at.asked, ["stack export --show-secrets --non-interactive --cwd /srv/shop --stack prod"]);
   });
 
-  it("goes on until Ctrl-C, and ends as a shell tells of that", async () => {
+  it("follows the journal until Ctrl-C, then exits with 130", async () => {
     const before = listeners();
-    // Mocha listens to Ctrl-C too, and would end with it.
+    // Mocha also listens for SIGINT and would exit, so only the newest listener is called.
     const end = () => void setImmediate(() => process.listeners("SIGINT").at(-1)!("SIGINT"));
     deepEqual(await at.run("logs orders-3 --follow", { on: end }), {
       code: 130,
@@ -38,7 +38,7 @@ describe("logs", () => {
     equal(listeners(), before);
   });
 
-  it("of a member that cannot be reached says why, and leaves Ctrl-C as it was", async () => {
+  it("reports why a member is unreachable, and removes its SIGINT listener", async () => {
     const before = listeners();
     at.fleet.unreachable.add("orders-1");
     const { code, out, error } = await at.run("logs orders-1 --follow");
@@ -49,11 +49,12 @@ describe("logs", () => {
     );
   });
 
-  it("of a member that is not there says which are", async () => {
+  it("lists the available members if the member does not exist", async () => {
     deepEqual(await at.run("logs orders-9"), {
       code: 2,
       out: "",
-      error: "pulumi-openstack-datastores: cannot find member orders-9 in the stack. Available members: orders-1, orders-2, orders-3\n",
+      error:
+        "pulumi-openstack-datastores: cannot find member orders-9 in the stack. Available members: orders-1, orders-2, orders-3\n",
     });
   });
 });

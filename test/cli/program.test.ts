@@ -11,10 +11,10 @@ describe("the command line", () => {
   });
   afterEach(() => at.end());
 
-  it("tells its version", async () =>
+  it("prints its version", async () =>
     deepEqual(await at.run("--version"), { code: 0, out: `${version}\n`, error: "" }));
 
-  it("tells its commands, and of each what it takes and how it ends", async () => {
+  it("lists its commands, and the arguments and exit codes of each", async () => {
     const { code, out } = await at.run("--help");
     equal(code, 0);
     for (const words of [
@@ -26,7 +26,15 @@ describe("the command line", () => {
     ])
       ok(out.replace(/\s+/g, " ").includes(words), words);
     for (const [command, ...words] of [
-      ["status --help", "--cwd", "--stack", "--cluster", "--json", "Exit codes:\n  0  all clusters are healthy\n  1", '"clusters"'],
+      [
+        "status --help",
+        "--cwd",
+        "--stack",
+        "--cluster",
+        "--json",
+        "Exit codes:\n  0  all clusters are healthy\n  1",
+        '"clusters"',
+      ],
       ["logs --help", "<member>", "--follow", "--lines", "Exit code"],
       ["client --help", "<member>", "[args...]", "standard input", "Exit code"],
       ["unlock --help", "<cluster>", "--force", "Without --force, this command changes nothing", "Exit codes:\n  0"],
@@ -51,13 +59,13 @@ describe("the command line", () => {
     "unlock orders stock",
     "unlock orders --forced",
   ])
-    it(`ends with 2 and asks nobody when it is told to \`${command}\``, async () => {
+    it(`exits with 2 and connects to no guest when run as \`${command}\``, async () => {
       const { code, out, error } = await at.run(command);
       deepEqual([code, out, at.fleet.dialled], [2, "", []]);
       match(error, /^error: .*\n(.*\n)?Run with --help for usage\.\n$/);
     });
 
-  it("that is told nothing tells its commands, and ends with 2", async () => {
+  it("prints its usage and exits with 2 when run without arguments", async () => {
     const { code, error } = await at.run("");
     equal(code, 2);
     match(error, /Usage: pulumi-openstack-datastores/);
@@ -71,7 +79,7 @@ describe("the command line", () => {
         reject: false,
       });
 
-    it("ends with its exit code, what was asked for on one stream and what is said beside it on the other", async () => {
+    it("sets its exit code, and writes errors to stderr rather than stdout", async () => {
       at.pulumi({ says: "error: no stack selected; please use `pulumi stack select` to choose one\n", code: 255 });
       const { exitCode, stdout, stderr } = await main("status --json");
       deepEqual(
@@ -84,7 +92,7 @@ describe("the command line", () => {
       );
     });
 
-    it("says nothing of a reader that goes away", async () => {
+    it("prints no error if the reader closes the pipe", async () => {
       const { stdout, stderr } = await main("status --help | head -n 1");
       deepEqual([stdout, stderr], ["Usage: pulumi-openstack-datastores status [options] [cluster]", ""]);
     });

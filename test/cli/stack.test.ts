@@ -7,7 +7,7 @@ import { readClusters } from "../../cli/stack";
 import { engine } from "../../tools/engine";
 import { exported, orders } from "./terminal";
 
-/** A state that the real engine keeps; no program runs, and no guest is there. */
+/** Uses a state stored by the real Pulumi engine. No program runs, and there are no guests. */
 describe("the clusters of a stack", function () {
   this.timeout(60_000);
   const outside = { ...process.env };
@@ -47,21 +47,25 @@ describe("the clusters of a stack", function () {
     deepEqual(await readClusters({ cwd: folder, stack: "test" }), [orders]));
 
   const tells = (what: string, where: { cwd?: string; stack?: string }, words: RegExp, passphrase?: string) =>
-    it(`cannot be read ${what}: it says so, and the way forward`, async () => {
+    it(`cannot be read ${what}: the error gives the cause and a remedy`, async () => {
       if (passphrase !== undefined) process.env.PULUMI_CONFIG_PASSPHRASE = passphrase;
       await rejects(readClusters({ cwd: folder, ...where }), (error: Error) => {
         equal(error.message.includes("\n"), false);
         return words.test(error.message) || error.message;
       });
     });
-  tells("of a stack that holds none", { stack: "empty" }, /^cannot find any database cluster in the stack\. .*`pulumi up`/);
+  tells(
+    "if the stack has no cluster",
+    { stack: "empty" },
+    /^cannot find any database cluster in the stack\. .*`pulumi up`/,
+  );
   tells(
     "when no stack is selected",
     {},
     /^pulumi stack export: no stack selected; please use `pulumi stack select` to choose one, or name one with --stack$/,
   );
   tells(
-    "of a stack that is not there",
+    "if the stack does not exist",
     { stack: "prod" },
     /^pulumi stack export: no stack named 'prod' found; `pulumi stack ls` lists the available stacks$/,
   );
@@ -71,7 +75,7 @@ describe("the clusters of a stack", function () {
     /^pulumi stack export: no Pulumi\.yaml project file found .*; run this command in the folder of your Pulumi program, or pass that folder with --cwd$/,
   );
   tells(
-    "in no folder at all",
+    "if the folder does not exist",
     { cwd: "/no/such/folder" },
     /^pulumi stack export: chdir .*; run this command in the folder of your Pulumi program, or pass that folder with --cwd$/,
   );

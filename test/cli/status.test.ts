@@ -50,7 +50,7 @@ describe("status", () => {
     equal(wrong[0]!.next, "pulumi up");
   });
 
-  describe("prints a line for each member, and what is wrong", () => {
+  describe("prints a line for each member, followed by the problems", () => {
     const shows = (file: string, code: number, prepare: () => void = () => undefined) =>
       it(file.replaceAll("-", " "), async () => {
         prepare();
@@ -142,7 +142,7 @@ describe("status", () => {
     });
   });
 
-  it("takes a glance only, one connection a guest, by the pins of the state, with little patience", async () => {
+  it("observes passively, with one connection per guest and a short timeout", async () => {
     await at.run("status");
     deepEqual(
       [at.fleet.glanced.sort(), [...at.fleet.dialled].sort()],
@@ -154,7 +154,7 @@ describe("status", () => {
     deepEqual(at.fleet.patience, { "orders-1": 10, "orders-2": 10, "orders-3": 10 });
   });
 
-  it("is exactly this for machines", async () => {
+  it("prints the documented structure with --json", async () => {
     at.see({ "orders-1": "synced/2", "orders-2": "whole:95", "orders-3": "synced/2" });
     at.vitals["orders-3"] = { local_recv_queue: 3 };
     const { code, out, error } = await at.run("status --json");
@@ -197,7 +197,7 @@ describe("status", () => {
     });
   });
 
-  it("of a well stack is exit code 0 for machines too, and nothing is wrong", async () => {
+  it("exits with 0 and lists no problems with --json if the stack is healthy", async () => {
     equal((await at.run("status --json")).code, 0);
     deepEqual(await json().then(({ well, plan, wrong }) => ({ well, plan, wrong })), {
       well: true,
@@ -206,7 +206,7 @@ describe("status", () => {
     });
   });
 
-  it("names the folder and the stack in each command to go on with", async () => {
+  it("includes --cwd and --stack in each suggested command", async () => {
     at.see({ "orders-1": "synced/2", "orders-2": "whole:95", "orders-3": "synced/2" });
     const { out } = await at.run("status --cwd /srv/shop --stack acme/shop/prod");
     deepEqual(at.asked, ["stack export --show-secrets --non-interactive --cwd /srv/shop --stack acme/shop/prod"]);
@@ -214,7 +214,7 @@ describe("status", () => {
       ok(out.includes(`${command} --cwd /srv/shop --stack acme/shop/prod`), out);
   });
 
-  it("goes through the bastion where there is one, as root where that is the user", async () => {
+  it("suggests an ssh command that uses the bastion if there is one, and omits sudo for root", async () => {
     at.used["orders-1"] = 96 * gibibyte;
     for (const [access, words] of [
       [
@@ -228,7 +228,7 @@ describe("status", () => {
     }
   });
 
-  it("trusts no bastion but the one that is pinned in the state", async () => {
+  it("trusts only the bastion host key that is pinned in the state", async () => {
     const bastion = { host: "203.0.113.7", user: "jump", port: 2222 };
     at.pulumi({
       prints: JSON.stringify(
@@ -248,13 +248,13 @@ describe("status", () => {
     }
   });
 
-  it("foretells nothing and looks into no volume while a run is under way, which is no fault", async () => {
+  it("skips planning and volume inspection while a run is in progress, and reports no problem", async () => {
     at.leases["orders-1"] = "shop/test: members 3 to 5, on laptop";
     const { underWay, well } = await json();
     deepEqual([underWay, well, at.fleet.glanced], ["shop/test: members 3 to 5, on laptop", true, []]);
   });
 
-  it("says that the last run did not end, with what is left to do, or when that is nothing", async () => {
+  it("reports that the last run did not finish, with the remaining steps if there are any", async () => {
     at.pulumi({ prints: JSON.stringify(exported([{ ...orders, status: "failed" }])) });
     deepEqual(await wrongs(), ["the last `pulumi up` did not finish"]);
     at.see({ "orders-2": "ready" });
@@ -264,15 +264,18 @@ describe("status", () => {
     ]);
   });
 
-  it("prints a refusal as the refusal, in place of a plan", async () => {
+  it("prints a refusal instead of a plan", async () => {
     at.see({ "orders-2": "emptied" });
     const { plan, wrong } = await json();
     deepEqual(plan, []);
-    match(wrong.at(-1)!.what, /^refused: cannot bootstrap or join a cluster with a member whose data has disappeared\. .*Way forward: /);
+    match(
+      wrong.at(-1)!.what,
+      /^refused: cannot bootstrap or join a cluster with a member whose data has disappeared\. .*Way forward: /,
+    );
     equal(wrong.at(-1)!.next, null);
   });
 
-  it("of no guest that can be reached still says where each should be", async () => {
+  it("prints each member's address and server if no guest is reachable", async () => {
     for (const { name } of known.members) at.fleet.unreachable.add(name);
     const { code, out } = await at.run("status");
     equal(code, 1);
@@ -280,7 +283,7 @@ describe("status", () => {
       ok(out.includes(name) && out.includes(address) && out.includes(`openstack server show ${server}`));
   });
 
-  it("of one whose disk does not answer is unreachable in that alone", async () => {
+  it("reports only the affected member as unreachable if its disk does not respond", async () => {
     const { answer } = at.fleet;
     at.fleet.answer = (name, command) => {
       if (name === "orders-2" && command.includes("df "))
@@ -294,13 +297,13 @@ describe("status", () => {
     match((await wrongs())[0]!, /^cannot inspect orders-2: .*did not finish within 60 s$/);
   });
 
-  describe("of a stack with several clusters", () => {
+  describe("with several clusters in the stack", () => {
     beforeEach(() => {
       at.end();
       at = new Terminal([orders, others]);
     });
 
-    it("shows all of them, and one that is not well makes the exit code", async () => {
+    it("shows all clusters, and exits with 1 if one is unhealthy", async () => {
       const { code, out } = await at.run("status");
       equal(code, 0);
       match(out, /orders \(galera, 3 members\)[^]*all healthy\n\nstock \(galera, 3 members\)[^]*all healthy\n$/);
@@ -308,7 +311,7 @@ describe("status", () => {
       equal((await at.run("status")).code, 1);
     });
 
-    it("shows the one that is named, and asks no other's guests", async () => {
+    it("shows only the named cluster, and connects only to its guests", async () => {
       const { out } = await at.run("status --cluster stock");
       equal((await at.run("status stock")).out, out);
       doesNotMatch(out, /orders/);
@@ -318,17 +321,21 @@ describe("status", () => {
       );
     });
 
-    it("says which there are when another is named", async () => {
+    it("lists the available clusters if the named one does not exist", async () => {
       const { code, out, error } = await at.run("status --cluster sales");
       deepEqual(
         [code, out, error],
-        [2, "", "pulumi-openstack-datastores: cannot find cluster sales in the stack. Available clusters: orders, stock\n"],
+        [
+          2,
+          "",
+          "pulumi-openstack-datastores: cannot find cluster sales in the stack. Available clusters: orders, stock\n",
+        ],
       );
     });
   });
 
-  describe("in colours", () => {
-    it("says the same, red where something is wrong and green where not", async () => {
+  describe("with colours", () => {
+    it("prints the same text, with unhealthy members in red and healthy ones in green", async () => {
       at.see({ "orders-1": "synced/2", "orders-2": "whole:95", "orders-3": "synced/2" });
       const [plain, coloured] = [await at.run("status"), await at.run("status", { colours: true })];
       equal(stripVTControlCharacters(coloured.out), plain.out);
@@ -337,7 +344,7 @@ describe("status", () => {
     });
   });
 
-  it("hands nothing to the terminal that it would obey, whatever a guest says", () => {
+  it("strips control characters from a guest's output", () => {
     const evil = "one\u001b]0;title\u0007\ntwo\u009b2J";
     const status: ClusterStatus = {
       name: "orders",
@@ -365,7 +372,7 @@ describe("status", () => {
     equal(printed.split("one ]0;title two 2J").length, 4);
   });
 
-  it("prints no secret, whatever is wrong", async () => {
+  it("prints no secrets when it reports problems", async () => {
     at.see({ "orders-1": "emptied", "orders-2": "foreign", "orders-3": "split" });
     at.used["orders-1"] = 100 * gibibyte;
     for (const command of ["status", "status --json"]) {
@@ -375,7 +382,7 @@ describe("status", () => {
     }
   });
 
-  describe("that cannot look says so in one line, and ends with 2", () => {
+  describe("prints a one-line error and exits with 2", () => {
     const says = (what: string, prepare: () => void, line: RegExp, command = "status --json") =>
       it(what, async () => {
         prepare();
@@ -387,22 +394,22 @@ describe("status", () => {
       });
 
     says(
-      "without pulumi",
+      "when pulumi is not on PATH",
       () => at.without(),
       /^pulumi-openstack-datastores: cannot find `pulumi` on PATH\. Install it \(see https:/,
     );
     says(
-      "of a stack without a cluster",
+      "when the stack has no cluster",
       () => at.pulumi({ prints: JSON.stringify(exported([])) }),
       /cannot find any database cluster in the stack\. .*`pulumi up` /,
     );
     says(
-      "of a stack that nothing was made in yet",
+      "when the stack has no resources yet",
       () => at.pulumi({ prints: '{"version":3,"deployment":{"manifest":{}}}' }),
       /cannot find any database cluster in the stack/,
     );
     says(
-      "when pulumi prints no JSON, of which it shows nothing",
+      "when pulumi prints invalid JSON, without repeating that output",
       () => at.pulumi({ prints: `${rootPassword} ${privateKey}` }),
       /cannot parse the output of `pulumi stack export --show-secrets` as a state with readable secrets$/m,
     );
@@ -412,12 +419,12 @@ describe("status", () => {
       /cannot parse the output of `pulumi stack export --show-secrets` as a state with readable secrets$/m,
     );
     says(
-      "when pulumi says nothing",
+      "when pulumi fails without a message",
       () => at.pulumi({ code: 255 }),
       /pulumi stack export: exited with code 255 and no error message/,
     );
     says(
-      "of a state of another version",
+      "when the state has a different version",
       () => at.pulumi({ prints: JSON.stringify(exported([{ ...orders, stateVersion: 2 as never }])) }),
       /cannot read the state of orders with this version of the package\. Use the version that wrote the state: .*stateVersion/,
     );

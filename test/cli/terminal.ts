@@ -11,7 +11,7 @@ import { sight } from "../provider/datastores/galera/model";
 import { known } from "../support/document";
 import { Fleet } from "../support/fleet";
 
-/** The state of a cluster of three that the last run left well. */
+/** The state of a healthy three-member cluster after a successful run. */
 export const orders: Outputs = {
   ...known,
   stateVersion: 1,
@@ -22,7 +22,7 @@ export const orders: Outputs = {
   pins: Object.fromEntries(known.members.map(({ server, name }) => [server, `SHA256:of-${name}`])),
 };
 
-/** What the engine writes of a secret when it is to show it. */
+/** Wraps a value as the engine does for a secret under `--show-secrets`. */
 const shown = (value: unknown) => ({
   "4dabf18193072939515e22adb298388d": "1b47061264138c4ac30d75fd1eb44270",
   plaintext: JSON.stringify(value),
@@ -55,22 +55,19 @@ export const exported = (states: Outputs[]) => ({
   },
 });
 
-/**
- * A person's shell: a `pulumi` that prints what the test says, and guests in memory that answer as the model's sights
- * say.
- */
+/** A user's shell, with a fake `pulumi` and in-memory guests that respond according to the model's statuses. */
 export class Terminal {
   readonly fleet: Fleet;
   private readonly folder = mkdtempSync(join(tmpdir(), "terminal-"));
   private readonly path = process.env.PATH;
-  /** What the servers say beside what is in their sights, at both looks. */
+  /** Extra status variables that each server reports, in both samples. */
   vitals: Record<string, Record<string, number>> = {};
   /** Bytes in use of 100 GiB. */
   used: Record<string, number> = {};
   /** The title of the run that holds a guest's lease. */
   leases: Record<string, string> = {};
 
-  /** Processes that keep a guest, as it tells of them; with their words whether each outlives TERM and KILL. */
+  /** Processes that lock each guest: their command lines, and the signals that they survive. */
   commands: Record<string, { words: string; outlives?: ("TERM" | "KILL")[] }[]> = {};
 
   constructor(states: Outputs[] = [orders]) {
@@ -80,7 +77,7 @@ export class Terminal {
     process.env.PATH = `${this.folder}${delimiter}${this.path}`;
   }
 
-  /** From now on `pulumi` prints this, says that, and ends so. */
+  /** Sets the stdout (`prints`), stderr (`says`) and exit code of the fake `pulumi`. */
   pulumi({ prints = "", says = "", code = 0 }: { prints?: string; says?: string; code?: number }): void {
     for (const [file, content] of Object.entries({ prints, says })) writeFileSync(join(this.folder, file), content);
     writeFileSync(
@@ -90,12 +87,12 @@ export class Terminal {
     );
   }
 
-  /** How `pulumi` was called. */
+  /** The arguments of each call to `pulumi`. */
   get asked(): string[] {
     return readFileSync(join(this.folder, "asked"), "utf8").trim().split("\n");
   }
 
-  /** There is no `pulumi` on this machine. */
+  /** Removes `pulumi` from PATH. */
   without(): void {
     process.env.PATH = "";
   }
@@ -132,7 +129,7 @@ export class Terminal {
     rmSync(this.folder, { recursive: true });
   }
 
-  /** How it is kept, and once that is let go how its commands ended. */
+  /** Returns the guest's report of its lock holders. If forced, it also lists the signals that they survived. */
   private grip(member: string, forced: boolean): string {
     const commands = (this.commands[member] ?? []).map((each, index) => ({ ...each, pid: 4711 + index }));
     return [

@@ -4,7 +4,7 @@ import { privateKey, rootPassword } from "../support/document";
 import { Terminal } from "./terminal";
 
 const title = "shop/test: replace orders-3, on laptop, since 2026-11-24T01:17:29.878Z";
-/** As a guest shows our shell. */
+/** Returns the command line of the provider's shell, as a guest reports it. */
 const shell = (command: string) =>
   ["/bin/bash", "--norc", "-euo", "pipefail", "-c", `${requireLeaseScript("run-1")}\n${command}`].join("\0");
 
@@ -15,7 +15,7 @@ describe("unlock", () => {
   });
   afterEach(() => at.end());
 
-  it("says of each member that nobody keeps it", async () => {
+  it("reports each unlocked member as free", async () => {
     deepEqual(await at.run("unlock orders"), {
       code: 0,
       out: "orders-1  free\norders-2  free\norders-3  free\n",
@@ -24,7 +24,7 @@ describe("unlock", () => {
     deepEqual(at.fleet.done, []);
   });
 
-  it("says who holds the lease, which command still runs, and how to end both", async () => {
+  it("reports the lease holder, the running commands, and how to release the lock", async () => {
     at.leases = { "orders-1": title, "orders-2": "dead run" };
     at.commands = {
       "orders-2": [
@@ -44,7 +44,8 @@ describe("unlock", () => {
           "orders-2  locked by process 4712 (running for 03:12): mkfs.xfs -q /dev/disk/by-id/virtio-1",
           "orders-3  free",
           "",
-          "A lease expires 30 s after its run ends, unless one of the run's commands is still running.", "To remove the leases and terminate those commands now, which also stops an active run:",
+          "A lease expires 30 s after its run ends, unless one of the run's commands is still running.",
+          "To remove the leases and terminate those commands now, which also stops an active run:",
           "  npx pulumi-openstack-datastores unlock orders --force --stack dev",
           "",
         ],
@@ -52,7 +53,7 @@ describe("unlock", () => {
     );
   });
 
-  it("takes all of it away when it is forced, and says what it did", async () => {
+  it("removes the leases and terminates the commands with --force, and reports each action", async () => {
     at.leases = { "orders-1": title };
     at.commands = { "orders-2": [{ words: "sleep\x00900" }, { words: "mount\0/mnt", outlives: ["TERM"] }] };
     deepEqual(await at.run("unlock orders --force"), {
@@ -68,7 +69,7 @@ describe("unlock", () => {
     });
   });
 
-  it("says of whom nothing could end, and who could not be asked", async () => {
+  it("reports a process that survives KILL and a member that is unreachable", async () => {
     at.commands = { "orders-2": [{ words: "dd\0if=/dev/vdb", outlives: ["TERM", "KILL"] }] };
     at.fleet.unreachable.add("orders-3");
     const { code, out } = await at.run("unlock orders --force");
@@ -79,13 +80,13 @@ describe("unlock", () => {
     );
   });
 
-  it("of a cluster that is not there ends with 2 and asks nobody", async () => {
+  it("exits with 2 and connects to no guest if the cluster does not exist", async () => {
     const { code, error } = await at.run("unlock carts --force");
     deepEqual([code, at.fleet.dialled], [2, []]);
     match(error, /cannot find cluster carts in the stack\. Available clusters: orders/);
   });
 
-  it("shows a terminal nothing that it obeys, no more than a line of a command, and no secret", async () => {
+  it("prints no control characters, no secrets, and at most one line of each command", async () => {
     at.leases = { "orders-1": "\u001b[31mred" };
     at.commands = { "orders-2": [{ words: shell(`${"x".repeat(500)}\n${rootPassword}`) }] };
     const { out } = await at.run("unlock orders");

@@ -4,7 +4,7 @@ import { cached, type RunCommand } from "../../tools/cache";
 import { mariaDbEnvironment, unpackMariaDb } from "../../tools/mariadb";
 import type { Progress } from "../../tools/progress";
 
-/** Percona's repositories, each with its releases, the older first: their versions in apt, and what the server says. */
+/** The releases in each Percona repository, oldest first. Each maps the apt version to the server's own version. */
 export const series = {
   "pxc-80": {
     "1:8.0.36-28-1.bookworm": "8.0.36-28.1",
@@ -17,19 +17,19 @@ export const series = {
 
 export const suite = "bookworm";
 
-/** Where a repository lies in the folder of all, as on Percona's server. */
+/** Returns a repository's path below the root folder, as on Percona's server. */
 export const placeOf = (name: keyof typeof series): string => `${name}/apt`;
 
 export interface Repositories {
-  /** Holds a folder for each, see `placeOf`. */
+  /** The root folder, with a subfolder for each repository. See `placeOf`. */
   folder: string;
-  /** The public key, ASCII-armoured, that signed them. */
+  /** The ASCII-armoured public key that signed the repositories. */
   key: string;
 }
 
 const script = join(__dirname, "../../tools/repository.sh");
 
-/** The stand-in for Percona XtraDB Cluster as apt repositories; its README says what is real in it. */
+/** Builds the fake Percona XtraDB Cluster as apt repositories. Its README describes which parts are real. */
 export async function perconaRepositories(progress: Progress): Promise<Repositories> {
   const debian = await unpackMariaDb(progress);
   const files = readdirSync(__dirname, { recursive: true, encoding: "utf8" })

@@ -29,7 +29,7 @@ const syntax =
 const python = (args: string[], input = "") =>
   execa("python3", ["-m", "stand_in.fixture", ...args], { cwd: __dirname, input });
 
-/** What the stand-in makes of each: the statement for MariaDB, or the error. */
+/** Returns the fake's result for each fixture: the statement translated for MariaDB, or the error. */
 async function tried(trials: Fixture[]): Promise<string[]> {
   const { stdout } = await python([], trials.map((fixture) => `${JSON.stringify(fixture)}\n`).join(""));
   return stdout.split("\n").map((line) => JSON.parse(line) as string);
@@ -37,7 +37,7 @@ async function tried(trials: Fixture[]): Promise<string[]> {
 
 const one = async (statement: string, version = "8.4") => (await tried([{ version, statement }]))[0]!;
 
-describe("the stand-in for Percona XtraDB Cluster", () => {
+describe("the fake Percona XtraDB Cluster", () => {
   before(async function () {
     const { failed } = await execa("python3", ["-c", "import tomllib"], { reject: false });
     if (failed) this.skip();
@@ -49,7 +49,7 @@ describe("the stand-in for Percona XtraDB Cluster", () => {
       table = JSON.parse((await python(["--rules"])).stdout);
     });
 
-    it("are each broken by their example, with the error that they name", async () => {
+    it("each reject their example with the error that they name", async () => {
       const rules = ["statement", "looked", "option"].flatMap((kind) =>
         table[kind]!.flatMap((rule) =>
           (rule.only ? [rule.only] : versions).map((version) => {
@@ -63,12 +63,12 @@ describe("the stand-in for Percona XtraDB Cluster", () => {
       deepEqual(answers, wanted);
     });
 
-    it("have each a page that says so, or were seen", () => {
+    it("each cite a documentation page, or were observed on a real server", () => {
       for (const rule of ["statement", "looked", "option", "server"].flatMap((kind) => table[kind]!))
         match(rule.page ? table.pages[rule.page]! : `seen ${rule.seen}`, /^https:|^seen 8/, rule.try);
     });
 
-    it("hold for no version but their own, and for no mode but theirs", async () => {
+    it("apply only to their own version and strict mode", async () => {
       equal(await one("SHOW BINARY LOG STATUS"), "SHOW MASTER STATUS");
       equal(await one("SHOW SLAVE STATUS", "8.0"), "SHOW SLAVE STATUS");
       deepEqual(
@@ -80,7 +80,7 @@ describe("the stand-in for Percona XtraDB Cluster", () => {
       );
     });
 
-    it("see no words in texts, names and comments", async () => {
+    it("ignore keywords in strings, identifiers and comments", async () => {
       for (const statement of [
         "INSERT INTO t VALUES ('@@no IDENTIFIED VIA x', \"it's\\\" RETURNING\")",
         "SELECT `returning` FROM t -- IDENTIFIED VIA x",
@@ -91,7 +91,7 @@ describe("the stand-in for Percona XtraDB Cluster", () => {
   });
 
   describe("statements of MySQL 8 that MariaDB lacks", () => {
-    it("keep what MySQL would store of a password, and never the password", async () => {
+    it("store the password hash that MySQL would store, and never the password", async () => {
       const made = await one("CREATE USER 'a'@'%' IDENTIFIED WITH caching_sha2_password BY 'secret' REQUIRE SSL");
       match(
         made,
@@ -107,18 +107,18 @@ describe("the stand-in for Percona XtraDB Cluster", () => {
       deepEqual([old, none], [only, ""]);
     });
 
-    it("give the stand-in's own variables their names and values", async () => {
+    it("return the names and values of the variables that the fake adds", async () => {
       equal(await one("SELECT @@pxc_strict_mode"), "SELECT 'ENFORCING' AS `@@pxc_strict_mode`");
       match(await one("SHOW VARIABLES LIKE 'pxc_maint_mode'"), /'pxc_maint_mode' n, 'DISABLED' v/);
     });
 
-    it("are refused by name where the stand-in has nothing like it", async () => {
+    it("are rejected by name if the fake does not support them", async () => {
       match(await one("CREATE USER a IDENTIFIED BY 'x' PASSWORD HISTORY 5"), /does not imitate PASSWORD HISTORY$/);
       match(await one("SELECT * FROM performance_schema.pxc_cluster_view"), /does not imitate .*pxc_cluster_view$/);
     });
   });
 
-  it("the lists of Percona's options name none of MariaDB's", () => {
+  it("has no MariaDB options in its lists of Percona options", () => {
     for (const version of versions) {
       const names = readFileSync(join(__dirname, "known", `${version}.txt`), "utf8").split("\n");
       ok(names.length > 700);

@@ -6,7 +6,7 @@ import { addressOf, createDatabase, debOf, labFor, type Host } from "./lab";
 import { releases } from "./packages";
 import { breaks } from "./rules";
 
-/** An authority, a certificate for clients of the second host, and one for the data channel. */
+/** Creates a CA, a server certificate for the second host, and a certificate for the data channel. */
 const certificates = `cd /root; new="openssl req -x509 -newkey rsa:2048 -nodes"
 $new -subj /CN=ca -keyout ca.key -out ca.crt
 $new -subj /CN=server -keyout server.key -out server.crt -CA ca.crt -CAkey ca.key -addext subjectAltName=IP:$B
@@ -27,8 +27,8 @@ CREATE AUTHENTICATION plain METHOD 'reject' HOST NO TLS '0.0.0.0/0'; GRANT AUTHE
 const parameter = (name: string) => `SELECT node_name, current_value, restart_value FROM configuration_parameters
   WHERE parameter_name ILIKE '${name}' ORDER BY 1`;
 
-/** The tests go on from one another. */
-describe("the stand-in for Vertica, to its clients and its administrator", function () {
+/** Each test continues from the state that the previous one left. */
+describe("the client and admin interfaces of the fake Vertica", function () {
   const lab = labFor(this);
   inOrder(this);
   let a: Host, b: Host, c: Host;
@@ -41,7 +41,7 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     await a.sql("CREATE USER app IDENTIFIED BY 'it''s secret'; GRANT SELECT, INSERT ON t TO app");
   });
 
-  it("answers Vertica's own client, which writes, copies and reads", async () => {
+  it("serve inserts, COPY and queries from Vertica's own client", async () => {
     const answers = await lab.client(app, [
       { text: "INSERT INTO t VALUES (1, 'one')" },
       { text: "COPY t FROM LOCAL STDIN", copy: "2|two\nno number|skipped\n" },
@@ -59,7 +59,7 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     ]);
   });
 
-  it("lets it in by TLS alone once a record rejects the rest", async () => {
+  it("accept only TLS connections once an authentication record rejects the others", async () => {
     await a.run(certificates);
     deepEqual(await lab.client(app, [count]), [[{ count: 2 }]]);
     await a.sql(tlsOnly);
@@ -69,7 +69,7 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     deepEqual(await lab.client(app, []), ['28000: Authentication failed for username "app"']);
   });
 
-  it("has the system tables that sql.md lists, with their columns", async () => {
+  it("provide the system tables and columns that sql.md lists", async () => {
     const listed = [...readFileSync(join(__dirname, "sql.md"), "utf8").matchAll(/^\| `(v_\w+\.\w+)`†? \| (.*)$/gm)];
     const script = listed.map(([, table]) => `\\echo ${table}\nSELECT * FROM ${table} LIMIT 0;`).join("\n");
     const columnsOf = (text = "") => [...text.matchAll(/`([a-z_]+)`/g)].map(([, name]) => name).join("|");
@@ -80,7 +80,7 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     );
   });
 
-  it("drops users, records, keys and certificates that nothing needs", async () => {
+  it("drop users, authentication records, keys and certificates that are not in use", async () => {
     await a.sql(`CREATE USER u; CREATE AUTHENTICATION r METHOD 'trust' HOST '198.18.7.0/24';
       GRANT AUTHENTICATION r TO u; ALTER AUTHENTICATION r PRIORITY 5`);
     equal(await a.run("vsql -U u -h $B -m disable -Atc 'SELECT current_user, local_node_name()'"), "u|v_db_node0002");
@@ -91,13 +91,13 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     equal(await a.sql(left), "dbadmin\napp\nca\nserver_cert\nnodes_ca\nnode");
   });
 
-  it("gives up history by itself", async () => {
+  it("advance the ancient history mark automatically", async () => {
     await a.sql("ALTER DATABASE DEFAULT SET AdvanceAHMInterval = 0");
     await a.answers("SELECT ahm_epoch > 0 AND ahm_epoch = last_good_epoch FROM system", "t");
     await a.sql("ALTER DATABASE DEFAULT CLEAR AdvanceAHMInterval");
   });
 
-  it("has a vsql that verifies the server, and takes the password from its environment", async () => {
+  it("include a vsql that verifies the server and reads the password from its environment", async () => {
     await a.run("mkdir /root/.vsql && cp /root/ca.crt /root/.vsql/root.crt");
     const login = (host: string) =>
       a.try(`VSQL_PASSWORD="${app.password}" vsql -U app -h ${host} -m verify-full -Atc 'SELECT 1'`);
@@ -105,7 +105,7 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     match((await login("$C")).stderr, /IP address mismatch/);
   });
 
-  it("has a vsql with Vertica's forms and exit codes", async () => {
+  it("include a vsql with Vertica's output formats and exit codes", async () => {
     const vsql = async (options: string, script = "") => {
       const { stdout, exitCode } = await a.try(`vsql -U dbadmin ${options}`, script);
       return [stdout, exitCode];
@@ -124,7 +124,7 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     deepEqual(await vsql("-p 1 -c 'SELECT 1'"), ["", 2]);
   });
 
-  it("has an admintools that needs the superuser's password, unless a record trusts local clients", async () => {
+  it("include an admintools that needs the superuser's password, unless a record trusts local clients", async () => {
     await a.sql("ALTER USER dbadmin IDENTIFIED BY 'pw'");
     breaks("login-password", await a.try("at stop_db -d db"));
     await a.run(
@@ -137,7 +137,7 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     match(await b.run("at list_db -d db"), /^Restart Policy: ksafe$/m);
   });
 
-  it("gives a parameter at once, or when a node or the whole database starts", async () => {
+  it("apply a parameter immediately, at a node restart, or at a database restart", async () => {
     await a.sql(`ALTER DATABASE DEFAULT SET MaxClientSessions = 60, HTTPServerPortOffset = 1, EncryptSpreadComm = 'vertica';
       ALTER NODE v_db_node0002 SET MaxClientSessions = 70`);
     await a.run("at restart_node -d db -s $C");
@@ -148,21 +148,21 @@ describe("the stand-in for Vertica, to its clients and its administrator", funct
     equal(await a.sql(`${parameter("httpserver%")}; ${parameter("encrypt%")}`), "ALL|1|1\nALL|vertica|vertica");
   });
 
-  it("takes a certificate for the data channel that serves both ways", async () => {
+  it("accept a data channel certificate only if it is valid for both server and client use", async () => {
     const use = (name: string) =>
       `ALTER TLS CONFIGURATION data_channel CERTIFICATE ${name} ADD CA CERTIFICATES nodes_ca TLSMODE 'VERIFY_CA'`;
     breaks("data-channel-certificate", await a.trySql(use("server_cert")));
     match(await a.sql(`${use("node")}; SELECT security_config_check('NETWORK')`), /TLS on the data channel is enabled/);
   });
 
-  it("takes no node of another release", async () => {
+  it("reject a node that has a different release", async () => {
     await c.run(`at stop_node -s $C && dpkg -i ${debOf(releases[1])}`);
     breaks("not-updated", await a.try("at restart_node -d db -s $C"));
     await c.run(`printf ${releases[1]} >/opt/vertica/config/configured-release`);
     breaks("release-differs", await a.try("at restart_node -d db -s $C"));
   });
 
-  it("is upgraded to the next release, on all hosts and never back", async () => {
+  it("allow an upgrade only to the next release and on all hosts, and never a downgrade", async () => {
     const install = (release: string) => `dpkg -i ${debOf(release)} && setup --deb ${debOf(release)}`;
     await a.run("at stop_db -d db");
     breaks("package-differs", await a.try("at start_db -d db"));

@@ -11,10 +11,10 @@ const waitSeconds = 40;
 
 export const addressOf = (number: number): string => `198.18.7.${number}`;
 
-/** The package of a release, as the hosts see it. */
+/** Returns the path of a release's package on the hosts. */
 export const debOf = (release: string): string => `/srv/vertica_${release}_amd64.deb`;
 
-/** What every command on a host can use: the addresses of the first hosts, and short forms. */
+/** A prelude for every command on a host: the addresses of the first hosts, and helper functions. */
 const shorthand = `PATH=$PATH:/opt/vertica/bin:/opt/vertica/sbin
 A=${addressOf(1)} B=${addressOf(2)} C=${addressOf(3)} D=${addressOf(4)} E=${addressOf(5)} SPARE=${addressOf(9)}
 ALL=$A,$B,$C
@@ -31,7 +31,7 @@ beside_session() {
 }
 `;
 
-/** An SSH server that is quick to log in to, and a disk of 16 MiB in memory. */
+/** Starts an SSH server tuned for fast logins, and mounts a 16 MiB in-memory disk. */
 const boot = `set -e
 mkdir -p /run/sshd /data /root/.ssh
 mount -t tmpfs -o size=16m,mode=755 tmpfs /data
@@ -40,11 +40,11 @@ printf 'UsePAM no\\nKexAlgorithms curve25519-sha256\\n' >/etc/ssh/sshd_config.d/
 (umask 077; cat >/root/key; ssh-keygen -y -f /root/key >/root/.ssh/authorized_keys)
 /usr/sbin/sshd`;
 
-/** Has dpkg believe in the one package that Vertica's needs and the image lacks: no test here opens a dialog. */
+/** Marks `dialog` as installed. Vertica's package depends on it and the image lacks it, but no test uses it. */
 export const withoutDialog = `printf '\\nPackage: dialog\\nStatus: install ok installed\\nVersion: 1\\nArchitecture: all
 Maintainer: none\\nDescription: none\\n' >>/var/lib/dpkg/status; touch /var/lib/dpkg/info/dialog.list`;
 
-/** A Debian with an SSH server. Its processes and its network are its own. */
+/** A Debian system with an SSH server, and with its own processes and network. */
 export class Host {
   constructor(readonly debian: Debian) {}
 
@@ -56,7 +56,7 @@ export class Host {
     return this.debian.run(shorthand + command, input);
   }
 
-  /** A script for vsql, as the superuser on this host; it may fail. */
+  /** Runs a vsql script as the superuser on this host. Does not throw if it fails. */
   trySql(script: string): Promise<Ended> {
     return this.try("vsql -U dbadmin -XAtq -v ON_ERROR_STOP=on", script);
   }
@@ -65,18 +65,18 @@ export class Host {
     return this.run("vsql -U dbadmin -XAtq -v ON_ERROR_STOP=on", script);
   }
 
-  /** Commits rows to the table t, with the ids from one number to another, each with a text of so many bytes. */
+  /** Commits rows with the ids `from` to `to` to table t. Each has a string of `bytes` bytes. */
   async write(from: number, to: number, bytes = 1): Promise<void> {
     const rows = Array.from({ length: to - from + 1 }, (_, at) => `${from + at}|${"x".repeat(bytes)}\n`);
     await this.sql(`COPY t FROM STDIN ABORT ON ERROR;\n${rows.join("")}\\.\n`);
   }
 
-  /** Sends its node a signal, unless it has ended. */
+  /** Sends a signal to the host's node, unless it has exited. */
   async signal(name: string): Promise<void> {
     await this.try(`kill -${name} $(cat /data/db/*_catalog/vertica.pid)`);
   }
 
-  /** Waits until its node's process has ended. */
+  /** Waits until the node's process has exited. */
   ended(): Promise<void> {
     return until("the end of the node", async () => (await this.try("flock -sn /data/db/*/dbLog true")).exitCode === 0);
   }
@@ -92,13 +92,13 @@ async function until(what: string, isSo: () => Promise<boolean>): Promise<void> 
     if (Date.now() > deadline) throw new Error(`waited ${waitSeconds} s for ${what}`);
 }
 
-/** Hosts on one bridge, which lies in a Debian of its own: nothing of them is in this machine's network. */
+/** Hosts on one bridge. The bridge is in a separate Debian system, so they are isolated from this machine's network. */
 export class Lab {
   private readonly opened: Debian[] = [];
   private hub!: Debian;
   private key = "";
 
-  /** The hosts 1 to `count`, with this script run on each. None has Vertica yet. */
+  /** Creates hosts 1 to `count`, and runs `script` on each. Vertica is not installed yet. */
   async open(count: number, script = withoutDialog): Promise<Host[]> {
     this.hub = await this.openDebian();
     await this.hub.run(`ip link add hub up type bridge && ip address add ${addressOf(254)}/24 dev hub`);
@@ -108,7 +108,7 @@ export class Lab {
     return hosts;
   }
 
-  /** A new machine with the address of this number. */
+  /** Creates a host with the address for this number. */
   async add(number: number, script = withoutDialog): Promise<Host> {
     const debian = await this.openDebian();
     await this.hub.connect(addressOf(253), debian, addressOf(number));
@@ -120,15 +120,15 @@ export class Lab {
     return new Host(debian);
   }
 
-  /** Ends a machine, with all that is on its disk. */
+  /** Destroys a host and its disk. */
   async destroy(host: Host): Promise<void> {
     this.opened[this.opened.indexOf(host.debian)] = this.hub;
     await host.debian.end();
   }
 
-  /** What Vertica's own client gets for each statement, from outside the hosts: see client.mjs. */
+  /** Runs statements with Vertica's own client from outside the hosts, and returns each result. See client.mjs. */
   async client(settings: object, statements: object[]): Promise<unknown[]> {
-    // Only Debian knows the process whose network this is.
+    // The process that owns the hub's network namespace is a private field of `Debian`.
     const network = ["--net", "--target", String(this.hub["pid"])];
     const input = JSON.stringify({ settings: { port: 5433, database: "db", ...settings }, statements });
     const command = [...network, process.execPath, join(__dirname, "client.mjs")];
@@ -147,7 +147,7 @@ export class Lab {
   }
 }
 
-/** A lab for the tests of a suite, which are skipped without root. */
+/** Returns a lab for a suite. The suite is skipped without root. */
 export function labFor(suite: Mocha.Suite): Lab {
   const lab = new Lab();
   suite.timeout("10m");
@@ -158,7 +158,7 @@ export function labFor(suite: Mocha.Suite): Lab {
   return lab;
 }
 
-/** Installs the first release from this host on the given ones, and makes the database db with the table t on them. */
+/** Installs the first release on `hosts` from this host, and creates database db with table t. */
 export async function createDatabase(host: Host, hosts: string): Promise<void> {
   await host.run(`dpkg -i ${debOf(releases[0])} && setup --hosts ${hosts} && at create_db -d db -s ${hosts}`);
   await host.sql("CREATE TABLE t (id int NOT NULL, text varchar(5000))");

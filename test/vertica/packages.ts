@@ -3,13 +3,13 @@ import { join } from "node:path";
 import { cached } from "../../tools/cache";
 import type { Progress } from "../../tools/progress";
 
-/** The older first. A database goes from each only to the next. */
+/** The releases, oldest first. A database can be upgraded only to the next one. */
 export const releases = ["24.4.0-0", "25.1.0-0", "25.2.0-0"] as const;
 
 export type Release = (typeof releases)[number];
 
 export interface VerticaPackages {
-  /** Holds all of these files. */
+  /** The folder that contains all of these files. */
   folder: string;
   /** The path of each release's package. */
   debs: Record<Release, string>;
@@ -17,7 +17,7 @@ export interface VerticaPackages {
   licence: string;
 }
 
-/** The packages of the stand-in for Vertica; its README says what is real in it. */
+/** Builds the packages of the fake Vertica. Its README describes which parts are real. */
 export async function verticaPackages(progress: Progress): Promise<VerticaPackages> {
   const files = readdirSync(__dirname, { recursive: true, encoding: "utf8" })
     .filter((name) => !/\.(ts|mjs|md|pyc)$/.test(name) && statSync(join(__dirname, name)).isFile())

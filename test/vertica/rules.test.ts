@@ -18,7 +18,7 @@ const namesIn = (text: string, call: string) =>
 const things = `CREATE TABLE t (id int, text varchar); INSERT INTO t VALUES (1, 'a'); CREATE USER app;
 SELECT make_ahm_now(); CREATE KEY ca_key TYPE 'RSA' LENGTH 2048; CREATE CA CERTIFICATE ca SUBJECT '/CN=ca' KEY ca_key;`;
 
-/** How each scene is made from the one before. */
+/** The script that sets up each scene from the previous one. */
 const scenes = {
   bare: `dpkg -i ${debOf(releases[0])}`,
   installed: "setup --hosts $ALL",
@@ -28,7 +28,7 @@ const scenes = {
   stopped: "at stop_db -d db",
 };
 
-describe("the rules of the stand-in for Vertica", function () {
+describe("the rules of the fake Vertica", function () {
   const lab = labFor(this);
   inOrder(this);
   let host: Host;
@@ -36,12 +36,12 @@ describe("the rules of the stand-in for Vertica", function () {
     host = (await lab.open(3))[0]!;
   });
 
-  it("are those that its code raises", () => {
+  it("match the errors that its code raises", () => {
     const raised = new Set([...namesIn(textOf(".py"), "refusal"), "package-running"]);
     deepEqual([...raised].sort(), Object.keys(rules().rule).sort());
   });
 
-  it("have each a scene here, or a test elsewhere that breaks them", () => {
+  it("each have a scene here, or a test elsewhere that violates them", () => {
     const broken = namesIn(textOf(".test.ts"), "breaks");
     const untried = Object.entries(rules().rule).filter(
       ([name, { scene = "" }]) => !(scene in scenes) && !broken.includes(name),
@@ -49,7 +49,7 @@ describe("the rules of the stand-in for Vertica", function () {
     deepEqual(untried, []);
   });
 
-  it("name a page where their words are quoted, and only pages that are listed", () => {
+  it("cite a listed page if their message is quoted", () => {
     for (const [name, { page, words }] of Object.entries(rules().rule)) {
       ok(["quoted", "own"].includes(words), name);
       if (page || words === "quoted") match(rules().pages[page ?? ""] ?? name, /^https:/);
@@ -57,13 +57,13 @@ describe("the rules of the stand-in for Vertica", function () {
   });
 
   for (const [scene, script] of Object.entries(scenes))
-    it(`are broken by their examples in the scene "${scene}"`, async () => {
+    it(`are violated by their examples in the scene "${scene}"`, async () => {
       await host.run(script);
       for (const [name, rule] of Object.entries(rules().rule).filter(([, rule]) => rule.scene === scene))
         breaks(name, await (rule.sql ? host.trySql(rule.sql) : host.try(rule.try!)));
     });
 
-  it("have left the database as it was", async () => {
+  it("leave the database unchanged when they are violated", async () => {
     await host.run("at start_db -d db");
     equal(await host.sql("SELECT * FROM t; SELECT count(*) FROM nodes WHERE node_state = 'UP'"), "1|a\n3");
   });

@@ -8,8 +8,8 @@ const states = "SELECT node_state FROM nodes ORDER BY node_name";
 const upTo = (id: number) => `${id}|${id}|${id}`;
 const verticad = "/opt/vertica/sbin/verticad";
 
-/** The tests go on from one another. */
-describe("the rows of the stand-in for Vertica on three nodes", function () {
+/** Each test continues from the state that the previous one left. */
+describe("a three-node database of the fake Vertica", function () {
   const lab = labFor(this);
   inOrder(this);
   let a: Host, b: Host, c: Host;
@@ -25,7 +25,7 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     await a.write(1, 300);
   });
 
-  it("lie on two nodes each, once they are committed", async () => {
+  it("stores each committed row on two nodes", async () => {
     await b.sql("INSERT INTO t VALUES (999, 'never committed')");
     equal(await c.sql(rows), upTo(300));
     equal(await c.sql("SELECT sum(row_count), max(row_count) < 150 FROM projection_storage"), "600|t");
@@ -33,7 +33,7 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     equal(await c.sql("SELECT count(*) FROM critical_nodes"), "0");
   });
 
-  it("that were acknowledged are all there when a node is killed under a writer", async () => {
+  it("keeps all acknowledged rows if a node is killed during writes", async () => {
     const inserts = Array.from({ length: 60 }, (_, at) => `INSERT INTO t VALUES (${301 + at}, 'x'); COMMIT;`);
     const writer = b.try("vsql -U dbadmin -At | tee /tmp/acknowledged", inserts.join("\n"));
     await b.run("timeout 30 sh -c 'until grep -qs COMMIT /tmp/acknowledged; do sleep 0.01; done'");
@@ -48,7 +48,7 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     equal(await c.sql("SELECT node_name FROM critical_nodes"), "v_db_node0002\nv_db_node0003");
   });
 
-  it("reach a node that returns at a boot, which takes no client until then", async () => {
+  it("recovers a node that returns at boot, which rejects clients until it has recovered", async () => {
     await b.write(361, 560, 4000);
     await a.run(`${verticad} start`);
     await b.answers(
@@ -61,7 +61,7 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     equal(await a.sql(rows), upTo(560));
   });
 
-  it("reach a new machine with the address of a lost one, by force", async () => {
+  it("recovers a new host with the address of a lost one only with --force", async () => {
     await lab.destroy(b);
     b = await lab.add(2);
     await a.run("setup --hosts $ALL");
@@ -74,7 +74,7 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     equal(await b.sql(rows), upTo(560));
   });
 
-  it("cannot be reached when a second node stops, and no boot starts the database", async () => {
+  it("shuts down when a second node stops, and does not start at boot", async () => {
     await a.write(561, 600);
     await a.run("at stop_host -s $A");
     await b.ended();
@@ -82,13 +82,13 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     deepEqual([await a.run("at db_status -s DOWN"), await a.run("at show_active_db")], ["db", ""]);
   });
 
-  it("are all there after a start from the last good epoch with all nodes", async () => {
+  it("keeps all rows when all nodes start from the last good epoch", async () => {
     breaks("start-unclean", await a.try("at start_db -d db"));
     match(await a.run("at restart_db -d db -e last"), /All Nodes are UP/);
     equal(await c.sql(rows), upTo(600));
   });
 
-  it("are all there when two of three nodes start after a loss of power", async () => {
+  it("keeps all rows when two of three nodes start after a power loss", async () => {
     await a.write(601, 610);
     await killAll(a, b, c);
     await c.run("kill $(cat /run/sshd.pid)");
@@ -98,7 +98,7 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     await c.run("/usr/sbin/sshd");
   });
 
-  it("are lost when the database starts with a node that was behind, and without its buddy", async () => {
+  it("loses rows if it starts with a node that was behind and without that node's buddy", async () => {
     const epoch = await a.sql("SELECT get_last_good_epoch()");
     await a.write(611, 700);
     await a.run("at stop_db -d db");
@@ -111,20 +111,20 @@ describe("the rows of the stand-in for Vertica on three nodes", function () {
     equal(await a.sql(rows), upTo(610));
   });
 
-  it("stay lost when the node that had them returns", async () => {
+  it("does not restore the lost rows when the node that had them returns", async () => {
     await a.write(611, 620);
     await b.run("/usr/sbin/sshd");
     await a.run("at restart_node -d db -s $B && at stop_node -s $A");
     equal(await b.sql(rows), upTo(620));
   });
 
-  it("give no database when one node is left, nor when empty ones are forced to start with it", async () => {
+  it("does not start from a single remaining node, even if empty nodes are forced to start with it", async () => {
     await killAll(b, c);
     await Promise.all([a, b].map((host) => host.run("rm -r /data/db")));
     breaks("start-no-quorum", await c.try("at start_db -d db --force"));
   });
 
-  it("of another database of that name do not join it", async () => {
+  it("rejects a node with data from another database of the same name", async () => {
     await c.run("cp -a /data/db /root/earlier && at drop_db -d db && at create_db -d db -s $ALL && at stop_node -s $C");
     await c.run("rm -r /data/db && cp -a /root/earlier /data/db");
     breaks("other-database", await c.try("at restart_node -d db -s $C"));

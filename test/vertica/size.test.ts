@@ -10,8 +10,8 @@ const untilRebalancing = `timeout 30 sh -c "until vsql -U dbadmin -Atc \\"${reba
 /** Leaves a little over 1 MiB on a disk. */
 const fill = "fallocate -l $(($(df --output=avail /data | tail -1) - 1050))K /data/filler";
 
-/** The tests go on from one another. */
-describe("a database of the stand-in for Vertica that grows and shrinks", function () {
+/** Each test continues from the state that the previous one left. */
+describe("a database of the fake Vertica that grows and shrinks", function () {
   const lab = labFor(this);
   inOrder(this);
   let a: Host, b: Host, c: Host, d: Host, e: Host;
@@ -23,14 +23,14 @@ describe("a database of the stand-in for Vertica that grows and shrinks", functi
     await a.run("setup --add-hosts $B,$C,$D,$E");
   });
 
-  it("gets no node where the Community Edition does not permit all that are asked for", async () => {
+  it("adds no node if the request exceeds the Community Edition's limit", async () => {
     const refused = await a.try("at db_add_node -d db -s $B,$C,$D");
     breaks("add-failed", refused);
     breaks("licence-nodes", refused);
     equal(await a.sql("SELECT node_count FROM system"), "1");
   });
 
-  it("has nothing on new nodes, and becomes K-safe only when its tables get buddies", async () => {
+  it("stores nothing on new nodes, and becomes K-safe only when its tables get buddies", async () => {
     await a.run("at db_add_node -d db -s $B,$C");
     equal(await b.sql(holders), "1");
     breaks("too-few-buddies", await b.trySql("SELECT mark_design_ksafe(1)"));
@@ -38,7 +38,7 @@ describe("a database of the stand-in for Vertica that grows and shrinks", functi
     equal(await b.sql(`${holders}; SELECT current_fault_tolerance FROM system`), "1\n2\n3\n1");
   });
 
-  it("gets more nodes with a licence, and no rebalance without room on their disks", async () => {
+  it("accepts more nodes with a licence, and does not rebalance onto a full disk", async () => {
     await a.run("cp /srv/premium.key /tmp && at upgrade_license_key -d db -l /tmp/premium.key");
     await b.run("at db_add_node -d db -s $D,$E");
     await d.run(fill);
@@ -48,20 +48,20 @@ describe("a database of the stand-in for Vertica that grows and shrinks", functi
     await d.run("rm /data/filler");
   });
 
-  it("takes no commit without room on a disk", async () => {
+  it("rejects a commit if a disk is full", async () => {
     await c.run(fill);
     breaks("disk-full", await a.trySql("INSERT INTO t SELECT id + 1000, text FROM t; COMMIT"));
     await c.run("rm /data/filler");
     equal(await a.sql(rows), "100|100");
   });
 
-  it("gives up a rebalance when its session ends", async () => {
+  it("aborts a rebalance when its session ends", async () => {
     await b.run(`vsql -U dbadmin -c 'SELECT rebalance_cluster()' & ${untilRebalancing}; kill $!`);
     await a.answers(rebalancing, "0");
     equal(await a.sql(holders), "1\n2\n3");
   });
 
-  it("gives up a rebalance when a node goes", async () => {
+  it("aborts a rebalance when a node goes down", async () => {
     const rebalance = a.trySql("SELECT rebalance_cluster()");
     await d.run(`${untilRebalancing}; kill -KILL $(cat /data/db/*/vertica.pid)`);
     breaks("cluster-changed", await rebalance);
@@ -69,7 +69,7 @@ describe("a database of the stand-in for Vertica that grows and shrinks", functi
     equal(await a.sql(holders), "1\n2\n3");
   });
 
-  it("rebalances in the background, in a time that its data need, and takes rows meanwhile", async () => {
+  it("rebalances in the background, in a time that depends on the data size, and accepts writes meanwhile", async () => {
     const began = Date.now();
     const second = await b.trySql(`SELECT start_rebalance_cluster(); INSERT INTO t VALUES (101, 'x'); COMMIT;
       SELECT table_name, to_transfer_bytes > 0 FROM rebalance_table_status; SELECT start_rebalance_cluster()`);
@@ -80,7 +80,7 @@ describe("a database of the stand-in for Vertica that grows and shrinks", functi
     equal(await b.sql(`${holders}; ${rows}`), "1\n2\n3\n4\n5\n101|101");
   });
 
-  it("runs without two of five nodes, and ends when they are buddies", async () => {
+  it("survives the loss of two of five nodes, but shuts down if they are buddies", async () => {
     await a.run("at kill_node -s $B,$D");
     equal(await a.sql(rows), "101|101");
     await a.run("at restart_node -d db -s $D && at kill_node -s $C");
@@ -108,7 +108,7 @@ describe("a database of the stand-in for Vertica that grows and shrinks", functi
     equal(await c.run("ls /data"), "");
   });
 
-  it("starts at a boot with the policy always, but not after a crash", async () => {
+  it("starts at boot with the restart policy `always`, but not after a crash", async () => {
     const boot = async () => (await b.try("verticad start; verticad status")).stdout;
     await b.run("verticad stop");
     equal(await boot(), "Vertica: not running");

@@ -6,7 +6,7 @@ import { member } from "../../../support/cluster";
 import { noQuorum, servers } from "./servers";
 
 describe("the provider's own account in Cassandra", () => {
-  it("changes only its password when another authority signs, and members forget the former one", async () => {
+  it("changes only its password after a CA rotation, and invalidates the credentials cache", async () => {
     const authority = { certificate: "new", key: "new key", trusted: [{ certificate: "old", key: "old key" }] };
     const { password } = providerAccounts(authority)[0]!;
     const { ring, done } = servers(
@@ -18,7 +18,7 @@ describe("the provider's own account in Cassandra", () => {
     match(done(), /ALTER ROLE.*nodetool invalidatecredentialscache datastores/s);
   });
 
-  it("is not said to be gone while a member cannot check passwords", async () => {
+  it("is not reported as missing while a member cannot verify passwords", async () => {
     const { ring, done } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
     await rejects(
       fast(() => secure(ring, member("db-2"), { do: "secure", on: ["db-2"], argument: "2" })),

@@ -7,9 +7,9 @@ import { named, running, type Seen } from "./model";
 const options = (some: object = {}): Options =>
   cassandra.options.schema.parse({ racks: ["az1", "az2", "az3"], ...some });
 
-describe("cassandra: what a preview sees of members once other arguments are wanted", () => {
+describe("cassandra: the preview of changed arguments", () => {
   const members = named(3);
-  /** The plan once the options are others, or the members, or the password. */
+  /** Returns the plan after a change of options, members or password. */
   const planned = (was: Options, wanted: Options, more: object = {}): string[] => {
     const change = { members: false, options: { was, wanted }, ...more };
     const observed = Object.entries(running(members)).map(([name, status]) => [
@@ -20,9 +20,9 @@ describe("cassandra: what a preview sees of members once other arguments are wan
   };
   const restarts = [...members.map((name) => `restart ${name}`), "verify db-1 db-2 db-3"];
 
-  it("is nothing new where nothing changes", () => deepEqual(planned(options(), options()), []));
+  it("is empty if nothing changes", () => deepEqual(planned(options(), options()), []));
 
-  it("is a restart for each setting and for the heap, and the settings have their names", () => {
+  it("restarts members for changed settings or heap, and names the settings", () => {
     const wanted = options({ configuration: { concurrent_reads: 64, commitlog_total_space: "2GiB" }, heap: "2G" });
     deepEqual(planned(options(), wanted), [
       "configure db-1 db-2 db-3 (commitlog_total_space at a restart, concurrent_reads at a restart, heap at a restart)",
@@ -30,7 +30,7 @@ describe("cassandra: what a preview sees of members once other arguments are wan
     ]);
   });
 
-  it("is no restart for a setting that servers take while they run, in a value that `nodetool` can give them", () => {
+  it("has no restart for a runtime setting whose value `nodetool` can apply", () => {
     const was = options({ configuration: { compaction_throughput: "16MiB/s" } });
     const configured = (words: string) => [`configure db-1 db-2 db-3 (${words})`];
     const verified = "verify db-1 db-2 db-3";
@@ -43,7 +43,7 @@ describe("cassandra: what a preview sees of members once other arguments are wan
     ]);
   });
 
-  it("is a restart where one is asked for, or the newest release", () => {
+  it("restarts members if `restartTrigger` or `upgradeTrigger` changes", () => {
     for (const trigger of ["restartTrigger", "upgradeTrigger"])
       deepEqual(planned(options(), options({ [trigger]: "1" })), [
         `configure db-1 db-2 db-3 (${trigger} at a restart)`,
@@ -51,7 +51,7 @@ describe("cassandra: what a preview sees of members once other arguments are wan
       ]);
   });
 
-  it("is no restart where members come, go, or get another password", () => {
+  it("has no restart if the members or the password change", () => {
     deepEqual(planned(options(), options(), { members: true }), ["configure db-1 db-2 db-3", "verify db-1 db-2 db-3"]);
     deepEqual(planned(options(), options(), { passwords: "another password" }), [
       "secure db-1 (another password)",
@@ -59,7 +59,7 @@ describe("cassandra: what a preview sees of members once other arguments are wan
     ]);
   });
 
-  it("is as before of a member that cannot be seen", () => {
+  it("leaves the status of an unreachable member unchanged", () => {
     const unseen = { is: "unreachable", why: "timed out" } as const;
     equal(cassandra.options.withPendingChange(unseen, { members: true }), unseen);
   });

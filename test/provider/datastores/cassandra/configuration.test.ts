@@ -30,8 +30,8 @@ const settings = (name: string, hasData: boolean) => {
 };
 const seedsIn = ({ seed_provider: [{ parameters }] }: Settings) => parameters[0];
 
-describe("Cassandra's settings of a member", () => {
-  it("are a cassandra.yaml, with what the user gave, TLS at both ends, and each write on the disk", () => {
+describe("the settings of a Cassandra member", () => {
+  it("include the user's configuration, internode and client TLS, and a synced commit log", () => {
     const all = settings("shop-2", true);
     equal(all.compaction_throughput, "64MiB/s");
     equal(all.listen_address, "192.0.2.2");
@@ -41,25 +41,25 @@ describe("Cassandra's settings of a member", () => {
     equal(all.authenticator, "PasswordAuthenticator");
   });
 
-  it("name three seeds, and a member itself only once it has data", () => {
+  it("list up to three seeds, and include the member itself only once it has data", () => {
     deepEqual(seedsIn(settings("shop-2", false)), { seeds: "192.0.2.1:7000,192.0.2.3:7000" });
     deepEqual(seedsIn(settings("shop-2", true)), { seeds: "192.0.2.1:7000,192.0.2.2:7000,192.0.2.3:7000" });
     deepEqual(seedsIn(settings("shop-4", true)), { seeds: "192.0.2.1:7000,192.0.2.2:7000,192.0.2.3:7000" });
   });
 
-  it("put members into racks in turn, by the number in their names", () =>
+  it("assign members to racks round-robin, by the number in their names", () =>
     deepEqual(
       members.map(({ name }) => renderRackProperties(spec.options, name)),
       ["az1", "az2", "az1", "az2"].map((rack) => `dc=dc1\nrack=${rack}\n`),
     ));
 
-  it("have no key and no password in them", () => {
+  it("contain no key or password", () => {
     const text = renderCassandraYaml(spec, members[0]!, authority, members);
     equal(text.includes("KEY"), false);
     equal(text.includes(providerAccounts(authority)[0]!.password), false);
   });
 
-  it("are refused where they are the package's own, or cannot be", () => {
+  it("are rejected if the package manages them or they are invalid", () => {
     const wrong = (value: object) =>
       validationFailuresOf(optionsSchema, { ...given, ...value }).map(({ property }) => property);
     deepEqual(wrong({ configuration: { seed_provider: [] } }), ["configuration.seed_provider"]);

@@ -7,13 +7,13 @@ import {
 import { fast } from "../../../support/clock";
 import { servers } from "./servers";
 
-describe("a server of Cassandra that has ended", () => {
+describe("a Cassandra server that has exited", () => {
   const guest = (log: string, state = "failed") => ({
     name: "db-1",
     probe: async (command: string) => (command.includes("journalctl") ? log : `ActiveState=${state}`),
   });
 
-  it("says why in the words of its journal", async () => {
+  it("is reported with the error from its journal", async () => {
     await throwIfServerExited(guest("", "active") as never);
     await rejects(
       throwIfServerExited(guest("ERROR no disk") as never),
@@ -22,7 +22,7 @@ describe("a server of Cassandra that has ended", () => {
     await rejects(throwIfServerExited(guest("") as never), /its journal shows no error/);
   });
 
-  it("is made anew where it was away for longer than deletes are remembered", () =>
+  it("must be replaced if it was down for longer than gc_grace_seconds", () =>
     rejects(
       throwIfServerExited(
         guest("There are tables for which gc_grace_seconds is older than the lastly known time") as never,
@@ -31,13 +31,13 @@ describe("a server of Cassandra that has ended", () => {
     ));
 });
 
-describe("a server of Cassandra that lists itself as up and normal", () => {
-  it("does not serve while it still gets the rows of a lost member", async () => {
+describe("a Cassandra server that lists itself as up and normal", () => {
+  it("does not count as serving while it streams the data of a lost member", async () => {
     const { ring } = servers({ mode: "JOINING", unit: "activating", letters: "UN" });
     deepEqual(await findServingMembers(ring), ["db-1"]);
   });
 
-  it("passes no gate until it listens for clients", async () => {
+  it("fails the health gate until it listens for clients", async () => {
     const { ring, second } = servers({ mode: "NORMAL", unit: "activating", letters: "UN" });
     const passed = () => fast(async () => waitForHealthyRing(ring, ["db-1", "db-2"], await ring.guest("db-1")));
     await rejects(passed(), /the client port is closed on db-2/);
@@ -46,7 +46,7 @@ describe("a server of Cassandra that lists itself as up and normal", () => {
   });
 });
 
-describe("a ring of Cassandra with two versions of the schema", () => {
+describe("a Cassandra ring with two schema versions", () => {
   const passed = (...releases: string[]) => {
     const lines = ["a".repeat(36), "b".repeat(36), ...releases].map((each) => `\t${each}: [198.18.0.11]\n`);
     const answers = { "nodetool describecluster": lines.join("") };
@@ -54,7 +54,7 @@ describe("a ring of Cassandra with two versions of the schema", () => {
     return fast(async () => waitForHealthyRing(ring, ["db-1", "db-2"], await ring.guest("db-2")));
   };
 
-  it("passes a gate only while it runs two major versions", async () => {
+  it("passes the health gate only while it runs two major versions", async () => {
     await rejects(passed("5.0.8", "5.0.9"), /the ring has 2 schema versions/);
     await passed("4.1.10", "5.0.9");
   });

@@ -9,7 +9,7 @@ const set =
   (observed, name) =>
     void Object.assign(observed[name]!, change);
 
-/** Puts another sight in a member's place. The others see it down, where it was in their ring. */
+/** Replaces a member's status. If it was in the ring, the other members see it as down. */
 const replace =
   (status: Status): Happens =>
   (observed, name) => {
@@ -29,7 +29,7 @@ const happens: Record<string, Happens> = {
     Object.assign(observed[name]!, { data: false });
   },
   unreachable: replace({ is: "unreachable", why: "timed out" }),
-  // The provider does not reach it, and the others do.
+  // The provider cannot reach it, but the other members can.
   cut: (observed, name) => void (observed[name] = { is: "unreachable", why: "timed out" }),
   foreign: replace({ is: "foreign", why: "it holds ext4" }),
   silent: (observed, name) => {
@@ -51,7 +51,7 @@ const happens: Record<string, Happens> = {
   files: (observed, name, [files]) => void Object.assign(observed[name]!, { files }),
   by: (observed, name, [authorities = ""]) =>
     void Object.assign(observed[name]!, { authorities: authorities.split("+") }),
-  // GiB that it holds, and that are free.
+  // Its used and free space, in GiB.
   holds: (observed, name, [held, free]) =>
     void Object.assign(observed[name]!, { space: { held: Number(held) * 2 ** 30, free: Number(free) * 2 ** 30 } }),
   copies: (observed, name, [copies, fewest = copies]) =>
@@ -67,11 +67,11 @@ const happens: Record<string, Happens> = {
   },
   held: (observed, name) => after(observed, { do: "hold", on: [name] }, []),
   left: (observed, name) => after(observed, { do: "leave", on: [name] }, []),
-  // It left, and its volume does not say so.
+  // It left, but its volume has no marker for that.
   unmarked: (observed, name) => {
     Object.assign(observed[name]!, { left: false });
   },
-  // The others took it out of their ring while it was down.
+  // The other members removed it from the ring while it was down.
   removed: (observed, name) => {
     const { was } = observed[name] as Down;
     agree(
@@ -80,7 +80,7 @@ const happens: Record<string, Happens> = {
     );
     if (was) (observed[name] as Down).was = { ...was, state: "gone" };
   },
-  // A step on it was cut: `db-4=cut-in:join:2` shows the third of what may be seen then.
+  // A step on it was interrupted: `db-4=cut-in:join:2` selects the third possible intermediate state.
   "cut-in": (observed, name, [act = "", index, what]) => {
     const wanted = Object.keys(observed);
     Object.assign(observed[name]!, { installed: true, mounted: true, configured: true });
@@ -90,7 +90,7 @@ const happens: Record<string, Happens> = {
   },
 };
 
-/** What happens to members, one word each: `db-2=blank`, or to all: `all=by:2+1`. */
+/** Applies an event to one member (`db-2=blank`) or to all members (`all=by:2+1`). */
 export function happened(observed: Seen, word: string): Seen {
   const [, who = "", act = "", rest] = /^(all|db-\d+)=([a-z-]+)(?::(.+))?$/.exec(word) ?? [];
   if (who === "all")

@@ -4,14 +4,14 @@ import { after, agree, copied, enter, marksOf, placesIn, stop, upOf, type Down, 
 
 const unmarked = { hasHadData: false, left: false };
 
-/** What a member shows that gets its rows, and when its server is killed at that. */
+/** Returns the states of a member that is streaming its data, including those after its server is killed. */
 function halfIn(observed: Seen, name: string): Seen[] {
   const places = placesIn(observed);
   const marks = { ...marksOf(observed[name]!), ...unmarked };
   const shown = (status: Status, seenAs?: string): Seen => {
     const next = { ...copied(observed), [name]: status };
     agree(next, places);
-    // Those that run remember for half a minute who was joining.
+    // Running members remember a joining member for 30 seconds.
     if (seenAs !== undefined)
       for (const [other, view] of runningMembers(Object.entries(next))) if (other !== name) view.ring[name] = seenAs;
     return next;
@@ -26,7 +26,7 @@ function halfIn(observed: Seen, name: string): Seen[] {
   ];
 }
 
-/** What a member shows that has its rows, and no mark that says so: it runs, or is killed then. */
+/** Returns the states of a member that has its data but no marker yet, both running and killed. */
 function unverified(observed: Seen, name: string): Seen[] {
   const runs = copied(observed);
   enter(runs, name, unmarked);
@@ -35,7 +35,7 @@ function unverified(observed: Seen, name: string): Seen[] {
   return [runs, killed];
 }
 
-/** What a member shows that has just been started: it answers before it finds itself in its ring. */
+/** Returns the states of a member that has just started. It responds before it appears in its own ring. */
 function justStarted(observed: Seen, name: string): Seen[] {
   const self = observed[name]!;
   const was = self.was ?? { ...upOf(name), ...marksOf(self) };
@@ -45,7 +45,7 @@ function justStarted(observed: Seen, name: string): Seen[] {
   ];
 }
 
-/** What a member shows that hands over its rows, that has done so, and when its server is killed then. */
+/** Returns the states of a member during and after its decommission, including those after its server is killed. */
 function halfOut(observed: Seen, name: string): Seen[] {
   if (!isServing(observed[name]!)) {
     const stopped = copied(observed);
@@ -55,7 +55,7 @@ function halfOut(observed: Seen, name: string): Seen[] {
   const places = placesIn(observed);
   const shown = (change: object, left: string[]): Seen => {
     const next = copied(observed);
-    // Its volume is marked first: no later run takes it for one that never joined.
+    // The volume is marked first, so that no later run mistakes the member for one that never joined.
     Object.assign(next[name]!, { hasHadData: true }, change);
     agree(next, left);
     return next;
@@ -67,7 +67,7 @@ function halfOut(observed: Seen, name: string): Seen[] {
   return [shown({ state: "leaving" }, places), gone, shown({ state: "gone", left: true }, others), killed];
 }
 
-/** What the guests may show when `step` is cut on its first member, beside doing nothing and being done. */
+/** Returns the possible intermediate states if `step` is interrupted on its first member. */
 export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
   const [name] = step.on as [string];
   const shows = (change: object): Seen => ({
@@ -87,7 +87,7 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
         view.secured = (observed[name] as RunningStatus).secured;
       return [next];
     }
-    // The marker says that it left until there is nothing of its data any more.
+    // The `left` marker stays until all of the member's data is gone.
     case "clean":
       return [shows({ hasHadData: true, left: true }), shows({ hasHadData: true, left: true, data: false })];
     case "restart":

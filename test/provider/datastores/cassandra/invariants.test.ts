@@ -6,7 +6,7 @@ import { during } from "./interruptions";
 import { after, blank, named, running, upOf, type Down, type Seen, type Status } from "./model";
 import { isWell, run } from "./run";
 
-/** One that was in a ring, handed over its rows, and kept its volume. */
+/** Returns the status of a member that was decommissioned and kept its volume. */
 const returned = (name: string): Down => {
   const was = { ...upOf(name), state: "gone" as const, left: true };
   return {
@@ -22,8 +22,8 @@ const returned = (name: string): Down => {
 };
 
 /**
- * Rings of up to six that are to be made, or that run, and whose size or settings are to be others. Who comes may bring
- * what it took along when it left.
+ * New or running rings of up to six members, whose size or settings change. A joining member may still have the data
+ * from when it left.
  */
 const changes = fc
   .record({

@@ -9,8 +9,8 @@ const failed = { mode: "JOINING_FAILED", unit: "activating", letters: "UJ" };
 const normal = { mode: "NORMAL", unit: "active", letters: "UN" };
 const step = { do: "join" as const, on: ["db-2"] };
 
-describe("a member of Cassandra that joins", () => {
-  it("ends the run once its stream has failed, and is not marked", async () => {
+describe("a joining Cassandra member", () => {
+  it("fails the run and is not marked if its stream fails", async () => {
     const { ring, done } = servers(down, { "systemctl start": failed });
     await rejects(
       fast(() => join(ring, member("db-2"), step)),
@@ -19,7 +19,7 @@ describe("a member of Cassandra that joins", () => {
     doesNotMatch(done(), /"hasHadData":true/);
   });
 
-  it("is started again after that, fetches all rows, and drops those of the first try", async () => {
+  it("is restarted after a failed join, streams all data again, and cleans up the first attempt", async () => {
     const { ring, done } = servers(failed, { "systemctl stop": down, "systemctl start": normal });
     await fast(() => join(ring, member("db-2"), step));
     match(
@@ -28,7 +28,7 @@ describe("a member of Cassandra that joins", () => {
     );
   });
 
-  it("chooses its tokens for two copies in a ring of two racks, and only there", async () => {
+  it("allocates tokens for replication factor 2 only in a ring with two racks", async () => {
     const toldIn = async (rack: string) => {
       const { ring, done } = servers({ ...failed, rack }, { "systemctl stop": down, "systemctl start": normal });
       await fast(() => join(ring, member("db-2"), step));
@@ -38,7 +38,7 @@ describe("a member of Cassandra that joins", () => {
     doesNotMatch(await toldIn("az1"), /_replication_factor=2/);
   });
 
-  it("is repaired before it is marked, if it takes the place of a lost one", async () => {
+  it("is repaired before it is marked if it replaces a lost member", async () => {
     const { ring, done } = servers({ ...down, letters: "DN" }, { "systemctl start": normal });
     await fast(() => join(ring, member("db-2"), { ...step, argument: "lost" }));
     match(done(), /replace_address_first_boot=198\.18\.0\.12.*nodetool repair --full.*"hasHadData":true/s);

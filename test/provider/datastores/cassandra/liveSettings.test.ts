@@ -3,21 +3,21 @@ import { renderCassandraYaml, parseSettings } from "../../../../provider/datasto
 import { liveSettingCommands, liveSettingArgs } from "../../../../provider/datastores/cassandra/liveSettings";
 import { optionsSchema } from "../../../../provider/datastores/cassandra/options";
 
-describe("a setting that Cassandra takes while it runs", () => {
-  it("is given by `nodetool` in its own unit", () => {
+describe("a Cassandra setting that can be changed at runtime", () => {
+  it("is converted to the unit that `nodetool` expects", () => {
     deepEqual(liveSettingArgs("compaction_throughput", "32MiB/s"), ["setcompactionthroughput", "32"]);
     deepEqual(liveSettingArgs("hinted_handoff_throttle", "2MiB"), ["sethintedhandoffthrottlekb", "2048"]);
     deepEqual(liveSettingArgs("max_hint_window", "1d"), ["setmaxhintwindow", "86400000"]);
     deepEqual(liveSettingArgs("write_request_timeout", undefined), ["settimeout", "write", "2000"]);
   });
 
-  it("waits for a restart where `nodetool` cannot say the value, or has no word for the setting", () => {
+  it("needs a restart if `nodetool` cannot express the value or has no command for the setting", () => {
     deepEqual(liveSettingArgs("compaction_throughput", "500KiB/s"), undefined);
     deepEqual(liveSettingArgs("compaction_throughput", { size: 1 }), undefined);
     deepEqual(liveSettingArgs("concurrent_reads", 64), undefined);
   });
 
-  it("is told to a server only where its file says otherwise, and with its default where it is taken out", () => {
+  it("is applied only if the server's file differs, and is reset to its default when removed", () => {
     const member = { name: "shop-1", address: "192.0.2.1", server: "s", volume: "v" };
     const fileWith = (configuration: object) => {
       const given = optionsSchema.parse({ racks: ["az1"], configuration });

@@ -8,7 +8,7 @@ import {
 } from "../../../../provider/datastores/cassandra/status";
 import type { Step } from "../../../../provider/planning/step";
 
-/** What a guest shows, and what its volume holds of it while its server does not run. */
+/** A member's status. While its server is down, `was` holds the state that is stored on its volume. */
 export type Status = Shown & { was?: RunningStatus };
 export type Seen = Record<string, Status>;
 export type Down = Extract<Shown, { is: "down" }> & { was?: RunningStatus };
@@ -25,7 +25,7 @@ export const blank: Status = {
   left: false,
 };
 
-/** Members are dealt to three racks. */
+/** Assigns members to three racks round-robin. */
 const rackOf = (name: string): string => ["az1", "az2", "az3"][(Number(name.split("-")[1]) - 1) % 3]!;
 
 export const upOf = (name: string): RunningStatus => ({
@@ -41,7 +41,7 @@ export const upOf = (name: string): RunningStatus => ({
   ...prepared,
 });
 
-/** A ring that lacks nothing, with a keyspace of clients that has so many copies of each row. */
+/** Returns a healthy ring with a user keyspace whose replication factor is `copies`. */
 export function running(names: string[], copies?: number): Seen {
   const observed = Object.fromEntries(
     names.map((name): [string, Status] => [
@@ -58,11 +58,11 @@ export function running(names: string[], copies?: number): Seen {
   return observed;
 }
 
-/** Each sight anew. Its ring is shared: whoever changes one gives a member another, and never changes the one it has. */
+/** Copies each status. The rings are shared, so replace a member's ring instead of mutating it. */
 export const copied = (observed: Seen): Seen =>
   Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, { ...status }]));
 
-/** The members that rows are dealt to, as those that run say; or the data of those that do not. */
+/** Returns the token owners, according to the running members or else the data of the stopped ones. */
 export function placesIn(observed: Seen): string[] {
   const views = runningMembers(Object.entries(observed)).filter(([, { state }]) =>
     ["normal", "leaving"].includes(state),
@@ -74,7 +74,7 @@ export function placesIn(observed: Seen): string[] {
   return [...new Set(rings.flatMap(({ ring }) => Object.keys(ring).filter((name) => !ring[name]!.endsWith("J"))))];
 }
 
-/** Has all that run see the same ring, in which these have a place. */
+/** Gives all running members the same view of the ring, with `places` as its token owners. */
 export function agree(observed: Seen, places: string[]): void {
   const letters = (name: string): string => {
     const status = observed[name];
@@ -90,7 +90,7 @@ export function agree(observed: Seen, places: string[]): void {
   }
 }
 
-/** What a gate waits for: it would wait in vain while anybody in the ring is down, but for these. */
+/** Models a health gate: throws if any member of the ring is down, apart from those in `except`. */
 function expectUp(observed: Seen, what: string, except: string[] = []): void {
   const away = placesIn(observed).filter((name) => !except.includes(name) && !isServing(observed[name] ?? blank));
   const moving = runningMembers(Object.entries(observed)).filter(
@@ -100,7 +100,7 @@ function expectUp(observed: Seen, what: string, except: string[] = []): void {
   if (names.length > 0) throw new Error(`${what} waits in vain for ${names.join(", ")}`);
 }
 
-/** What is on the volume of a member, or on its server's own disk, whether it runs or not. */
+/** Returns the state on a member's volume and root disk, whether or not it is running. */
 export const marksOf = (status: Status): CommonStatus => {
   const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as CommonStatus;
   const { version, writtenBy, files, surplus, held, unheld } = others;
@@ -112,7 +112,7 @@ export const marksOf = (status: Status): CommonStatus => {
   ) as CommonStatus;
 };
 
-/** Stops a server, or has it lose power: its volume holds all that it had. */
+/** Stops a server, or models a power loss. Its volume keeps all data. */
 export function stop(observed: Seen, name: string): void {
   const status = observed[name]!;
   if (status.is === "down") return;
@@ -122,7 +122,7 @@ export function stop(observed: Seen, name: string): void {
   agree(observed, places);
 }
 
-/** Starts a server on its own data. Who hands over its rows when it stops, has them again. */
+/** Starts a server on its own data. A member that was decommissioning when it stopped owns its data again. */
 export function start(observed: Seen, name: string): void {
   const self = observed[name]!;
   if (isServing(self)) return;
@@ -144,7 +144,7 @@ export function start(observed: Seen, name: string): void {
   agree(observed, places);
 }
 
-/** Takes a member into the ring, with all rows that it is to have. */
+/** Adds a member to the ring, with all the rows that it should own. */
 export function enter(observed: Seen, name: string, marks: object): void {
   const places = placesIn(observed);
   const teller = runningMembers(Object.entries(observed)).find(([, status]) => isServing(status))?.[1];
@@ -187,7 +187,7 @@ function join(observed: Seen, name: string, isLost: boolean): void {
   enter(observed, name, joined);
 }
 
-/** Has a member hand over its rows. One that has none to hand over, or has done so, is only stopped. */
+/** Decommissions a member. If it owns no data or is already decommissioned, it is only stopped. */
 function leave(observed: Seen, name: string): void {
   const self = observed[name]!;
   const places = placesIn(observed);
@@ -207,7 +207,7 @@ function leave(observed: Seen, name: string): void {
   );
 }
 
-/** The accounts come to as many members as there will be. That compares rows with all that hold them. */
+/** Replicates the accounts to match the desired number of members. This runs a repair with all their replicas. */
 function secure(observed: Seen, wanted: string[], copies?: string): void {
   expectUp(observed, "a repair of the accounts");
   const serving = runningMembers(Object.entries(observed)).filter(([, view]) => isServing(view));
@@ -225,14 +225,14 @@ function remove(observed: Seen, name: string): void {
   );
 }
 
-/** The version that is wanted, where that is another; else the one that was there. */
+/** Installs the desired version if the step names one. Otherwise keeps the previous version. */
 function install(self: CommonStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
   delete self.unheld;
 }
 
-/** What is not on the volume is gone. */
+/** Discards all state that is not on the volume. */
 function onNewDisk(self: CommonStatus): void {
   if (self.version !== undefined) self.writtenBy ??= self.version;
   Object.assign(self, { installed: false, mounted: false, configured: false });
@@ -267,7 +267,7 @@ function restart(observed: Seen, name: string, step: Step): void {
 const acts: Record<string, Act> = {
   install: (observed, name, { note: words }) => install(observed[name] as CommonStatus, words),
   mount: (observed, name) => void Object.assign(observed[name]!, { mounted: true }),
-  // With which options a silent server runs is seen to be as before, until it is started anew.
+  // The observed options of an unresponsive server stay the same until it is restarted.
   configure: (observed, name) =>
     void (observed[name]!.is !== "silent" && Object.assign(observed[name]!, { configured: true })),
   bootstrap,
@@ -305,7 +305,7 @@ const acts: Record<string, Act> = {
   },
 };
 
-/** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
+/** Returns the statuses after `step` has run on `on`. `wanted` lists the desired members of the whole plan. */
 export function after(observed: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
   const next = copied(observed);
   if (step.do === "verify") verify(next, wanted, on);

@@ -33,8 +33,8 @@ const ring = {
   "198.18.2.73": { letters: "UJ", id: "2e130ec3-e8ae-4505-a6c6-ef8bc6fc6104", rack: "az3" },
 };
 
-describe("what nodetool of Cassandra 5.0.9 prints", () => {
-  it("says who is in the ring, how many versions of the schema there are, and how many copies", async () => {
+describe("the nodetool output of Cassandra 5.0.9", () => {
+  it("gives the ring's members, the number of schema versions, and the replication factors", async () => {
     const { told } = await readClusterInfo(guestThat(status, cluster));
     deepEqual(told!.ring, ring);
     equal(told!.schemas, 1);
@@ -42,24 +42,24 @@ describe("what nodetool of Cassandra 5.0.9 prints", () => {
     deepEqual(await readRing(guestThat(status)), ring);
   });
 
-  it("counts the copies of a client's keyspace whose name begins with `system`", async () => {
+  it("includes the replication factor of a user keyspace whose name begins with `system`", async () => {
     const renamed = cluster.replace("notes ->", "system_notes ->").replace("shop ->", "systems ->");
     const { told } = await readClusterInfo(guestThat(status, renamed));
     deepEqual(replicationFactorsOf(told!), { copies: 5, fewest: 1, own: 2 });
   });
 
-  it("names a rack whose zone has a blank in its name", async () => {
+  it("is parsed correctly if a rack name contains a space", async () => {
     const rack = (await readRing(guestThat(status.replace("az2", "Hall B"))))?.["198.18.2.205"]?.rack;
     equal(rack, "Hall B");
   });
 
-  it("is asked for once by callers at the same time, and again by a later one", async () => {
+  it("is fetched once for concurrent callers, and again for a later caller", async () => {
     const guest = guestThat(status);
     deepEqual(await Promise.all([readRing(guest), readRing(guest)]), [ring, ring]);
     equal(await readRing(guest), undefined);
   });
 
-  it("says why it says nothing", async () => {
+  it("gives the reason if nodetool fails", async () => {
     const refused = "nodetool: Failed to connect to '127.0.0.1:7199' - ConnectException: 'Connection refused'.";
     deepEqual(await readClusterInfo({ probe: async () => `--- failed: ${refused}\n` } as never), { why: refused });
     equal(await readRing(guestThat("")), undefined);

@@ -7,14 +7,14 @@ const ring = ["1", "2"]
   .map((n) => `UN  192.0.2.${n}  1 KiB  16  50%  00000000-0000-0000-0000-00000000000${n}  az${n}`)
   .join("\n");
 
-describe("a member of Cassandra", () => {
-  it("is not taken out without its rows where another does not say whether it holds any", async () => {
+describe("a Cassandra member", () => {
+  it("is not removed if another member cannot report whether it owns data", async () => {
     const done: string[] = [];
     let asked = 0;
     const guest = (name: string) => ({
       name,
       log: () => undefined,
-      // The other one answers at first, and then no more.
+      // db-1 responds to the first query only.
       probe: async (command: string) =>
         !command.includes("nodetool status") || (name === "db-1" && asked++ > 0) ? "" : ring,
       run: async (command: string) => void done.push(command),
@@ -26,11 +26,14 @@ describe("a member of Cassandra", () => {
       leaving: members.slice(1),
       guest: async (n: string) => guest(n),
     };
-    await rejects(leave(cluster as never, members[1]!, { do: "leave", on: ["db-2"] }), /whether db-2 owns data, because nodetool does not respond on db-1/);
+    await rejects(
+      leave(cluster as never, members[1]!, { do: "leave", on: ["db-2"] }),
+      /whether db-2 owns data, because nodetool does not respond on db-1/,
+    );
     deepEqual(done, []);
   });
 
-  it("does its own job after one that an earlier run left, and waits for it also before it has begun", async () => {
+  it("waits for a job from an earlier run, then for its own job, even while that is still queued", async () => {
     const states = ["active", "inactive", "run", "inactive\nJob=7", "activating", "inactive", "inactive"];
     const guest = {
       name: "db-1",
@@ -45,7 +48,7 @@ describe("a member of Cassandra", () => {
     deepEqual(states, []);
   }).timeout(20_000);
 
-  it("is given no password that cqlsh would read otherwise, and shows none", () => {
+  it("rejects a password that cqlsh would misread, without printing it", () => {
     for (const password of ["secret\n---\nDROP", " secret", "secret "])
       throws(
         () => cqlshCredentials({ name: "admin", password }),

@@ -6,8 +6,8 @@ import { fast } from "../../../support/clock";
 import { member } from "../../../support/cluster";
 import { noQuorum, servers, type Server } from "./servers";
 
-describe("a look at a member of Cassandra", () => {
-  /** How db-1 sees db-2, whose letters become `UN` after so many seconds; and how many the look took. */
+describe("observing a Cassandra member", () => {
+  /** Observes db-1 while db-2 becomes `UN` after `seconds`. Returns db-2's status code, and whether the call waited. */
   async function seenAfter(seconds: number, first: Omit<Server, "letters">) {
     const { ring, second } = servers({ ...first, letters: "DN" });
     return fast(async () => {
@@ -18,20 +18,20 @@ describe("a look at a member of Cassandra", () => {
     });
   }
 
-  it("waits until it sees another up that starts, or has just started", async () => {
+  it("waits until the member sees a starting or newly started peer as up", async () => {
     deepEqual(await seenAfter(20, { mode: "STARTING", unit: "activating" }), ["UN", "waited"]);
     deepEqual(await seenAfter(20, { mode: "NORMAL", unit: "active" }), ["UN", "waited"]);
   });
 
-  it("ends with what it sees where they do not find each other", async () =>
+  it("returns the last observation if the members never see each other", async () =>
     deepEqual(await seenAfter(Infinity, { mode: "NORMAL", unit: "active" }), ["DN", "waited"]));
 
-  it("does not wait for one that is down, or gets the rows of a lost member", async () => {
+  it("does not wait for a peer that is down or is replacing a lost member", async () => {
     deepEqual(await seenAfter(20, { mode: "", unit: "inactive" }), ["DN", "at once"]);
     deepEqual(await seenAfter(20, { mode: "JOINING", unit: "activating" }), ["DN", "at once"]);
   });
 
-  it("sees a member up that cannot check passwords without the others", async () => {
+  it("reports a member as up even if it has no quorum to verify passwords", async () => {
     const { ring } = servers({ mode: "NORMAL", unit: "active", letters: "UN", answers: { cqlsh: noQuorum } });
     const status = (await observe(ring, member("db-2"))) as RunningStatus;
     equal(status.is, "up");

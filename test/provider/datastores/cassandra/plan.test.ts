@@ -17,7 +17,7 @@ const {
   afterServerReplaced: underNew,
 } = predictionsOf(previewModel);
 
-/** `3`: db-1 to db-3; else their names. */
+/** Expands a count such as `3` to db-1 to db-3. Other words are member names. */
 const members = (words: string[]): string[] => (/^\d+$/.test(words[0]!) ? named(Number(words[0])) : words);
 
 describe("cassandra plan", () => {
@@ -46,30 +46,30 @@ describe("cassandra: a new server over the volume of a member that had left", ()
   });
 });
 
-describe("cassandra: what a preview remembers", () => {
+describe("cassandra: a preview from the stored status", () => {
   const recalled = (observed: Seen) => recall(Object.keys(observed), kept(observed));
 
-  it("of a cluster of which nothing is known is that it is well", () => {
+  it("assumes that a cluster without a stored status is healthy", () => {
     for (const count of [1, 2, 3, 5]) nothingIsToDo(recall(named(count), {}));
   });
 
-  it("of one that was seen is what was seen", () => {
+  it("uses the last observation of a cluster", () => {
     const observed = seenAs(3, "all=copies:3", "db-2=surplus", "db-3=down");
     deepEqual(recalled(observed), observed);
   });
 
-  it("of a member that was starting, or away for a moment, is that it is back", () => {
+  it("assumes that a starting or briefly unavailable member is up again", () => {
     const observed = seenAs(3, "db-2=down", "db-2=cut-in:start:0");
     nothingIsToDo(recalled(observed));
     nothingIsToDo(recalled(seenAs(3, "db-1=sees:db-2:DN")));
   });
 
-  it("of a member of which nothing is known beside others is that it is one of them", () => {
+  it("assumes that a member without a stored status belongs to the others' ring", () => {
     const { "db-3": _, ...others } = running(named(3));
     nothingIsToDo(recall(named(3), others));
   });
 
-  it("of one that is down, and of what a member lacks, is just that", () => {
+  it("remembers that a member is down or has pending work", () => {
     deepEqual(answer({ members: named(3) }, recalled(seenAs(3, "db-2=down"))), ["start db-2", "verify"]);
     deepEqual(answer({ members: named(3) }, recalled(seenAs(3, "db-2=surplus"))), [
       "tidy db-2",
@@ -78,7 +78,7 @@ describe("cassandra: what a preview remembers", () => {
     deepEqual(answer({ members: named(3) }, recalled(seenAs(3, "all=old")))[0], "restart db-1");
   });
 
-  it("of one that never could be seen is that it is new, or has still to leave", () => {
+  it("assumes that a member that was never reachable is new, or still has to leave", () => {
     const observed = seenAs(3, "db-3=unreachable");
     deepEqual(recall(named(3), observed)["db-3"], cassandra.model.newServer);
     deepEqual(answer({ members: named(2) }, recall(named(3), observed, ["db-3"])).slice(-2), [
@@ -87,7 +87,7 @@ describe("cassandra: what a preview remembers", () => {
     ]);
   });
 
-  it("of members that are to be forgotten is that the others see them down", () => {
+  it("assumes that the other members see a member in `forget` as down", () => {
     const observed = seenAs(4);
     const there = recall(named(3), observed);
     deepEqual(answer({ members: named(3), forget: ["db-4"] }, { ...there, "db-4": unreachableStatus("gone") }), [
@@ -99,20 +99,23 @@ describe("cassandra: what a preview remembers", () => {
     ]);
   });
 
-  it("of a ring with strangers is that it has them", () =>
-    match(answer({ members: named(3) }, recalled(seenAs(3, "all=sees:198.18.0.9:UN")))[0]!, /one ring, with no unmanaged nodes/));
+  it("remembers that a ring has unmanaged nodes", () =>
+    match(
+      answer({ members: named(3) }, recalled(seenAs(3, "all=sees:198.18.0.9:UN")))[0]!,
+      /one ring, with no unmanaged nodes/,
+    ));
 
-  it("is nothing that changes by itself", () => {
+  it("stores no volatile fields", () => {
     const observed = seenAs(3);
     deepEqual(kept(seenAs(3, "all=holds:10:30")), kept(observed));
   });
 
-  it("of a cluster that was stopped is that it only has to be started", () =>
+  it("assumes that a stopped cluster only has to be started", () =>
     deepEqual(answer({ members: named(5) }, stopped(named(5))), ["start db-1 db-2 db-3", "start db-4 db-5", "verify"]));
 });
 
-describe("cassandra: a server that is made again", () => {
-  it("over its volume has its rows, and all that its volume says", () => {
+describe("cassandra: a recreated server", () => {
+  it("keeps the data and markers on its volume", () => {
     const marks = { hasHadData: true, left: false, installed: false, mounted: false, configured: false };
     deepEqual(underNew(running(["db-1"])["db-1"]!), { is: "down", data: true, ...marks });
     deepEqual(underNew(seenAs(1, "db-1=surplus", "db-1=is:4.1")["db-1"]!), {
@@ -123,23 +126,28 @@ describe("cassandra: a server that is made again", () => {
     deepEqual(underNew(cassandra.model.newServer), cassandra.model.newServer);
   });
 
-  it("is as new where nobody knows what it held, and somebody else's where that was seen", () => {
+  it("counts as new if the member was unreachable, and stays foreign if its volume was foreign", () => {
     const { "db-1": unseen, "db-2": foreign } = seenAs(2, "db-1=unreachable", "db-2=foreign");
     deepEqual(underNew(unseen!), cassandra.model.newServer);
     deepEqual(underNew(foreign!), foreign);
   });
 
-  it("with a new volume gets its rows from the others, which see it down", () => {
+  it("streams its data from the other members, which see it as down, if its volume is new", () => {
     const { "db-3": gone, ...others } = running(named(3));
     deepEqual(
       answer({ members: named(3) }, { ...bereft(others, { "db-3": gone! }), "db-3": cassandra.model.newServer }).slice(
         3,
       ),
-      ["repair db-1", "repair db-2", "join db-3 (streams all its data from the other members)", "verify db-1 db-2 db-3"],
+      [
+        "repair db-1",
+        "repair db-2",
+        "join db-3 (streams all its data from the other members)",
+        "verify db-1 db-2 db-3",
+      ],
     );
   });
 
-  it("with a new volume joins as a new one, where it was not in the ring yet", () => {
+  it("joins as a new member if its volume is new and it was not in the ring yet", () => {
     const others = running(named(2));
     deepEqual(bereft(others, { "db-3": cassandra.model.newServer }), others);
   });

@@ -12,21 +12,23 @@ import { isWell, run } from "./run";
 import { lose, move, noRows, unread, write, type Rows } from "./rows";
 import { scaled } from "../../../support/depth";
 
-/** What a member says of its ring, or would if it ran. */
+/** Returns the status of a serving member, or else the last running status of a stopped one. */
 const toldIn = (observed: Seen): RunningStatus =>
   [
     ...Object.values(observed).filter(isServing),
     ...Object.values(observed).flatMap(({ was }) => was ?? []),
   ][0] as RunningStatus;
 
-/** Draws one number after another that look like any. */
+/** Returns a seeded pseudorandom number generator. */
 function drawing(seed: number): () => number {
   let last = seed;
   return () => (last = (Math.imul(last, 1103515245) + 12345) >>> 1);
 }
 
 describe("cassandra plan, while clients write", () => {
-  /** What happens to a ring in turn: it gets another size, or a member loses power, or its volume, for ever. */
+  /**
+   * A sequence of events in a ring: it is resized, or a member loses power, loses its volume, or is gone permanently.
+   */
   const lives = fc.record({
     size: fc.integer({ min: 1, max: 7 }),
     copies: fc.integer({ min: 1, max: 3 }),
@@ -42,7 +44,7 @@ describe("cassandra plan, while clients write", () => {
   });
   type Life = typeof lives extends fc.Arbitrary<infer Value> ? Value : never;
 
-  /** Lives it, with writes before each step, and says which were lost and how often a plan was refused. */
+  /** Simulates the events, with writes before each step. Returns the lost writes and the number of refused plans. */
   function live({ size, copies, seed, events }: Life, isDone: (step: Step) => boolean = () => true) {
     const draw = drawing(seed);
     const most = Math.min(copies, size);
@@ -56,7 +58,7 @@ describe("cassandra plan, while clients write", () => {
     for (const event of events) {
       all.forEach((rows) => write(rows, observed, 20, draw));
       const name = members[event.who % members.length]!;
-      // What the only member had nobody else has.
+      // The data of a single member has no other replica.
       if (members.length === 1 && ["blank", "unreachable"].includes(event.what)) continue;
       const wanted = event.what === "size" ? named(event.size) : members;
       const isForgotten = event.what === "unreachable";
@@ -87,7 +89,7 @@ describe("cassandra plan, while clients write", () => {
     return { lost, refused, written: clients.acknowledged.length };
   }
 
-  it("loses none that was acknowledged, whoever comes and goes, and whichever member is lost", () => {
+  it("loses no acknowledged write when members are added, removed or lost", () => {
     let [done, refused] = [0, 0];
     fc.assert(
       fc.property(lives, (life) => {
@@ -102,7 +104,7 @@ describe("cassandra plan, while clients write", () => {
     ok(done > scaled(200), `only ${done} changes were made, and ${refused} refused`);
   });
 
-  it("would lose some if members did not compare their rows first", () => {
+  it("would lose writes without the repair steps", () => {
     const lives = Array.from({ length: 30 }, (_, seed) => ({
       ...{ size: 4, copies: 3, seed },
       events: [{ what: "blank" as const, size: 4, who: seed }],
@@ -111,7 +113,7 @@ describe("cassandra plan, while clients write", () => {
   });
 });
 
-/** A ring, the members that it is to have, and numbers by which a test chooses. */
+/** A running ring and its desired members. */
 const rings = fc
   .record({
     from: fc.integer({ min: 1, max: 6 }),
@@ -128,7 +130,7 @@ const rings = fc
     };
   });
 
-/** All that may be seen of a plan that is cut, in any of its steps. */
+/** Returns every state that can be observed if the plan is interrupted in any step. */
 const middles = (steps: Step[], observed: Seen, members: string[]): Seen[] => {
   const all: Seen[] = [observed];
   let now = observed;
@@ -141,8 +143,8 @@ const middles = (steps: Step[], observed: Seen, members: string[]): Seen[] => {
 };
 const pick = <Each>(from: Each[], at: number): Each => from[at % from.length]!;
 
-describe("cassandra plan, after power was lost", () => {
-  it("in any step and by any members, starts all that have rows, and begins no ring where anybody had some", () =>
+describe("cassandra plan, after a power loss", () => {
+  it("starts all members that have data and never bootstraps, whichever members lost power in whichever step", () =>
     fc.assert(
       fc.property(rings, fc.nat(), fc.nat(), ({ members, seen: observed }, at, who) => {
         const cut = pick(middles(run({ members }, observed), observed, members), at);
@@ -161,11 +163,11 @@ describe("cassandra plan, after power was lost", () => {
     ));
 });
 
-describe("cassandra plan, while servers are to have another flavor or image", () => {
+describe("cassandra plan, when the flavor or image changes", () => {
   const given = (names: string[], which: number, what: string) =>
     Object.fromEntries(names.filter((_, index) => (which >> index) % 2 === 1).map((name) => [name, what]));
 
-  it("cut after any step and planned again, each gets it once, one at a time while all others are up", () =>
+  it("changes each server once, one at a time while all others are up, even if interrupted after any step", () =>
     fc.assert(
       fc.property(
         fc.integer({ min: 1, max: 6 }),
@@ -205,8 +207,8 @@ describe("cassandra plan, while servers are to have another flavor or image", ()
     ));
 });
 
-describe("cassandra plan, of a cluster that is to be stopped", () => {
-  it("cut anywhere is gone on from, or taken back, and then starts again as it was", () =>
+describe("cassandra plan, when the cluster is being stopped", () => {
+  it("can be resumed or reverted after any interruption, and the cluster starts healthy again", () =>
     fc.assert(
       fc.property(fc.integer({ min: 1, max: 6 }), fc.nat(), (size, at) => {
         const members = named(size);
@@ -225,7 +227,7 @@ describe("cassandra plan, of a cluster that is to be stopped", () => {
     ));
 });
 
-describe("cassandra plan, whatever may have happened", () => {
+describe("cassandra plan, after random failures", () => {
   const words = [
     ...[
       "down",
@@ -246,7 +248,10 @@ describe("cassandra plan, whatever may have happened", () => {
     ...["cut-in:join:0", "cut-in:join:0", "cut-in:join:1", "cut-in:join:2", "cut-in:join:3", "cut-in:join:4"],
   ];
   const happenings = fc.array(fc.tuple(fc.nat(6), fc.constantFrom(...words)), { minLength: 1, maxLength: 4 });
-  /** Whether it can happen: who has no data joins, who leaves does so where enough are left, and both while all others are up. */
+  /**
+   * Checks whether an event is possible. Only a member without data can join, and a member can leave only if enough
+   * remain. Both need all other members to be up.
+   */
   const mayHappen = (observed: Seen, name: string, word: string): boolean => {
     const status = observed[name]!;
     const isBlank = status.is === "down" && !status.data && !status.hasHadData && !status.left;
@@ -263,7 +268,7 @@ describe("cassandra plan, whatever may have happened", () => {
     const isLeaving = word === "left" || word.startsWith("cut-in:leave");
     return !isLeaving || (allOthersServe && places.length > Math.max(copies, own));
   };
-  /** That a member is out of the ring, and its volume does not say so, only those know that run. */
+  /** Checks that each removal can be observed. If the member's volume does not record it, only running members know. */
   const isTold = (observed: Seen): boolean =>
     Object.values(observed).some(isServing) ||
     Object.values(observed).every((status) => {
@@ -277,7 +282,7 @@ describe("cassandra plan, whatever may have happened", () => {
       return isTold(next) ? next : now;
     }, observed);
 
-  it("brings the ring to what is wanted within one run, or says why not", () => {
+  it("converges in one run, or refuses with a reason", () => {
     let [ended, refused] = [0, 0];
     fc.assert(
       fc.property(rings, happenings, ({ members, seen: observed }, happening) => {
@@ -311,7 +316,7 @@ describe("cassandra plan, while no member serves", () => {
   ];
   const isBare = (status: Status) => status.is === "down" && !status.data;
 
-  it("begins a ring on its first member alone, and only where all others are bare, or it had begun there already", () => {
+  it("bootstraps only the first member, and only if all others are empty or its bootstrap had already begun", () => {
     let begun = 0;
     fc.assert(
       fc.property(fc.array(fc.constantFrom(...statuses), { minLength: 1, maxLength: 4 }), fc.nat(3), (all, leavers) => {

@@ -18,7 +18,7 @@ describe("a heap that is larger than the memory of a Cassandra member", () => {
   });
 });
 
-describe("what decides where the rows of a Cassandra member lie", () => {
+describe("an option that determines Cassandra's data placement", () => {
   const step = { do: "configure" as const, on: ["db-2"] };
   const answers = { "rack.properties": "dc=dc1\nrack=az1\n", "/run/datastores/options": "num_tokens: 16\n" };
   const changes = [
@@ -27,7 +27,7 @@ describe("what decides where the rows of a Cassandra member lie", () => {
     [{ racks: ["az1", "az2"] }, /`availabilityZones`.*db-2 runs with az1, but the new value is az2/],
   ] as const;
 
-  it("is not changed while its server runs", async () => {
+  it("cannot be changed while the server runs", async () => {
     for (const [change, refusal] of changes) {
       const { ring, done } = servers({ mode: "NORMAL", unit: "active", answers });
       Object.assign(ring.spec.options, change);
@@ -36,7 +36,7 @@ describe("what decides where the rows of a Cassandra member lie", () => {
     }
   });
 
-  it("can be set back where the server did not start with it", async () => {
+  it("can be reverted if the server failed to start with it", async () => {
     const { ring, done } = servers({ mode: "", unit: "failed", answers });
     ring.spec.options.numTokens = 4;
     ring.authority = await newAuthority("db");

@@ -8,7 +8,7 @@ describe("the status of a Cassandra member that lists itself as up and normal", 
     (await reportMember(servers({ mode: "NORMAL", unit: "active", letters: "UN", ...server }).ring, member("db-2")))
       .wrong?.what;
 
-  it("is well only while clients can connect", async () => {
+  it("is healthy only while clients can connect", async () => {
     equal(await wrongOf({}), undefined);
     match((await wrongOf({ unit: "activating" }))!, /closed on db-2: it is still starting or joining/);
     match((await wrongOf({ answers: { "ss -Hltn": "" } }))!, /sudo nodetool enablebinary/);

@@ -9,13 +9,13 @@ const well = { mode: "NORMAL", unit: "active", letters: "UN" };
 const step = { do: "restart" as const, on: ["db-2"] };
 
 describe("a restart of a Cassandra member", () => {
-  it("has clients leave, and all rows written, before the server stops", async () => {
+  it("disconnects clients and drains the member before it stops the server", async () => {
     const { ring, done } = servers(well);
     await fast(() => restart(ring, member("db-2"), step));
     match(done(), /disablebinary.*drain.*systemctl stop.*systemctl start/s);
   });
 
-  it("brings back a silent one that was drained, and spares one that answers again", async () => {
+  it("restarts a drained, unresponsive member, and skips one that responds again", async () => {
     const drained = servers(
       { ...well, answers: { "ss -Hltn": "" } },
       { "systemctl stop": { unit: "inactive" }, "systemctl start": { unit: "active", answers: {} } },
@@ -28,7 +28,7 @@ describe("a restart of a Cassandra member", () => {
     equal(recovered.done(), "");
   });
 
-  it("breaks no stream, nor does a rebuild", async () => {
+  it("does not interrupt a stream, and neither does a rebuild", async () => {
     const { ring, done } = servers({
       ...well,
       answers: { "nodetool netstats": "Mode: NORMAL\nRepair 5e1f\n    /198.18.0.11\n" },

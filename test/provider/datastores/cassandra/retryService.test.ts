@@ -51,7 +51,7 @@ describe("the retry of a Cassandra member after a boot", () => {
     return readFileSync(join(folder, "done"), "utf8").split("\n").filter(Boolean);
   }
 
-  it("starts a server once that has reached its start limit, if any seed listens", async () =>
+  it("starts a server that has reached its start limit, once, if any seed listens", async () =>
     deepEqual(await retry(["activating", "inactive", "failed", "failed"], { job: "7" }), restarted));
 
   it("leaves it down and waits while no seed listens", async () =>

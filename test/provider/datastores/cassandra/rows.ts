@@ -2,13 +2,13 @@ import { isServing, runningMembers } from "../../../../provider/datastores/cassa
 import type { Step } from "../../../../provider/planning/step";
 import { placesIn, type Seen } from "./model";
 
-/** The rows of one keyspace: who holds which, and which writes were acknowledged. */
+/** The rows of one keyspace: which member holds which rows, and which writes were acknowledged. */
 export interface Rows {
-  /** Of how many members each row has a copy, as the members say. */
+  /** Returns the replication factor that the members report. */
   copies(observed: Seen): number;
   held: Map<string, Set<number>>;
   acknowledged: number[];
-  /** How many were written, each of them another row. */
+  /** The number of writes. Each write creates a new row. */
   written: number;
 }
 
@@ -19,14 +19,14 @@ const heldBy = ({ held }: Rows, name: string): Set<number> => {
   return held.get(name)!;
 };
 
-/** A number that looks like any other, and is always the same. */
+/** Returns a deterministic pseudorandom number for a string. */
 const hash = (text: string): number =>
   [...text].reduce((sum, letter) => Math.imul(sum ^ letter.charCodeAt(0), 0x01000193) >>> 0, 0x811c9dc5);
 
-/** By members, and then by row: whose turn it is to have the row. All keyspaces deal theirs alike. */
+/** A cache of each row's preferred members, keyed by member list and then by row. All keyspaces share it. */
 const dealt = new Map<string, Map<number, string[]>>();
 
-/** Says of a row which of these members are to have it: of different racks, as long as there are any. */
+/** Returns a function that gives a row's replicas among these members, in different racks where possible. */
 function dealerOf(places: string[], copies: number): (row: number) => string[] {
   const key = places.join();
   if (!dealt.has(key)) dealt.set(key, new Map());
@@ -48,7 +48,7 @@ const majority = (copies: number): number => Math.floor(copies / 2) + 1;
 const servingIn = (observed: Seen): string[] =>
   runningMembers(Object.entries(observed)).flatMap(([name, status]) => (isServing(status) ? [name] : []));
 
-/** Clients write rows: each counts as done once most of the members that are to have it do, and these alone get it. */
+/** Writes rows at quorum. A write is acknowledged once a majority of its replicas have it, and only those get it. */
 export function write(rows: Rows, observed: Seen, count: number, draw: () => number): void {
   const copies = rows.copies(observed);
   const serving = servingIn(observed);
@@ -64,7 +64,7 @@ export function write(rows: Rows, observed: Seen, count: number, draw: () => num
   }
 }
 
-/** The acknowledged writes that a client may not read any more, who asks most of the members that are to have them. */
+/** Returns the acknowledged writes that a quorum read could miss. */
 export function unread(rows: Rows, observed: Seen): number[] {
   const copies = rows.copies(observed);
   const replicasOf = dealerOf(placesIn(observed), copies);
@@ -75,7 +75,7 @@ export function unread(rows: Rows, observed: Seen): number[] {
   });
 }
 
-/** Of one row: who was to have it before a step and is to have it after that, and who of the former answers. */
+/** A row's replicas before and after a step, and the previous replicas that respond. */
 interface Place {
   name: string;
   old: string[];
@@ -84,8 +84,8 @@ interface Place {
 }
 
 /**
- * What a step does with a row, as Cassandra does it in the worst case: who may get it from any of several members, asks
- * one that has missed it.
+ * Applies a step to one row, assuming Cassandra's worst case: a member that can stream the row from several sources
+ * picks one that missed the write.
  */
 function moveRow(rows: Rows, { do: act, argument: what }: Step, row: number, { name, old, next, givers }: Place): void {
   const has = (member: string) => heldBy(rows, member).has(row);
@@ -97,11 +97,11 @@ function moveRow(rows: Rows, { do: act, argument: what }: Step, row: number, { n
     case "repair":
       if (givers.includes(name) && givers.some(has)) give(givers);
       break;
-    // Accounts come to others, or to fewer, and then these compare theirs.
+    // The accounts get different or fewer replicas, which are then repaired.
     case "secure":
       if (next.some(has)) give(next);
       break;
-    // Who takes over from one member gets the rows from that one.
+    // A member that takes over a range streams it from the previous owner.
     case "join":
     case "leave":
       if (parting === undefined ? allHave : has(parting)) give(comes);
@@ -118,7 +118,7 @@ function moveRow(rows: Rows, { do: act, argument: what }: Step, row: number, { n
   }
 }
 
-/** Moves all rows as a step does, before and after which this is seen. */
+/** Applies a step to all rows, given the statuses before and after it. */
 export function move(rows: Rows, step: Step, [before, after]: [Seen, Seen]): void {
   const [name = ""] = step.on;
   const serving = servingIn(before);
@@ -134,5 +134,5 @@ export function move(rows: Rows, step: Step, [before, after]: [Seen, Seen]): voi
   }
 }
 
-/** A member's volume is gone. */
+/** Models the loss of a member's volume. */
 export const lose = (rows: Rows, name: string): void => void rows.held.delete(name);

@@ -6,7 +6,7 @@ import { after, prepared, type Seen } from "./model";
 
 export const run = runBy<Seen>({ plan, after });
 
-/** What these members lack to be a ring of nobody else. */
+/** Returns the problems that keep these members from being a healthy ring with no other nodes. */
 export function isWell(members: string[], observed: Seen): string[] {
   const ring = Object.fromEntries(members.map((name) => [name, "UN"]));
   const own = authReplicas(members.length);

@@ -1,20 +1,20 @@
 import { optionsSchema } from "../../../../provider/datastores/cassandra/options";
 import { cluster, member } from "../../../support/cluster";
 
-/** What the server of db-2 does, and how it is seen. */
+/** The simulated state of db-2's server. */
 export interface Server {
   mode: string;
   /** The state of its unit. */
   unit: string;
-  /** Its letters in `nodetool status`; none once it has left. */
+  /** Its status code in `nodetool status`. Undefined once it has left. */
   letters?: string;
-  /** Default: that of db-1. */
+  /** Defaults to the rack of db-1. */
   rack?: string;
-  /** What it answers otherwise than a server that is well, by words of the command or its input. */
+  /** Replies that differ from a healthy server's, keyed by a substring of the command or its input. */
   answers?: Record<string, string | Error>;
 }
 
-/** What cqlsh says while most of the members that hold an account are down. */
+/** The cqlsh error when a majority of an account's replicas are down. */
 export const noQuorum = new Error(
   `AuthenticationFailed('Error from server: code=0100 [Bad credentials] message="Unable to perform authentication: Cannot achieve consistency level QUORUM"')`,
 );
@@ -23,8 +23,9 @@ const line = (name: string, letters: string, rack = "az1") =>
   `${letters}  ${member(name).address}  1 KiB  16  50%  00000000-0000-0000-0000-00000000000${name.at(-1)}  ${rack}\n`;
 
 /**
- * A ring of db-1, which is well, and db-2, for steps to be tried on. `effects` says what db-2 is like after a command that
- * has these words. `done` has what db-2 was told to do, with the input, and what was written there.
+ * Returns a fake ring for testing steps, with a healthy db-1 and a configurable db-2. `effects` maps a substring of a
+ * command to db-2's state after that command. `done` returns the commands run on db-2, their input, and the files
+ * written there.
  */
 export function servers(first: Server, effects: Record<string, Partial<Server>> = {}) {
   const second = { ...first };

@@ -7,8 +7,8 @@ import { servers } from "./servers";
 const down = { mode: "", unit: "inactive", letters: "DN" };
 const step = { do: "start" as const, on: ["db-2"] };
 
-describe("a member of Cassandra that starts", () => {
-  it("is waited for while it replays its commit log for ten minutes", () =>
+describe("a starting Cassandra member", () => {
+  it("may take ten minutes to replay its commit log", () =>
     fast(async () => {
       const { ring, second } = servers(down, { "systemctl start": { mode: "STARTING", unit: "activating" } });
       setTimeout(() => Object.assign(second, { mode: "NORMAL", unit: "active", letters: "UN" }), 600_000);
@@ -16,7 +16,7 @@ describe("a member of Cassandra that starts", () => {
       equal(second.unit, "active");
     }));
 
-  it("ends the run once its server has given up", () =>
+  it("fails the run if its server exits", () =>
     fast(async () => {
       const { ring } = servers(down, { "systemctl start": { unit: "failed" } });
       await rejects(start(ring, member("db-2"), step), /Cassandra on db-2 exited/);

@@ -12,13 +12,13 @@ Bootstrap 5a1c7c20-e13c-11f0-8f0e-1b2f6c1d0a11
 const guestThat = (says: string) => ({ probe: async (command: string) => (command.includes("netstats") ? says : "") });
 
 describe("the progress of a Cassandra member", () => {
-  it("adds up its streams with all others", async () =>
+  it("is the total of its streams with all other members", async () =>
     deepEqual(await readStreamProgress(guestThat(netstats) as never), {
       "MiB streamed": 1025,
       "MiB to stream in total": 6146,
     }));
 
-  it("names no stream if there is none", async () =>
+  it("is empty if there are no streams", async () =>
     deepEqual(await readStreamProgress(guestThat("Mode: NORMAL\nNot sending any streams.\n") as never), {}));
 });
 

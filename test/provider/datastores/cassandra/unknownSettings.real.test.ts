@@ -11,7 +11,7 @@ const known = join(dirname(require.resolve("../../../../provider/datastores/cass
 describe("the names of Cassandra's settings", function () {
   this.timeout("10m");
 
-  it("that a preview knows are those that the server reads from its file, former ones too", async function () {
+  it("match those that the server reads from cassandra.yaml, including old names", async function () {
     mavenOnly(this);
     const { folder } = await cassandraRepository("5.0", console.log);
     const scratch = mkdtempSync(join(tmpdir(), "cassandra-"));

@@ -2,7 +2,7 @@ import { deepEqual, match } from "node:assert/strict";
 import { unknownSettings } from "../../../../provider/datastores/cassandra/unknownSettings";
 
 describe("the names of Cassandra's settings", () => {
-  it("are doubted where there are none such, and a typing error is named", () => {
+  it("are reported if unknown, with a suggestion for a typo", () => {
     const wanted = { version: "5.0" };
     deepEqual(unknownSettings(["concurrent_reads", "compaction_throughput_mb_per_sec"], wanted), []);
     deepEqual(unknownSettings(["concurrent_reads"], {}), []);

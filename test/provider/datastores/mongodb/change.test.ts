@@ -10,17 +10,17 @@ import type { Seen } from "./server";
 const options = (some: object = {}): Options => schema.parse(some);
 const members = named({ shards: 1, members: 1, config: 1, routers: 1 });
 
-/** The plan once the options are others, or the password. */
+/** Returns the plan after a change of options or password. */
 function planned(wanted: Options, more: object = {}): string[] {
   const change = { members: false, options: { was: options(), wanted }, ...more };
   const observed = Object.entries(running(members)).map(([name, status]) => [name, withPendingChange(status, change)]);
   return lines(plan({ members }, Object.fromEntries(observed) as Seen)).slice(0, -1);
 }
 
-describe("mongodb: what a preview sees of members once other arguments are wanted", () => {
-  it("is nothing new where nothing changes", () => deepEqual(planned(options()), []));
+describe("mongodb: the preview of changed arguments", () => {
+  it("is empty if nothing changes", () => deepEqual(planned(options()), []));
 
-  it("is a restart of the members of the role whose settings change, and of nobody else", () =>
+  it("restarts only the members of the role whose settings change", () =>
     deepEqual(planned(options({ configuration: { shard: { "net.maxIncomingConnections": 500 } } })), [
       "configure db-1-1 (shard.net.maxIncomingConnections at a restart)",
       "pause db-router-1 (the balancer)",
@@ -28,15 +28,15 @@ describe("mongodb: what a preview sees of members once other arguments are wante
       "resume db-router-1 (the balancer)",
     ]));
 
-  it("is a restart of all where one is asked for, or the newest release", () => {
+  it("restarts all members if `restartTrigger` or `upgradeTrigger` changes", () => {
     for (const trigger of ["restartTrigger", "upgradeTrigger"])
       equal(planned(options({ [trigger]: "1" })).filter((line) => line.startsWith("restart")).length, 3);
   });
 
-  it("is another password on each replica set", () =>
+  it("changes the password on each replica set", () =>
     deepEqual(planned(options(), { passwords: "another password" }), ["secure db-config-1 db-1-1 (another password)"]));
 
-  it("is as before of a member that cannot be seen", () => {
+  it("leaves the status of an unreachable member unchanged", () => {
     const unseen = { is: "unreachable", why: "timed out" } as const;
     equal(withPendingChange(unseen, { members: true }), unseen);
   });
@@ -45,18 +45,22 @@ describe("mongodb: what a preview sees of members once other arguments are wante
 describe("mongodb options", () => {
   const wrong = (given: object): string => schema.safeParse(given).error?.message ?? "";
 
-  it("refuse what the package itself decides, and what is no setting", () => {
-    ok(wrong({ configuration: { shard: { "net.port": 1 } } }).includes("cannot be set, because members, clients and this package depend on"));
+  it("reject managed settings and invalid names", () => {
+    ok(
+      wrong({ configuration: { shard: { "net.port": 1 } } }).includes(
+        "cannot be set, because members, clients and this package depend on",
+      ),
+    );
     ok(wrong({ configuration: { router: { cache: 1 } } }).includes("must be a dotted mongod.conf setting name"));
     ok(wrong({ configuration: { member: {} } }).includes("member"));
     ok(wrong({ vendor: "ferret" }).includes("must be"));
   });
 });
 
-describe("mongodb: what a machine needs", () => {
+describe("mongodb: host requirements", () => {
   const of = (name: string) => hostRequirements(options(), name);
 
-  it("differs by role", () => {
+  it("differ by role", () => {
     deepEqual(
       ["db-config-1", "db-1-1", "db-router-1"].map((name) => [of(name).unit, Object.values(of(name).ports).flat()]),
       [

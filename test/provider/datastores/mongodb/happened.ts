@@ -12,7 +12,7 @@ const set =
   (observed, name) =>
     void Object.assign(observed[name]!, change);
 
-/** Puts another sight in a member's place. The others see it no more. */
+/** Replaces a member's status. The other members can no longer reach it. */
 const replace =
   (status: Status): Happens =>
   (observed, name) => {
@@ -31,7 +31,7 @@ const happens: Record<string, Happens> = {
     Object.assign(observed[name]!, { data: false });
   },
   unreachable: replace({ is: "unreachable", why: "timed out" }),
-  // The provider does not reach it, and the others do.
+  // The provider cannot reach it, but the other members can.
   cut: (observed, name) => void (observed[name] = { is: "unreachable", why: "timed out" }),
   foreign: replace({ is: "foreign", why: "it holds ext4" }),
   silent: (observed, name) => {
@@ -50,19 +50,19 @@ const happens: Record<string, Happens> = {
     void Object.assign(observed[name]!, { version, ...(hasVolume(name) && { writtenBy: version, features }) }),
   by: (observed, name, [authorities = ""]) =>
     void Object.assign(observed[name]!, { authorities: authorities.split("+") }),
-  // GiB that it holds, and that are free.
+  // Its used and free space, in GiB.
   holds: (observed, name, [held, free]) =>
     void Object.assign(observed[name]!, { space: { held: Number(held) * 2 ** 30, free: Number(free) * 2 ** 30 } }),
-  // How far its data are: the term, and the second.
+  // Its optime: the term and the second.
   at: (observed, name, [term, second]) =>
     void Object.assign(observed[name]!, { optime: [Number(term), Number(second), 1] }),
-  // Its set has another member, which nobody knows.
+  // Its replica set contains an unmanaged host.
   "lets-in": (observed, name, [stranger = ""]) => {
     for (const [other, view] of runningMembers(Object.entries(observed)))
       if (groupOf(other) === groupOf(name)) view.others = [...view.others, stranger];
   },
   "of-another-set": set({ set: "another" }),
-  // No member of its set is primary, though most are there.
+  // Its replica set has a majority, but no primary.
   elects: (observed, name) => {
     for (const [other, view] of runningMembers(Object.entries(observed)))
       if (groupOf(other) === groupOf(name) && view.state === "primary") view.state = "secondary";
@@ -75,7 +75,7 @@ const happens: Record<string, Happens> = {
     stop(observed, name);
     Object.assign(observed[name]!, { held: true });
   },
-  // A step on it was cut: `db-1-4=cut-in:join:2` shows the third of what may be seen then.
+  // A step on it was interrupted: `db-1-4=cut-in:join:2` selects the third possible intermediate state.
   "cut-in": (observed, name, [act = "", index, what]) => {
     Object.assign(observed[name]!, { installed: true, mounted: true, configured: true });
     const on = what === groupOf(name) || what === "shard" ? membersOf(observed, name) : [name];
@@ -93,9 +93,7 @@ const happens: Record<string, Happens> = {
 const membersOf = (observed: Seen, name: string): string[] =>
   Object.keys(observed).filter((other) => groupOf(other) === groupOf(name));
 
-/**
- * What happens to members, one word each: `db-1-2=blank`; to those of a group: `db-1=down`; or to all: `all=old`.
- */
+/** Applies an event to one member (`db-1-2=blank`), to a group (`db-1=down`), or to all members (`all=old`). */
 export function happened(observed: Seen, word: string): Seen {
   const [, who = "", act = "", rest] = /^(all|db-[a-z0-9-]+)=([a-z-]+)(?::(.+))?$/.exec(word) ?? [];
   const names = Object.keys(observed).filter((name) => who === "all" || name === who || groupOf(name) === who);

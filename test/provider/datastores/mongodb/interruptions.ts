@@ -5,7 +5,7 @@ import { after, copied, reshard, stop } from "./model";
 import { reconfigure, stagesOf, stepDown } from "./replication";
 import { startEmpty, type Seen } from "./server";
 
-/** What is seen after each of these acts, and when the member loses power then. */
+/** Returns the state after each action, both with and without a power loss on the member. */
 function stages(observed: Seen, name: string, acts: ((now: Seen) => void)[]): Seen[] {
   let now = observed;
   return acts.flatMap((act) => {
@@ -19,7 +19,7 @@ function stages(observed: Seen, name: string, acts: ((now: Seen) => void)[]): Se
 
 const unmarked = { hasHadData: false, left: false };
 
-/** A replica set that has just been initiated, without an administrator, and without the volume's mark. */
+/** Returns the states of a newly initiated replica set that has no administrator or no volume marker yet. */
 function halfInitiated(observed: Seen, step: Step, wanted: string[]): Seen[] {
   const [name] = step.on as [string];
   return stages(observed, name, [
@@ -30,7 +30,7 @@ function halfInitiated(observed: Seen, step: Step, wanted: string[]): Seen[] {
   ]);
 }
 
-/** A member on its way out: out of its set, marked, and not yet stopped. */
+/** Returns the states of a leaving member: removed from its set, then marked, but not yet stopped. */
 function halfOut(observed: Seen, name: string, { argument: what }: Step): Seen[] {
   if (!hasVolume(name)) return [];
   const group = groupOf(name);
@@ -42,7 +42,7 @@ function halfOut(observed: Seen, name: string, { argument: what }: Step): Seen[]
   ]);
 }
 
-/** What the guests may show when `step` is cut on its first member, beside doing nothing and being done. */
+/** Returns the possible intermediate states if `step` is interrupted on its first member. */
 export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
   const [name] = step.on as [string];
   switch (step.do) {

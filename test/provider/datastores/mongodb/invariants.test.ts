@@ -7,7 +7,7 @@ import { after, named, running } from "./model";
 import { isWell, run } from "./run";
 import { blank, fresh, type Seen, type Status } from "./server";
 
-/** One that was in a set, left it, and kept its volume. */
+/** Returns the status of a member that left its replica set and kept its volume. */
 const returned = (name: string): Status => ({
   is: "down",
   data: true,
@@ -27,8 +27,7 @@ const size = fc.record({
 });
 
 /**
- * Clusters that are to be made, or that run, and whose size or settings are to be others. Who comes may bring what it took
- * along when it left.
+ * New or running clusters whose size or settings change. A joining member may still have the data from when it left.
  */
 const changes = fc
   .record({
@@ -55,7 +54,7 @@ const changes = fc
   });
 
 proofs<Status>("mongodb", {
-  // What is announced for later is done then.
+  // Drops the steps without members, which only announce work for a later plan.
   plan: (spec, observed) => run(spec, observed).filter(({ on }) => on.length > 0),
   changes,
   after,

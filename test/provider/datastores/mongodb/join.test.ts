@@ -8,7 +8,7 @@ const lost = { "db-1-1": "primary", "db-1-2": "secondary", "db-1-3": "down" } as
 const step = { do: "join" as const, on: ["db-1-3"] };
 
 describe("mongodb: a member that has lost its data", () => {
-  it("has no vote from before its start until it has all data", async () => {
+  it("loses its vote before it starts, and regains it once it has all data", async () => {
     const { set, done } = servers(lost);
     await fast(() => join(set, member("db-1-3"), step));
     deepEqual(done, [
@@ -20,7 +20,7 @@ describe("mongodb: a member that has lost its data", () => {
     ]);
   });
 
-  it("is not started while its vote cannot be taken", async () => {
+  it("is not started while its vote cannot be removed", async () => {
     const { set, done } = servers(lost, { replSetReconfig: "CurrentConfigNotCommittedYet" });
     await rejects(
       fast(() => join(set, member("db-1-3"), step)),
@@ -29,7 +29,7 @@ describe("mongodb: a member that has lost its data", () => {
     deepEqual(done, []);
   });
 
-  it("begins no second replica set beside the others", async () => {
+  it("does not initiate a second replica set while other members have data", async () => {
     const { set, done } = servers(lost);
     await rejects(
       initiate(set, member("db-1-3"), step),

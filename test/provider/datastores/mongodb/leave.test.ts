@@ -37,7 +37,7 @@ describe("mongodb: a member of a shard that is removed", () => {
 });
 
 describe("mongodb: a primary that leaves", () => {
-  it("steps down, is taken out, is marked, and only then stops", async () => {
+  it("steps down, is removed from its set, is marked, and only then stops", async () => {
     const shard = servers(whole);
     await primaryLeaves(shard);
     deepEqual(shard.done, [
@@ -48,7 +48,7 @@ describe("mongodb: a primary that leaves", () => {
     ]);
   });
 
-  it("stays while nobody can take over", async () => {
+  it("stays while no other member can take over", async () => {
     const shard = servers(whole, { replSetStepDown: "ExceededTimeLimit" });
     await rejects(primaryLeaves(shard), /another member to take over as primary from db-1-1/);
     deepEqual(shard.done, []);

@@ -27,7 +27,7 @@ export const named = ({ shards, members, config = 3, routers = 2 }: Size): strin
   ...numbered("db", shards).flatMap((shard) => numbered(shard, members)),
 ];
 
-/** A cluster that lacks nothing. */
+/** Returns a healthy cluster. */
 export function running(names: string[]): Seen {
   const shards = [...new Set(names.filter((name) => roleOf(name) === "shard").map(groupOf))];
   const observed: Seen = Object.fromEntries(
@@ -50,16 +50,16 @@ export function running(names: string[]): Seen {
   return observed;
 }
 
-/** Each sight anew. Lists in it are shared: whoever changes one gives a member another. */
+/** Copies each status. The lists are shared, so replace a member's list instead of mutating it. */
 export const copied = (observed: Seen): Seen =>
   Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, { ...status }]));
 
-/** What the config servers have of the cluster. */
+/** Returns the sharding state that the config servers store. */
 export const shardingIn = (observed: Seen): ShardingState | undefined =>
   runningMembers(Object.entries(observed)).find(([, { state, sharding }]) => state === "primary" && sharding)?.[1]
     .sharding;
 
-/** Changes what the config servers have, as a router does it. */
+/** Changes the sharding state on the config servers, as a router does. */
 export function reshard(observed: Seen, what: string, change: (now: ShardingState) => Partial<ShardingState>): void {
   const now = shardingIn(observed);
   if (!now) throw new Error(`${what} waits in vain for the config servers`);
@@ -69,7 +69,7 @@ export function reshard(observed: Seen, what: string, change: (now: ShardingStat
   for (const [, view] of runningMembers(Object.entries(observed))) if (view.sharding) view.sharding = sharding;
 }
 
-/** Stops a server, or has it lose power: its volume holds all that it had. */
+/** Stops a server, or models a power loss. Its volume keeps all data. */
 export function stop(observed: Seen, name: string): void {
   const status = observed[name]!;
   if (status.is === "down") return;
@@ -78,7 +78,7 @@ export function stop(observed: Seen, name: string): void {
   settle(observed);
 }
 
-/** Starts a server on what it has. */
+/** Starts a server on its existing data. */
 export function start(observed: Seen, name: string): void {
   const self = observed[name]!;
   if (self.is === "up") return;
@@ -92,12 +92,12 @@ export function start(observed: Seen, name: string): void {
   }
   if (self.is === "down" && !self.data) throw new Error(`${name} has no data to start on`);
   const { away: _, ...was } = self.was ?? fresh(name);
-  // It reads its settings anew.
+  // The server reloads its settings.
   observed[name] = { ...was, state: was.state === "primary" ? "secondary" : was.state, current: true, ...marks };
   settle(observed);
 }
 
-/** Initiates a replica set of one member, and makes its administrator. */
+/** Initiates a one-member replica set, and creates its administrator. */
 function initiate(observed: Seen, name: string): void {
   const group = groupOf(name);
   const used = Object.entries(observed).filter(
@@ -128,7 +128,7 @@ function leave(observed: Seen, name: string, { argument: what }: Step): void {
   Object.assign(observed[name]!, hasVolume(name) ? { hasHadData: true, left: true } : {});
 }
 
-/** Fails where another member with a vote in the same set is away. */
+/** Throws if another voter in the same set is unavailable. */
 function expectOthers(observed: Seen, name: string, what: string): void {
   const { voters = [] } = observed[name] as Partial<RunningStatus>;
   const away = voters.filter((other) => other !== name && !(observed[other] && isServing(observed[other])));
@@ -169,7 +169,7 @@ function hold(observed: Seen, name: string): void {
   Object.assign(observed[name]!, { held: true });
 }
 
-/** The version that is wanted, where that is another; else the one that was there. */
+/** Installs the desired version if the step names one. Otherwise keeps the previous version. */
 function install(self: HostStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
@@ -253,8 +253,8 @@ const acts: Record<string, Act> = {
 };
 
 /**
- * Has a shard's data go to the others. All its volumes first say that it leaves: to ask how far MongoDB has come may be
- * the end of it.
+ * Moves a shard's data to the other shards. All its volumes are marked as leaving first, because a query for the
+ * progress can complete the removal.
  */
 function drain(observed: Seen, { on: all, argument: what = "" }: Step, on: string[]): void {
   for (const name of on) Object.assign(observed[name]!, { left: true });
@@ -276,7 +276,7 @@ function verify(observed: Seen, wanted: string[], on: string[]): void {
   }
 }
 
-/** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
+/** Returns the statuses after `step` has run on `on`. `wanted` lists the desired members of the whole plan. */
 export function after(observed: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
   const next = copied(observed);
   if (step.do === "verify") verify(next, wanted, on);

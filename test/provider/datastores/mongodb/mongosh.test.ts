@@ -14,7 +14,7 @@ function guestThatPrints(text: string) {
 }
 
 describe("mongodb: the shell", () => {
-  it("answers each command with why it could not log in", async () => {
+  it("returns the login error as the reply to each command", async () => {
     const errmsg = "MongoNetworkError: connect ECONNREFUSED 127.0.0.1:27018";
     const failed = { ok: 0, errmsg };
     deepEqual(await runReadCommands(guestThatPrints(JSON.stringify([failed])).guest, { ping: 1 }, { hello: 1 }), [
@@ -23,16 +23,17 @@ describe("mongodb: the shell", () => {
     ]);
   });
 
-  it("takes no write for done that most members lack, and shows its password nowhere", async () => {
+  it("fails on a write concern error, and does not expose the password", async () => {
     const { guest, commands } = guestThatPrints('[{"ok":1,"writeConcernError":{"errmsg":"timed out"}}]\n');
     await rejects(
       runCommand(guest, { createUser: "admin", pwd: "a-secret" }),
-      ({ message }: Error) => message.includes("createUser failed on db-1-1: timed out") && !message.includes("a-secret"),
+      ({ message }: Error) =>
+        message.includes("createUser failed on db-1-1: timed out") && !message.includes("a-secret"),
     );
     ok(!commands.join().includes("a-secret"));
   });
 
-  it("takes no silence for a wrong password, or for a cluster without shards", async () => {
+  it("does not mistake a missing reply for a wrong password or a cluster without shards", async () => {
     await rejects(acceptsLogin(guestThatPrints("").guest, providerUserLogin), /no answer within/);
     const silent = { ok: 0, errmsg: "not now" };
     await rejects(

@@ -18,7 +18,7 @@ const {
   afterServerReplaced: underNew,
 } = predictionsOf(previewModel);
 
-/** A golden shows each of them. */
+/** All actions. Each must appear in a golden plan. */
 const steps: Record<Action, true> = {
   install: true,
   mount: true,
@@ -44,7 +44,10 @@ const steps: Record<Action, true> = {
   verify: true,
 };
 
-/** `2x3`: two shards of three, three config servers and two routers. `config=1` and `routers=1` say otherwise. */
+/**
+ * Expands `2x3` to two shards of three members, three config servers and two routers. `config=1` and `routers=1`
+ * override the defaults.
+ */
 function members([size = "", ...others]: string[]): string[] {
   const [shards = 0, each = 0] = size.split("x").map(Number);
   const given = Object.fromEntries(others.map((word) => word.split("=")).map(([key, count]) => [key, Number(count)]));
@@ -69,16 +72,16 @@ const cluster = named({ shards: 2, members: 3 });
 const seenAs = (...words: string[]): Seen => words.reduce(happened, running(cluster));
 const recalled = (observed: Seen): Seen => recall(Object.keys(observed), kept(observed));
 
-describe("mongodb: what a preview remembers", () => {
-  it("of a cluster of which nothing is known is that it is well", () =>
+describe("mongodb: a preview from the stored status", () => {
+  it("assumes that a cluster without a stored status is healthy", () =>
     deepEqual(answer({ members: cluster }, recall(cluster, {})), []));
 
-  it("of one that was seen is what was seen", () => {
+  it("uses the last observation of a cluster", () => {
     const observed = seenAs("db-1-2=old");
     deepEqual(recalled(observed), observed);
   });
 
-  it("of a member that was starting is that it is back, and of a set without a primary that it has one", () => {
+  it("assumes that a starting member is up, and that an election has finished", () => {
     const starting = seenAs("db-1-1=down", "db-1-1=cut-in:start:0");
     deepEqual(answer({ members: cluster }, recalled(starting)), []);
     deepEqual(answer({ members: cluster }, recalled(seenAs("db-1=elects"))), []);
@@ -91,18 +94,18 @@ describe("mongodb: what a preview remembers", () => {
     match(answer({ members: cluster, version: "8.0", pending }, recalled(observed)).join("; "), /commit db-router-1/);
   });
 
-  it("of a member of which nothing is known beside others is that it is one of them", () => {
+  it("assumes that a member without a stored status belongs to the others' replica set", () => {
     const { "db-2-3": _, ...others } = running(cluster);
     deepEqual(answer({ members: cluster }, recall(cluster, others)), []);
   });
 
-  it("of one that is down is just that", () =>
+  it("remembers that a member is down", () =>
     deepEqual(answer({ members: cluster }, recalled(seenAs("db-1-2=down"))), ["start db-1-2", "verify"]));
 
-  it("of one that never could be seen is that it is new", () =>
+  it("assumes that a member that was never reachable is new", () =>
     deepEqual(recall(cluster, seenAs("db-2-3=unreachable"))["db-2-3"], unknownBlank));
 
-  it("of members that are to be forgotten is that the others do not reach them", () => {
+  it("assumes that the other members cannot reach a member in `forget`", () => {
     const gone = ["db-2-2"];
     const there = cluster.filter((name) => !gone.includes(name));
     const observed = { ...recall(there, kept(seenAs())), "db-2-2": unreachableStatus("gone") };
@@ -111,17 +114,16 @@ describe("mongodb: what a preview remembers", () => {
     ]);
   });
 
-  it("of a member without a primary is how far its data are, so that a decision can be previewed", () => {
+  it("remembers the optime of a member without a primary, so that a recovery can be previewed", () => {
     const observed = seenAs("db-1-1=at:5:100", "db-1-2=blank", "db-1-3=blank");
     Object.assign(observed["db-1-1"]!, { hasNoPrimary: true });
     match(answer({ members: cluster }, recalled(observed))[0]!, /recovery: \{ from: "db-1-1", evidence: "\w{12}" \}/);
     deepEqual(answer({ members: cluster }, recalled(observed)), answer({ members: cluster }, observed));
   });
 
-  it("is nothing that changes by itself", () =>
-    deepEqual(kept(seenAs("all=holds:10:30", "all=at:1:1")), kept(seenAs())));
+  it("stores no volatile fields", () => deepEqual(kept(seenAs("all=holds:10:30", "all=at:1:1")), kept(seenAs())));
 
-  it("of a cluster that was stopped is that it only has to be started", () =>
+  it("assumes that a stopped cluster only has to be started", () =>
     deepEqual(answer({ members: cluster }, stopped(cluster)), [
       "start db-config-1 db-config-2 db-config-3",
       "start db-1-1 db-1-2 db-1-3 db-2-1 db-2-2 db-2-3",
@@ -130,14 +132,14 @@ describe("mongodb: what a preview remembers", () => {
     ]));
 });
 
-describe("mongodb: a server that is made again", () => {
-  it("over its volume has its data, and all that its volume says", () => {
+describe("mongodb: a recreated server", () => {
+  it("keeps the data and markers on its volume", () => {
     const marks = { hasHadData: true, left: false, installed: false, mounted: false, configured: false };
     deepEqual(underNew(running(cluster)["db-1-1"]!), { is: "down", data: true, ...marks });
     deepEqual(underNew(unknownBlank), unknownBlank);
   });
 
-  it("with a new volume gets its data from the others, of which one is primary", () => {
+  it("resyncs from the other members, one of which becomes primary, if its volume is new", () => {
     const { "db-1-1": _, ...others } = running(cluster);
     deepEqual(answer({ members: cluster }, { ...bereft(others), "db-1-1": blank }).slice(3, 4), [
       "join db-1-1 (resyncs all data from the other members)",

@@ -20,7 +20,7 @@ const done = (steps: Step[]): Step[] => steps.filter(({ on }) => on.length > 0);
 const endOf = (spec: Desired, observed: Seen): Seen =>
   done(run(spec, observed)).reduce((now, step) => after(now, step, spec.members), observed);
 
-/** All that may be seen of a plan that is cut, in any of its steps. */
+/** Returns every state that can be observed if the plan is interrupted in any step. */
 function middles(steps: Step[], observed: Seen, members: string[]): Seen[] {
   const all: Seen[] = [observed];
   let now = observed;
@@ -34,24 +34,24 @@ function middles(steps: Step[], observed: Seen, members: string[]): Seen[] {
 
 const sizes = fc.record({ shards: fc.integer({ min: 1, max: 2 }), members: fc.constantFrom(3, 5) });
 
-/** A cluster that runs, and the members that it is to have. */
+/** A running cluster and its desired members. */
 const clusters = fc.tuple(sizes, sizes).map(([from, to]) => {
   const members = named(to);
   return { members, seen: { ...Object.fromEntries(members.map((name) => [name, blank])), ...running(named(from)) } };
 });
 
-/** The members of each replica set that have a vote, as its primary says. */
+/** Returns the voters of each replica set, as its primary reports them. */
 const votersIn = (observed: Seen): string[][] =>
   runningMembers(Object.entries(observed)).flatMap(([, { state, voters }]) => (state === "primary" ? [voters] : []));
 
 describe("mongodb plan, at any moment of a change", () => {
-  it("has no vote at a member without data, and at most one member of a set away", () =>
+  it("gives no vote to a member without data, and takes down at most one member of a set", () =>
     fc.assert(
       fc.property(clusters, fc.nat(), fc.boolean(), ({ members, seen: observed }, who, loses) => {
         const holders = Object.keys(observed).filter((name) => hasVolume(name) && observed[name]!.is === "up");
         const lost = pick(holders, who);
         const before = loses ? happened(observed, `${lost}=blank`) : observed;
-        // A voter whose volume was lost has its vote until the first step that could start it.
+        // A voter that lost its volume keeps its vote until the first step that could start it.
         const isEmpty = (name: string, now: Seen) => {
           const status = now[name];
           return status?.is === "up" && ["new", "syncing"].includes(status.state);
@@ -70,8 +70,8 @@ describe("mongodb plan, at any moment of a change", () => {
     ));
 });
 
-describe("mongodb plan, after power was lost", () => {
-  it("in any step and by any members, starts all that have data, and initiates nothing where there was some", () =>
+describe("mongodb plan, after a power loss", () => {
+  it("starts all members that have data and initiates no set that had data, whichever members lost power in whichever step", () =>
     fc.assert(
       fc.property(clusters, fc.nat(), fc.nat(), ({ members, seen: observed }, at, who) => {
         const cut = pick(middles(run({ members }, observed), observed, members), at);
@@ -92,8 +92,8 @@ describe("mongodb plan, after power was lost", () => {
     ));
 });
 
-describe("mongodb plan, where more is seen only later", () => {
-  it("has announced all that is grave, whoever lost power in any step", () =>
+describe("mongodb plan, when part of the state can only be observed later", () => {
+  it("announces every step that needs approval, whichever members lost power in whichever step", () =>
     fc.assert(
       fc.property(clusters, fc.nat(), fc.nat(), fc.boolean(), ({ members, seen: observed }, at, who, isOld) => {
         const before = isOld ? happened(observed, "db-1=old") : observed;
@@ -116,11 +116,11 @@ describe("mongodb plan, where more is seen only later", () => {
     ));
 });
 
-describe("mongodb plan, while servers are to have another flavor or image", () => {
+describe("mongodb plan, when the flavor or image changes", () => {
   const given = (names: string[], which: number, what: string) =>
     Object.fromEntries(names.filter((_, index) => (which >> index) % 2 === 1).map((name) => [name, what]));
 
-  it("cut after any step and planned again, each gets it once, one of a set at a time while its others serve", () =>
+  it("changes each server once, one per set at a time while the others serve, even if interrupted after any step", () =>
     fc.assert(
       fc.property(fc.nat(1023), fc.nat(1023), fc.nat(), fc.nat(2), (resizes, rebuilds, at, most) => {
         const members = named({ shards: 2, members: 3, config: 3, routers: 1 });
@@ -152,8 +152,8 @@ describe("mongodb plan, while servers are to have another flavor or image", () =
     ));
 });
 
-describe("mongodb plan, of a cluster that is to be stopped", () => {
-  it("cut anywhere is gone on from, or taken back, and then starts again as it was", () =>
+describe("mongodb plan, when the cluster is being stopped", () => {
+  it("can be resumed or reverted after any interruption, and the cluster starts healthy again", () =>
     fc.assert(
       fc.property(sizes, fc.nat(), (size, at) => {
         const members = named(size);
@@ -168,14 +168,14 @@ describe("mongodb plan, of a cluster that is to be stopped", () => {
     ));
 });
 
-describe("mongodb plan, whatever may have happened", () => {
+describe("mongodb plan, after random failures", () => {
   const words = [
     ...["down", "down", "blank", "blank", "emptied", "unreachable", "cut", "silent", "held", "elects"],
     ...["old", "unconfigured", "unsecured", "unmounted", "new", "balancer:paused", "balancer:off"],
   ];
   const happenings = fc.array(fc.tuple(fc.nat(30), fc.constantFrom(...words)), { minLength: 1, maxLength: 4 });
 
-  it("brings the cluster to what is wanted within one run, or says why not", () => {
+  it("converges in one run, or refuses with a reason", () => {
     let [ended, refused] = [0, 0];
     fc.assert(
       fc.property(clusters, happenings, ({ members, seen: observed }, happening) => {
@@ -202,7 +202,7 @@ describe("mongodb plan, whatever may have happened", () => {
     ok(ended > scaled(100) && refused > scaled(100), `${ended} ended, ${refused} were refused`);
   });
 
-  it("never goes on by itself without most of the votes of a set, and says what each member has", () =>
+  it("refuses to continue if a set has lost its majority, and names the member with the newest data", () =>
     fc.assert(
       fc.property(fc.constantFrom(3, 5, 7), fc.nat(127), (count, which) => {
         const members = named({ shards: 1, members: count });

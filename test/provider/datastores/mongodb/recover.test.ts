@@ -6,8 +6,8 @@ import { servers } from "./servers";
 
 const step = { do: "recover" as const, on: ["db-1-1"] };
 
-describe("mongodb: a replica set that goes on from one member", () => {
-  it("has that one as its only voter, and is forced once however often that is asked", async () => {
+describe("mongodb: a replica set that is recovered from one member", () => {
+  it("has that member as its only voter, and is reconfigured only once if the step is repeated", async () => {
     const { set, done } = servers({ "db-1-1": "secondary", "db-1-2": "down", "db-1-3": "down" });
     await fast(() => recover(set, member("db-1-1"), step));
     await fast(() => recover(set, member("db-1-1"), step));
@@ -15,13 +15,20 @@ describe("mongodb: a replica set that goes on from one member", () => {
   });
 
   const cases = {
-    "most of its votes are back": servers({ "db-1-1": "secondary", "db-1-2": "secondary", "db-1-3": "down" }),
-    "the member has not all data": servers({ "db-1-1": "syncing", "db-1-2": "down", "db-1-3": "down" }),
-    "another has newer data": servers({ "db-1-1": "secondary", "db-1-2": "syncing", "db-1-3": "down" }, {}, "db-1-2"),
+    "a majority of its voters are back": servers({ "db-1-1": "secondary", "db-1-2": "secondary", "db-1-3": "down" }),
+    "the member is still syncing": servers({ "db-1-1": "syncing", "db-1-2": "down", "db-1-3": "down" }),
+    "another member has newer data": servers(
+      { "db-1-1": "secondary", "db-1-2": "syncing", "db-1-3": "down" },
+      {},
+      "db-1-2",
+    ),
   };
   for (const [why, { set, done }] of Object.entries(cases))
     it(`is not forced if ${why}`, async () => {
-      await rejects(recover(set, member("db-1-1"), step), /cannot force a recovery unless the replica set has lost its majority/);
+      await rejects(
+        recover(set, member("db-1-1"), step),
+        /cannot force a recovery unless the replica set has lost its majority/,
+      );
       deepEqual(done, []);
     });
 });

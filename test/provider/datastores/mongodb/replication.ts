@@ -2,14 +2,14 @@ import { groupOf } from "../../../../provider/datastores/mongodb/roles";
 import { isServing, runningMembers, type RunningStatus } from "../../../../provider/datastores/mongodb/status";
 import { startEmpty, type Seen } from "./server";
 
-/** The members of a set that run in it. */
+/** Returns the running members of a replica set. */
 const viewsOf = (observed: Seen, group: string): [string, RunningStatus][] =>
   runningMembers(Object.entries(observed)).filter(([name, view]) => groupOf(name) === group && view.set !== undefined);
 
 const primaryOf = (observed: Seen, group: string): [string, RunningStatus] | undefined =>
   viewsOf(observed, group).find(([, { state }]) => state === "primary");
 
-/** Has the members of each set agree on who is in it and on a primary, where most of the votes are there. */
+/** Makes each set agree on its members, and elect a primary if a majority of its voters are up. */
 export function settle(observed: Seen): void {
   for (const group of new Set(Object.keys(observed).map(groupOf))) {
     const views = viewsOf(observed, group);
@@ -38,10 +38,10 @@ function elect(views: [string, RunningStatus][], first: string): void {
   if (away.length > 0) leader[1].away = away;
 }
 
-/** One change of who is in a set, and who votes. */
+/** One change to a set's members or votes. */
 type Change = { remove: string } | { add: string } | { vote: string } | { silence: string };
 
-/** Changes a set as its server would: by its primary, one vote at a time, and with most of the votes there. */
+/** Reconfigures a set as MongoDB does: on the primary, one vote at a time, and only with a majority. */
 export function reconfigure(observed: Seen, group: string, change: Change): void {
   const primary = primaryOf(observed, group);
   if (!primary) throw new Error(`${group} has no primary: it is not reconfigured`);
@@ -72,7 +72,7 @@ function changed({ voters, others }: Config, change: Change): Config {
   return act === "vote" ? { ...rest, voters: [...rest.voters, name] } : { ...rest, others: [...rest.others, name] };
 }
 
-/** Has another member take over from a primary, where its set has others. Nobody is forced. */
+/** Makes another member take over from a primary, if the set has one. The step-down is never forced. */
 export function stepDown(observed: Seen, name: string): void {
   const self = observed[name]!;
   if (self.is !== "up" || self.state !== "primary" || self.voters.length === 1) return;
@@ -85,7 +85,7 @@ export function stepDown(observed: Seen, name: string): void {
   settle(observed);
 }
 
-/** The stages in which a member comes into its set. Who had a vote and lost its data first loses that too. */
+/** Returns the stages of a join. A voter that lost its data first loses its vote. */
 export function stagesOf(observed: Seen, name: string): ((observed: Seen) => void)[] {
   const group = groupOf(name);
   const primary = primaryOf(observed, group);

@@ -8,7 +8,7 @@ import type { Seen } from "./server";
 
 export const run = runBy<Seen>({ plan, after });
 
-/** What these members lack to be a cluster of nobody else. */
+/** Returns the problems that keep these members from being a healthy cluster with no other members. */
 export function isWell(members: string[], observed: Seen): string[] {
   const shards = [...new Set(members.filter((name) => roleOf(name) === "shard").map(groupOf))];
   const sharding = { shards: Object.fromEntries(shards.map((name) => [name, "serves"])), balancer: "on" };

@@ -1,7 +1,7 @@
 import { hasVolume } from "../../../../provider/datastores/mongodb/roles";
 import type { HostStatus, Status as Shown, RunningStatus } from "../../../../provider/datastores/mongodb/status";
 
-/** What a guest shows, and what its volume holds of it while its server does not run. */
+/** A member's status. While its server is down, `was` holds the state that is stored on its volume. */
 export type Status = Shown & { was?: RunningStatus };
 export type Seen = Record<string, Status>;
 export type Down = Extract<Shown, { is: "down" }> & { was?: RunningStatus };
@@ -26,11 +26,11 @@ export const fresh = (name: string): RunningStatus => ({
   secured: true,
   current: true,
   ...prepared,
-  // A router has no volume that could say so.
+  // A router has no volume to hold these markers.
   ...(!hasVolume(name) && { mounted: false, hasHadData: false }),
 });
 
-/** What is on the volume of a member, or on its server's own disk, whether it runs or not. */
+/** Returns the state on a member's volume and root disk, whether or not it is running. */
 export const marksOf = (status: Status): HostStatus => {
   const { installed, mounted, configured, hasHadData, left, ...others } = { ...prepared, ...status } as HostStatus;
   const { version, writtenBy, held, unheld } = others;

@@ -10,9 +10,9 @@ const states = { primary: 1, secondary: 2, syncing: 5 };
 type State = keyof typeof states | "down";
 
 /**
- * A shard of three voters for steps to be tried on. A member that is started syncs until it was asked twice. `refused`
- * has the names of the errors by which commands fail. `ahead` has newer data than the others.
- * `done` says what was changed, in order.
+ * Returns a fake shard of three voters for testing steps. A started member syncs until it has been queried twice.
+ * `refused` maps commands to the names of the errors that they fail with. The member `ahead` has newer data than the
+ * others. `done` lists the changes in order.
  */
 export function servers(first: Record<string, State>, refused: Record<string, string> = {}, ahead?: string) {
   const now = { ...first };

@@ -13,14 +13,14 @@ describe("the refusal to start Vertica from its last good epoch", () => {
     );
   });
 
-  it("does not give it the time of another epoch", () => {
+  it("does not report the end time of a different epoch", () => {
     match(
       recoveryRefusal({ epoch: 32, logs: { "w-1": logOf("0x1f", "10:00:00") } }).message,
       /is 32, whose end time is not in any Epoch\.log; w-1 has epoch 31/,
     );
   });
 
-  it("prints evidence that counts for that epoch and those members alone", () => {
+  it("prints evidence that is valid only for that epoch and those members", () => {
     const observed = { epoch: 31, logs: { "w-1": "", "w-2": "" } };
     match(recoveryRefusal(observed).message, new RegExp(`from: "w-1", evidence: "${recoveryEvidence(observed)}"`));
     equal(recoveryEvidence({ epoch: 31, logs: { "w-2": "", "w-1": "" } }), recoveryEvidence(observed));

@@ -19,8 +19,8 @@ function gateWith(code: number | null): Promise<void> {
 }
 
 describe("vertica: the wait for all nodes", () => {
-  it("goes on while a node takes no client", () => rejects(gateWith(2), { name: "TimedOut" }));
+  it("continues while a node rejects connections", () => rejects(gateWith(2), { name: "TimedOut" }));
 
-  it("ends at once when the connection to a member is lost", () =>
+  it("fails immediately when the connection to a member is lost", () =>
     rejects(gateWith(null), { name: "CommandFailed", message: /connection was lost/ }));
 });

@@ -34,7 +34,7 @@ const events: Record<string, Event> = {
   ephemeral: (observed, name, ephemeral) => Object.assign(observed[name]!, { ephemeral }),
 };
 
-/** What is seen after something like `db-2=down`, or `all=release:24.4.0-0`. */
+/** Applies an event such as `db-2=down` or `all=release:24.4.0-0`. */
 export function happened(before: Seen, word: string): Seen {
   const observed = copied(before);
   const [who = "", what = ""] = word.split("=");
@@ -47,7 +47,7 @@ export function happened(before: Seen, word: string): Seen {
   return observed;
 }
 
-/** What is seen once this K-safety is asked for. */
+/** Returns the statuses with this desired K-safety. */
 export function asking(before: Seen, wanted: number): Seen {
   const observed = copied(before);
   for (const status of Object.values(observed)) {

@@ -10,7 +10,7 @@ import { isWell, run } from "./run";
 
 const someOf = fc.subarray(named(6), { minLength: 1 });
 
-/** Clusters that are to be made, or that run and are to have other members. Who comes may have been there before. */
+/** New clusters, or running clusters whose members change. A joining member may have been a member before. */
 const changes = fc
   .record({
     was: fc.option(someOf, { freq: 4, nil: undefined }),
@@ -25,7 +25,7 @@ const changes = fc
     return { members, was, seen: events.reduce(happened, there) };
   });
 
-/** The K-safety that is asked for follows the number of members. */
+/** Sets the desired K-safety from the number of members. */
 const askedOf = (members: string[], observed: Seen) => asking(observed, safetyOf(members.length));
 
 proofs<Seen[string]>("vertica", {
@@ -40,11 +40,11 @@ proofs<Seen[string]>("vertica", {
   isSpare: ({ is }) => is === "down",
 });
 
-describe("vertica planner, whatever has happened to members", () => {
+describe("vertica planner, after random member failures", () => {
   const events = ["down", "lost", "new-server", "emptied", "unreachable", "foreign", "old", "release:24.4.0-0"];
   const accidents = fc.array(fc.tuple(fc.constantFrom(...named(5)), fc.constantFrom(...events)), { maxLength: 6 });
 
-  it("begins no database beside one, gives up no commit undecided, and sets nothing of a node aside", () => {
+  it("never creates a second database, discards commits without a decision, or moves a node's data aside", () => {
     let planned = 0;
     const holds = (list: [string, string][]) => {
       const observed = list.map((each) => each.join("=")).reduce(happened, running(named(5)));

@@ -13,20 +13,20 @@ import { predictionsOf } from "../../../support/predictions";
 
 const { newServer: blank, assume: recall, afterServerReplaced: underNew } = predictionsOf(previewModel);
 
-/** What the catalog says. It lies on the volumes: no look shows it while all nodes are down. */
+/** The contents of the catalog. It is stored on the volumes, and cannot be observed while all nodes are down. */
 type Catalog = Pick<RunningStatus, "nodes" | "ephemeral" | "kSafety" | "secured">;
 export type Seen = Record<string, Status & { catalog?: Catalog }>;
 
 export const named = (count: number): string[] => Array.from({ length: count }, (_, index) => `db-${index + 1}`);
 export const safetyOf = (count: number): number => Math.min(2, Math.floor((count - 1) / 2));
 
-/** A cluster that lacks nothing. */
+/** Returns a healthy cluster. */
 export function running(names: string[]): Seen {
   const kSafety = { is: safetyOf(names.length), wanted: safetyOf(names.length) };
   return Object.fromEntries(Object.entries(recall(names, {})).map(([name, status]) => [name, { ...status, kSafety }]));
 }
 
-/** Each sight anew. What is in it is shared: whoever changes that gives a member another. */
+/** Copies each status. Nested values are shared, so replace them instead of mutating them. */
 export const copied = (observed: Seen): Seen =>
   Object.fromEntries(Object.entries(observed).map(([name, status]) => [name, { ...status }]));
 
@@ -39,7 +39,7 @@ function catalogIn(observed: Seen, what: string): RunningStatus {
   return view;
 }
 
-/** Changes what all nodes that are up say. */
+/** Changes the status of all nodes that are up. */
 function alter(observed: Seen, change: Partial<RunningStatus>): void {
   for (const view of views(observed)) Object.assign(view, change);
 }
@@ -63,7 +63,7 @@ export function stop(observed: Seen, name: string): void {
   if (views(observed).length > 0) alter(observed, { nodes: { ...nodes, [name]: "DOWN" } });
 }
 
-/** Starts a node, into the database of this catalog. */
+/** Starts a node in the database that this catalog describes. */
 function enter(observed: Seen, name: string, { nodes, ephemeral, kSafety, secured }: Catalog): void {
   const { held: _, ...host } = hostOf(observed[name]!);
   if (!host.installed || !host.mounted || !host.enrolled) throw new Error(`${name} is not set up: it does not start`);
@@ -128,7 +128,7 @@ function join(observed: Seen, name: string): void {
   }
   distribute(observed, ({ listed }) => ({ listed: [...new Set([...listed, name])] }));
   enter(observed, name, view);
-  // Its volume has no notes yet.
+  // Its volume has no markers yet.
   Object.assign(observed[name]!, { secured: false });
 }
 
@@ -219,10 +219,10 @@ const acts: Record<Action, Act> = {
   },
 };
 
-/** Steps that are one act for all their members: a cut leaves them undone, or they end by themselves. */
+/** Steps that are atomic for all their members. If interrupted, they either have no effect or finish by themselves. */
 const whole = ["enrol", "bootstrap", "recover", "rebalance", "drain"];
 
-/** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
+/** Returns the statuses after `step` has run on `on`. `wanted` lists the desired members of the whole plan. */
 export function after(observed: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
   const next = copied(observed);
   const isWhole = whole.includes(step.do) || step.argument === "all";
@@ -230,7 +230,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
   return next;
 }
 
-/** What the guests may show when a step is cut in the middle. */
+/** Returns the possible intermediate states if a step is interrupted. */
 export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
   const [first = ""] = step.on;
   const middle = (act: (next: Seen) => unknown, from = observed) => {

@@ -19,7 +19,7 @@ describe("vertica plan", () => {
 
 const least = { version: "24.4.0-0", deb: "/vertica.deb", kSafety: 1 };
 
-describe("vertica: what a preview assumes", () => {
+describe("vertica: a preview", () => {
   const members = named(3);
   function previewed(change: object, passwords?: string): string[] {
     const [was, wanted] = [options.parse(least), options.parse({ ...least, ...change })];
@@ -33,22 +33,22 @@ describe("vertica: what a preview assumes", () => {
     return answerOf(vertica, { members, version: wanted.version }, Object.fromEntries(observed));
   }
 
-  it("is that nothing is to do where nothing changes", () => deepEqual(previewed({}), []));
+  it("is empty if nothing changes", () => deepEqual(previewed({}), []));
 
-  it("names the parameters that change, and restarts that they may need", () =>
+  it("names the changed parameters and the restarts that they may need", () =>
     deepEqual(previewed({ memberConfiguration: { "db-2": { LockTimeout: 5 } } }).slice(0, 2), [
       "tune db-1 (LockTimeout)",
       "restart db-1 (only if a parameter needs a restart)",
     ]));
 
-  it("is no restart for another licence or password", () => {
+  it("has no restart for a new licence or password", () => {
     deepEqual(previewed({ license: "a key" }), ["tune db-1", "verify db-1 db-2 db-3"]);
     deepEqual(previewed({}, "new password"), ["secure db-1 (new password)", "verify db-1 db-2 db-3"]);
   });
 
-  it("is an outage for another release", () => match(previewed({ version: "25.1.0-0" })[1]!, /^hold .*\(outage:/));
+  it("announces an outage for a new release", () => match(previewed({ version: "25.1.0-0" })[1]!, /^hold .*\(outage:/));
 
-  it("is that a tool which worked at the last look has ended", () =>
+  it("assumes that a tool that was running at the last observation has finished", () =>
     deepEqual(
       predictionsOf(vertica.model).toStored(happened(running(members), "db-1=busy")),
       predictionsOf(vertica.model).toStored(running(members)),
@@ -59,19 +59,22 @@ describe("vertica's options", () => {
   const wrong = (change: object) => JSON.stringify(options.safeParse({ ...least, ...change }).error?.issues);
 
   it("refuse Eon mode by name", () => match(wrong({ configuration: { DepotOperationsForQuery: "ALL" } }), /Eon mode/));
-  it("refuse what the package sets", () =>
+  it("refuse a parameter that the package manages", () =>
     match(wrong({ configuration: { EncryptSpreadComm: "" } }), /cannot be set, because this package manages TLS/));
-  it("refuse a name that is a statement", () => match(wrong({ configuration: { "a = 1; DROP": 1 } }), /must be the name of a configuration parameter/));
-  it("refuse a version that is no release", () => match(wrong({ version: "24.4" }), /such as \\"24\.4\.0-0/));
-  it("refuse a package that is nowhere", () => match(wrong({ deb: "vertica.deb" }), /path of a \.deb/));
+  it("refuse a parameter name that contains SQL", () =>
+    match(wrong({ configuration: { "a = 1; DROP": 1 } }), /must be the name of a configuration parameter/));
+  it("refuse a version that is not a full release number", () =>
+    match(wrong({ version: "24.4" }), /such as \\"24\.4\.0-0/));
+  it("refuse a package location that is not an absolute path or a URL", () =>
+    match(wrong({ deb: "vertica.deb" }), /path of a \.deb/));
 });
 
 describe("vertica's major versions", () => {
-  it("follow each other by quarters", () =>
+  it("follow a quarterly sequence", () =>
     deepEqual(["12.0", "24.3", "24.4"].map(nextMajorVersion), ["23.3", "24.4", "25.1"]));
 });
 
-describe("room for Vertica's rows", () => {
+describe("the free space that a Vertica rebalance needs", () => {
   const gib = 2 ** 30;
   const withFree = (free: number) =>
     checkRebalanceSpace({
@@ -82,7 +85,7 @@ describe("room for Vertica's rows", () => {
       ),
     });
 
-  it("is what a member gains, and twice its part of the largest table", () => {
+  it("is the data that a member gains, plus twice its share of the largest table", () => {
     equal(withFree(180), undefined);
     match(withFree(179)!.message, /Seen: db-1 needs 180\.00 GiB but has 179\.00 GiB free\. Way/);
   });

@@ -4,7 +4,7 @@ import type { Step } from "../../../../provider/planning/step";
 import { noServerChanges, type Desired } from "../../../../provider/planning/spec";
 import { after, safetyOf, type Seen } from "./model";
 
-/** The steps of a whole run: it looks again after each plan, three times at most. */
+/** Returns the steps of a whole run, which observes again after each plan, at most three times. */
 export function run(spec: Desired, observed: Seen): Step[] {
   const steps: Step[] = [];
   let now = observed;
@@ -18,7 +18,7 @@ export function run(spec: Desired, observed: Seen): Step[] {
   return steps;
 }
 
-/** Fails unless these are a database that lacks nothing, and no other member is in it. */
+/** Asserts that these members, and no others, form a healthy database. */
 export function isWell(members: string[], observed: Seen): void {
   for (const [name, status] of Object.entries(observed)) {
     ok((status.is === "up") === members.includes(name), `${name} is ${status.is}`);
