@@ -73,7 +73,7 @@ describe("the packages of the stand-in for Percona XtraDB Cluster in a Debian 12
   });
 
   it("refuse what the table of rules says of a server", async () => {
-    const table = await execa("python3", ["-m", "stand_in.trial", "--rules"], { cwd: join(__dirname, "../percona") });
+    const table = await execa("python3", ["-m", "stand_in.fixture", "--rules"], { cwd: join(__dirname, "../percona") });
     const rules = (JSON.parse(table.stdout) as { server: { try: string; says: string }[] }).server;
     for (const rule of rules) {
       const { stdout, stderr } = await one.try(rule.try);
