@@ -194,22 +194,22 @@ describe("a Redis member's machine", () => {
   it("has memory for its keys, and for what changes while they are written anew", () => {
     deepEqual(hostRequirements(wanted({ maxMemory: "512mb" })).memory, {
       mib: 640,
-      by: "maxMemory = 512mb and 128 MiB beside it",
+      by: "maxMemory = 512mb and 128 MiB of overhead",
       room: {
         mib: 1024,
-        by: "maxMemory = 512mb and as much again, for what changes while a server writes its data anew,",
+        by: "maxMemory = 512mb and the same amount for copy-on-write during saves",
       },
     });
     deepEqual(lowMemoryWarning(wanted({ maxMemory: "512mb" }), String(2 ** 30)), undefined);
     match(
       lowMemoryWarning(wanted({ maxMemory: "768mb" }), String(2 ** 30))!,
-      /are 1536 MiB, and the machine has 1024 MiB: the kernel may end the server while clients write much\. Lower `maxMemory`, or take a larger `flavor`/,
+      /need 1536 MiB, but the host has 1024 MiB\. The kernel may kill the server under heavy writes\. Lower `maxMemory`, or use a larger `flavor`/,
     );
     deepEqual(
       [lowMemoryWarning(wanted(), String(2 ** 30)), lowMemoryWarning(wanted({ maxMemory: "9gb" }), undefined)],
       [undefined, undefined],
     );
-    deepEqual(hostRequirements(wanted()).memory, { mib: 128, by: "128 MiB beside the keys" });
+    deepEqual(hostRequirements(wanted()).memory, { mib: 128, by: "connections and replication buffers" });
     deepEqual(["1", "1k", "1kb", "2M", "2mb", "1g", "1GB", undefined].map(parseMemorySize), [
       1,
       1000,

@@ -26,7 +26,7 @@ describe("what a redis server has on its disk", () => {
     for (const [observed, why] of [
       [{ aof_rewrite_in_progress: "1" }, /still being written/],
       // The first rewrite has failed, and is about to begin anew.
-      [{ aof_rewrite_scheduled: "1", aof_last_bgrewrite_status: "err" }, /still to be written/],
+      [{ aof_rewrite_scheduled: "1", aof_last_bgrewrite_status: "err" }, /waiting to be written/],
       [{ aof_last_write_status: "err" }, /the last write/],
       [{ aof_enabled: "0" }, /not open yet/],
     ] as const)
@@ -57,7 +57,7 @@ describe("how far a redis replica is", () => {
     equal(describeSyncProgress(well), undefined);
     equal(
       describeSyncProgress({ ...syncing, master_sync_total_bytes: "1000", master_sync_read_bytes: "400" }),
-      "its link is down, 600 bytes to come",
+      "the replication link is down, 600 bytes remaining",
     );
     equal(
       describeSyncProgress({
@@ -66,7 +66,7 @@ describe("how far a redis replica is", () => {
         master_sync_read_bytes: "400",
         master_sync_left_bytes: "-401",
       }),
-      "its link is down, 400 bytes have come",
+      "the replication link is down, 400 bytes received",
     );
     equal(
       describeSyncProgress({
@@ -75,7 +75,7 @@ describe("how far a redis replica is", () => {
         master_sync_read_bytes: "0",
         master_sync_left_bytes: "-1",
       }),
-      "its link is down",
+      "the replication link is down",
     );
   });
 

@@ -74,7 +74,7 @@ describe("redis slots that are half moved", function () {
     match(
       await goOn("db-4-1"),
       new RegExp(
-        `; ${gone.length} keys were there twice, and what the older ones had is in keys called datastores-replaced:…$`,
+        `; ${gone.length} keys existed on both shards; their older values are kept in keys named datastores-replaced:…$`,
       ),
     );
     const kept = (await lab.ask("db-4-1", "KEYS", "datastores-replaced:*")) as string[];

@@ -63,7 +63,7 @@ describe("redis members that are held", () => {
       all.servers["db-3-1"]!.down = Date.now();
       await rejects(done("hold", all, primaries), {
         name: "TimedOut",
-        message: /waited 120 s for the members to agree.*db-3-1 is in no cluster, or silent/,
+        message: /waited 120 s for the members to agree.*db-3-1 is not in the cluster or not responding/,
       });
       deepEqual(all.ran, []);
     }));
@@ -84,7 +84,7 @@ describe("redis members that are held", () => {
       all.takeOver(all.servers["db-2-2"]!);
       await rejects(done("hold", all, [...replicas, "db-2-1"]), {
         name: "Refused",
-        message: /a primary stops once nobody follows it.*db-2-1 follows db-2-2/,
+        message: /cannot stop a primary while its replica is running.*db-2-1 is now a replica of db-2-2/,
       });
       deepEqual(all.ran, []);
     }));

@@ -117,7 +117,7 @@ describe("the packages of a Redis member", function () {
       };
       await rejects(
         handlers.install(cluster, all.memberOf("db-1-1"), { do: "install", on: ["db-1-1"] }),
-        /db-1-1 is offered 5:7\.0\.15-1~deb12u5, 5:7\.0\.11-1, wanted 7\.2/,
+        /db-1-1 is offered 5:7\.0\.15-1~deb12u5, 5:7\.0\.11-1, but 7\.2 is required/,
       );
       deepEqual(
         written.filter((path) => path === aptPreferencesFile),

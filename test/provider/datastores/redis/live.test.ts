@@ -156,7 +156,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       await judged("maxclients 500\n");
       await rejects(
         judged("maxclients 500\nno-such-setting 1\n"),
-        /^Error: the server on db-1-1 would not start with this configuration: >>> 'no-such-setting 1': .*\. Mend it in `configuration`$/,
+        /^Error: cannot apply this configuration, because the server on db-1-1 would not start with it: >>> 'no-such-setting 1': .*\. Fix it in `configuration`$/,
       );
     });
 

@@ -148,7 +148,7 @@ except Failure as failure:
         ["slowlog-max-len", 10_000],
       ] as const)
         await lab.ask("db-4-1", "CONFIG", "SET", name, value);
-      match(await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1403"))), /; 1 keys were there twice/);
+      match(await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1403"))), /; 1 keys existed on both shards/);
       const calls = ((await lab.ask("db-4-1", "SLOWLOG", "GET", -1)) as [number, number, number, string[]][]).map(
         ([, , , words]) => words,
       );
@@ -168,7 +168,7 @@ except Failure as failure:
       await lab.ask("db-4-1", "CLUSTER", "SETSLOT", 1400, "IMPORTING", (await lab.self("db-1-1")).id);
       await lab.ask("db-4-1", "ASKING");
       await lab.ask("db-4-1", "SET", key, "older");
-      match(await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1400"))), /; 1 keys were there twice/);
+      match(await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1400"))), /; 1 keys existed on both shards/);
       equal(await lab.ask("db-4-1", "GET", key), "later");
     });
   });
@@ -250,7 +250,7 @@ except Failure as failure:
       const message = await refused(parseSlots("100"));
       match(
         message,
-        /^refused: slots are moved only when each key in them can be\. Seen: "\{\d+\}large\\x0a\\x22", of \d MiB, has \d+ bytes on its way, and `proto-max-bulk-len` is 1048576\. Way forward: set /,
+        /^refused: cannot move slots that contain keys too large to migrate\. Seen: "\{\d+\}large\\x0a\\x22", of \d MiB, is \d+ bytes when serialized, and `proto-max-bulk-len` is 1048576\. Way forward: set /,
       );
       await follow(message);
       await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("100")));
@@ -272,7 +272,7 @@ except Failure as failure:
         const message = await refused(parseSlots("101"));
         match(
           message,
-          /Seen: "\{\d+\}many", of \d+ MiB, keeps both servers from answering for some \d+ s, and `cluster-node-timeout` is 1 s;/,
+          /Seen: "\{\d+\}many", of \d+ MiB, would block both servers for about \d+ s, and `cluster-node-timeout` is 1 s;/,
         );
         await follow(message);
         await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("101")));
@@ -284,10 +284,7 @@ except Failure as failure:
       await lab.stop("db-1-1", "SIGTERM");
       await lab.start("db-1-1", "redis 8.0");
       await lab.settled();
-      match(
-        await refused(parseSlots("102")),
-        /has a later version of the database than .* Way forward: let the upgrade end first/,
-      );
+      match(await refused(parseSlots("102")), /runs a newer version than .* Way forward: finish the upgrade first/);
       await lab.stop("db-4-1", "SIGTERM");
       await lab.start("db-4-1", "redis 8.0");
       await lab.settled();

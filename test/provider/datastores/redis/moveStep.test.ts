@@ -53,13 +53,13 @@ describe("the step that moves redis slots", () => {
 
   it("says which keys were kept under another name", async () => {
     const { redis, told, member } = machines(
-      "10 of 10 slots, 9 keys, 5 a second; 2 keys were there twice, and what the older ones had is in keys called datastores-replaced:…\n",
+      "10 of 10 slots, 9 keys, 5 a second; 2 keys existed on both shards; their older values are kept in keys named datastores-replaced:…\n",
       "success",
     );
     await moveSlots(redis, member, step);
     match(
       told.join("\n"),
-      /^2 keys were there twice, and what the older ones had is in keys called datastores-replaced:… on db-2-1: clients did not find them /m,
+      /^2 keys existed on both shards; their older values are kept in keys named datastores-replaced:… on db-2-1\. A failover interrupted their move, so clients did not find the older values\. /m,
     );
   });
 

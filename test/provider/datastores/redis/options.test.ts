@@ -20,11 +20,11 @@ describe("redis options", () => {
     );
   });
 
-  const ours = "is set by the package itself, or by another argument: leave it out";
-  const noName = "is not the name of a setting: give one as it stands in redis.conf, such as maxmemory-policy";
+  const ours = "cannot be set, because this package or another argument controls it. Remove it";
+  const noName = "must be a setting name as written in redis.conf, such as maxmemory-policy";
   const size = 'must be a size such as "512mb" or "2gb", as a string';
   const version =
-    'must be a major version such as "7.0", as a string; left out, it is what the image\'s package sources offer';
+    'must be a major version such as "7.0", as a string. Omit it to use the version that the image\'s package sources offer';
   for (const [wrong, property, reason] of [
     [{ vendor: "keydb" }, "vendor", 'must be "redis" or "valkey"'],
     [{ version: "7" }, "version", version],
@@ -41,28 +41,24 @@ describe("redis options", () => {
     [
       { configuration: { maxclients: "5\nport 6380" } },
       "configuration.maxclients",
-      "has a NUL or a line break, which no setting of redis.conf can hold: leave it out",
+      "cannot contain a NUL character or a line break",
     ],
-    [
-      { configuration: { maxclients: null } },
-      "configuration.maxclients",
-      "must be the setting's value, as a string, a number, or true or false",
-    ],
-    [{ configuration: "maxclients 5" }, "configuration", "must be an object with the names of settings for keys"],
+    [{ configuration: { maxclients: null } }, "configuration.maxclients", "must be a string, a number or a boolean"],
+    [{ configuration: "maxclients 5" }, "configuration", "must be an object whose keys are setting names"],
     [
       { configuration: { save: "900 1" } },
       "configuration.save",
-      'makes snapshots, which are made only with persistence: "snapshots": leave it out, or ask for these',
+      'cannot be set unless persistence is "snapshots". Remove it, or use that persistence mode',
     ],
     [
       { persistence: "snapshots", configuration: { "slave-priority": "5", "replica-priority": 6 } },
       "configuration.replica-priority",
-      "is another name of the setting slave-priority, which is given too: leave one of them out",
+      "cannot be set together with its alias slave-priority. Remove one of them",
     ],
     [
       { configuration: { timeout: 5, Timeout: 5 } },
       "configuration.Timeout",
-      "is another name of the setting timeout, which is given too: leave one of them out",
+      "cannot be set together with its alias timeout. Remove one of them",
     ],
   ] as const)
     it(`${inspect(wrong, { breakLength: Infinity, maxStringLength: 40 })} is refused, with the argument, its rule and the way forward`, () =>

@@ -57,12 +57,12 @@ describe("what clients of a Redis cluster may do", () => {
     deepEqual(change(undefined, { allow: ["flushdb"], refuse: ["KEYS"] }), {
       ...status,
       secured: false,
-      passwords: "commands of clients: +flushdb -keys",
+      passwords: "client commands: +flushdb -keys",
     });
     deepEqual(change({ refuse: ["keys"] }, undefined, "new password"), {
       ...status,
       secured: false,
-      passwords: "new password, commands of clients: the usual ones",
+      passwords: "new password, client commands: defaults",
     });
     deepEqual(change({ refuse: ["keys"] }, { refuse: ["keys"] }), status);
   });
@@ -75,13 +75,16 @@ describe("what clients of a Redis cluster may do", () => {
     for (const harmful of ["config|get", "config", "cluster|reset", "shutdown", "@all", "debug"])
       match(
         wrong({ allow: [harmful] }),
-        /^clientCommands\.allow\.0 must be one of flushdb, flushall, restore: clients have every other command already, or it would reshape/,
+        /^clientCommands\.allow\.0 must be one of flushdb, flushall, restore\. Every other command is either allowed already, or could reconfigure/,
       );
-    match(wrong({ refuse: ["@all"] }), /^clientCommands\.refuse\.0 would leave clients nothing to do/);
-    match(wrong({ refuse: ["keys +@all"] }), /^clientCommands\.refuse\.0 is no command: give one such as keys/);
+    match(
+      wrong({ refuse: ["@all"] }),
+      /^clientCommands\.refuse\.0 cannot be @all, because clients could then run no command/,
+    );
+    match(wrong({ refuse: ["keys +@all"] }), /^clientCommands\.refuse\.0 must be a command such as keys/);
     match(
       wrong({ allow: ["flushdb"], refuse: ["FlushDB"] }),
-      /^clientCommands\.refuse names flushdb, which `allow` names too/,
+      /^clientCommands\.refuse cannot contain flushdb, because `allow` contains it too/,
     );
     match(wrong(["+keys"]), /^clientCommands must be an object with `allow` and `refuse`/);
     equal(wrong({ allow: ["restore"], refuse: ["script|flush", "@scripting"] }), "");

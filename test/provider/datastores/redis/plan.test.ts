@@ -170,11 +170,11 @@ describe("redis servers that Pulumi is to take away", () => {
   it("stay while another of their shard has its data in memory alone", () => {
     match(
       checkReplaceable(["db-2-1"], observed("db-2-2=unsaved"))!.message,
-      /Seen: .*db-2-2 is replica, has its data in memory, not yet on its disk.* wait until db-2-2 has them there, and `pulumi refresh`/,
+      /Seen: .*db-2-2 is up as replica \(6 known nodes, data not yet saved to disk\).* Wait until db-2-2 has saved its data, then run `pulumi refresh`/,
     );
     match(
       checkReplaceable(["db-2-2"], observed("db-2-1=unsaved"))!.message,
-      /^refused: a server is taken away only while the others of its shard have their data on their disks\. Seen: db-2-1 is primary .* wait until db-2-1 has/,
+      /^refused: cannot replace a server while another member of its shard has unsaved data\. Seen: db-2-1 is up as primary .* wait until `npx pulumi-openstack-datastores status` no longer reports unsaved data/,
     );
     equal(checkReplaceable(["db-2-2"], observed("db-1-1=unsaved")), undefined);
   });
@@ -218,10 +218,7 @@ describe("redis: what a preview remembers", () => {
     const members = named(3, 1);
     const [before, later] = [running(3, 1), running(3, 1, (shard) => (shard === 1 ? 1 : 0))];
     const mixed = { ...before, "db-1-1": later["db-1-1"]! };
-    equal(
-      answer({ members }, mixed)[0]!.split(":")[1]!.split(".")[0],
-      " nothing is changed in the middle of a failover",
-    );
+    equal(answer({ members }, mixed)[0]!.split(":")[1]!.split(".")[0], " cannot change the cluster during a failover");
     deepEqual(answer({ members }, recall(members, mixed)), []);
   });
 

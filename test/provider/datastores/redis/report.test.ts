@@ -94,7 +94,7 @@ describe("redis report", () => {
     deepEqual(await told({ unit: "inactive", held: true, wanted: "stopped" }), stopped);
     deepEqual(await told({ unit: "inactive", held: true }), {
       ...stopped,
-      wrong: { what: "the server on db-1-2 is kept stopped, and is to run" },
+      wrong: { what: "the server on db-1-2 is held stopped, but should be running" },
     });
   });
 
@@ -115,7 +115,7 @@ describe("redis report", () => {
       wrong: { what: "the server on db-1-2 is failed" },
     });
     const { role, wrong } = await told({ silent: "connection refused" });
-    deepEqual([role, wrong], ["silent", { what: "the server on db-1-2 does not answer: connection refused" }]);
+    deepEqual([role, wrong], ["silent", { what: "the server on db-1-2 does not respond: connection refused" }]);
     deepEqual((await told({ unit: "activating", silent: "connection refused" })).role, "starting");
     deepEqual((await told({ silent: "LOADING Redis is loading the dataset in memory" })).role, "starting");
   });
@@ -124,18 +124,14 @@ describe("redis report", () => {
     deepEqual((await told({ info: { aof_rewrite_in_progress: 1 } })).wrong, undefined));
 
   it("of one that reads its data says so", async () =>
-    deepEqual((await told({ info: { loading: 1 } })).state, "loads its data"));
+    deepEqual((await told({ info: { loading: 1 } })).state, "loading data"));
 
   for (const [what, answers, words] of [
-    [
-      "whose cluster is not whole",
-      { state: "fail" },
-      /^db-1-2 says that the cluster is fail: not every slot is served/,
-    ],
+    ["whose cluster is not whole", { state: "fail" }, /^db-1-2 reports cluster state fail: some slots have no owner/],
     [
       "that has lost its primary",
       { info: { master_link_status: "down" } },
-      /^db-1-2 does not follow its primary: its link is down$/,
+      /^db-1-2 is not in sync with its primary: the replication link is down$/,
     ],
     [
       "that takes slots for nobody's which were coming to it",
@@ -150,24 +146,24 @@ describe("redis report", () => {
         id: primary,
         info: { role: "master" },
       },
-      /^db-1-2 answers CLUSTERDOWN for slots 3-4: .* The next `pulumi up` brings them to their end$/,
+      /^db-1-2 returns CLUSTERDOWN for slots 3-4, because .* Run `pulumi up` to finish the move$/,
     ],
     [
       "that was cut off from its primary again and again",
       { info: { master_link_status: "down" }, syncs: 4 },
-      /^db-1-2 began to copy its primary's data 4 times within a day .*`client-output-buffer-limit`/,
+      /^db-1-2 has begun 4 full syncs within a day .*`client-output-buffer-limit`/,
     ],
     [
       "whose disk has not yet what it has in memory",
       { info: { aof_rewrite_in_progress: 1 }, first: true },
-      /^db-1-2 has its data in memory, not yet on its disk/,
+      /^db-1-2 has unsaved data in memory, and is still writing them to disk/,
     ],
+    ["whose disk is full", { info: { aof_last_write_status: "err" } }, /^the last write to disk failed on db-1-2$/],
     [
-      "whose disk is full",
-      { info: { aof_last_write_status: "err" } },
-      /^db-1-2 could not write its data to its disk the last time$/,
+      "whose last snapshot failed",
+      { info: { rdb_last_bgsave_status: "err" } },
+      /^the last write to disk failed on db-1-2/,
     ],
-    ["whose last snapshot failed", { info: { rdb_last_bgsave_status: "err" } }, /^db-1-2 could not write its data/],
     [
       "that counts a member which is dead",
       {
@@ -176,7 +172,7 @@ describe("redis report", () => {
           node(replica, "myself,slave", primary) +
           node(other, "slave,fail", primary),
       },
-      /^db-1-2 counts 1 that do not answer any more$/,
+      /^db-1-2 reports 1 failed node$/,
     ],
   ] as [string, Answers, RegExp][])
     it(`of one ${what} says what is wrong`, async () => match((await told(answers)).wrong!.what, words));

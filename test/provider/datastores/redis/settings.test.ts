@@ -55,7 +55,7 @@ describe("a setting that a redis server takes while it runs", () => {
         }),
         {
           message:
-            "the server on db-2-2 would not start with this configuration: >>> 'io-threads \"many\"': argument couldn't be parsed into an integer. Mend it in `configuration`",
+            "cannot apply this configuration, because the server on db-2-2 would not start with it: >>> 'io-threads \"many\"': argument couldn't be parsed into an integer. Fix it in `configuration`",
         },
       );
       deepEqual([server.file, ran], [before, []]);

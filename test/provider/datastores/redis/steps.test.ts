@@ -146,7 +146,7 @@ describe("redis steps", () => {
         });
         await rejects(done("join", all, "db-2-1"), {
           name: "Refused",
-          message: /on db-2-1 that takes 900 MiB, and 100 MiB are free.*larger `volume\.size`/s,
+          message: /db-2-1 needs 900 MiB and has 100 MiB free.*raise `volume\.size`/s,
         });
         deepEqual(all.ran, []);
       }));
@@ -172,7 +172,7 @@ describe("redis steps", () => {
         };
         await rejects(done("join", all, "db-2-1"), {
           name: "Refused",
-          message: /a replica stops only while its primary answers/,
+          message: /cannot stop a replica while its primary is not responding/,
         });
         deepEqual(all.ran, []);
       }));
@@ -204,14 +204,17 @@ describe("redis steps", () => {
       fast(async () => {
         const all = coming();
         all.servers["db-2-2"]!.down = 0;
-        await rejects(done("join", all, "db-2-2"), /db-2-2.*does not answer/);
+        await rejects(done("join", all, "db-2-2"), /db-2-2.*does not respond/);
         deepEqual(those(all, "CLUSTER"), []);
       }));
 
     it("is refused when no other is in a cluster", () =>
       fast(async () => {
         const all = guests([], { alone: six });
-        await rejects(done("join", all, "db-2-2"), { name: "Refused", message: /a member joins a cluster that runs/ });
+        await rejects(done("join", all, "db-2-2"), {
+          name: "Refused",
+          message: /cannot join a member to a cluster that is not running/,
+        });
         deepEqual(all.ran, []);
       }));
 
@@ -224,7 +227,7 @@ describe("redis steps", () => {
         all.servers["db-2-3"]!.syncs = Infinity;
         await rejects(
           endsOnlyAfter(done("join", all, "db-2-3"), () => all.takeOver(all.servers["db-2-2"]!)),
-          /another took over/,
+          /a failover changed its primary/,
         );
       }));
   });
@@ -271,7 +274,7 @@ describe("redis steps", () => {
         all.servers["db-3-1"]!.keys = 1;
         await rejects(done("bootstrap", all, "db-1-1"), {
           name: "Refused",
-          message: /a cluster is made of empty members/,
+          message: /cannot bootstrap a cluster from a member that has keys/,
         });
         deepEqual(all.ran, []);
       }));
@@ -367,10 +370,7 @@ describe("redis steps", () => {
         const running = done("promote", all, "db-2-2");
         running.catch(() => undefined);
         for (; replica.failures < 3; replica.failures++) await sleep(10_000);
-        await rejects(
-          running,
-          /db-2-2 could not write its data to its disk, 3 times while that was waited for.*larger `volume.size`/,
-        );
+        await rejects(running, /db-2-2 failed 3 times to write its data to disk.*raise `volume.size`/);
         deepEqual(those(all, "FAILOVER"), []);
       }));
 
@@ -392,7 +392,7 @@ describe("redis steps", () => {
           await sleep(10_000);
           replica.offset += 1000;
         }
-        await rejects(running, /db-2-2 was cut off from its primary 3 times .*`client-output-buffer-limit`/);
+        await rejects(running, /cannot sync db-2-2: its full sync restarted 3 times, .*`client-output-buffer-limit`/);
         deepEqual(all.ran, []);
       }));
 
@@ -400,7 +400,10 @@ describe("redis steps", () => {
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-2"]!.syncs = Infinity;
-        await rejects(done("promote", all, "db-2-2"), { name: "TimedOut", message: /last seen: its link is down/ });
+        await rejects(done("promote", all, "db-2-2"), {
+          name: "TimedOut",
+          message: /last seen: the replication link is down/,
+        });
       })).timeout(60_000);
 
     it("does nothing on who is the primary", () =>
@@ -415,7 +418,7 @@ describe("redis steps", () => {
         const all = guests(six);
         // So often it is asked until it is seen to be the primary.
         all.servers["db-2-1"]!.answers = 3;
-        await rejects(done("promote", all, "db-2-1"), /the server on db-2-1 does not answer/);
+        await rejects(done("promote", all, "db-2-1"), /the server on db-2-1 does not respond/);
       }));
 
     it("ends only once the old primary follows", () =>
@@ -435,7 +438,7 @@ describe("redis steps", () => {
         const all = guests(six);
         await rejects(done("restart", all, "db-2-1"), {
           name: "Refused",
-          message: /Seen: db-2-1 is the primary, and db-2-2 is not/,
+          message: /Seen: db-2-1 is the primary instead of db-2-2/,
         });
         deepEqual(all.ran, []);
       }));
@@ -474,7 +477,7 @@ describe("redis steps", () => {
         };
         await rejects(done("restart", all, "db-2-2"), {
           name: "TimedOut",
-          message: /last seen: on db-2-2 the data are in memory .* and no more for 1800 s/,
+          message: /last seen: db-2-2: the data in memory .* with no progress for 1800 s/,
         });
         deepEqual(all.ran, []);
       })).timeout(60_000);
@@ -530,7 +533,7 @@ describe("redis steps", () => {
         Object.assign(full.servers["db-2-2"]!, { saving: 600, full: true });
         await rejects(
           done("restart", full, "db-2-2"),
-          /db-2-2 could not save its data, and runs on: .*larger `volume\.size`/,
+          /cannot stop db-2-2, because it failed to save its data\. .*raise `volume\.size`/,
         );
         deepEqual(those(full, "systemctl"), []);
       })).timeout(60_000);
@@ -550,7 +553,7 @@ describe("redis steps", () => {
           all.servers["db-3-1"]!.answers = 0;
           await rejects(done(act, all, name), {
             name: "Refused",
-            message: /Seen: db-3-1 does not, and db-3-2 may have to take over from it/,
+            message: /Seen: db-3-1 does not respond, and db-3-2 may have to take over from it/,
           });
           deepEqual(all.ran.slice(before), []);
         }));
@@ -563,7 +566,7 @@ describe("redis steps", () => {
         const step = { do: "restart" as const, on: ["db-3-2"], argument: "silent" };
         await rejects(handlers.restart(all.redis, all.memberOf("db-3-2"), step), {
           name: "Refused",
-          message: /Seen: db-3-1 does not, and db-3-2 may have to take over from it/,
+          message: /Seen: db-3-1 does not respond, and db-3-2 may have to take over from it/,
         });
         deepEqual(all.ran, []);
       }));
@@ -597,7 +600,10 @@ describe("redis steps", () => {
         all.servers["db-1-2"]!.deaf = true;
         all.takeOver(all.servers["db-3-2"]!);
         await sleep(5000);
-        await rejects(done("leave", all, "db-3-1"), { name: "Refused", message: /nobody leaves who owns slots/ });
+        await rejects(done("leave", all, "db-3-1"), {
+          name: "Refused",
+          message: /cannot remove a member that owns slots/,
+        });
         deepEqual(all.ran, []);
       }));
 
@@ -630,7 +636,7 @@ describe("redis steps", () => {
         await endsOnlyAfter(
           rejects(done("leave", all, "db-3-1"), {
             name: "Refused",
-            message: /nobody leaves who has keys that no other has/,
+            message: /cannot remove a member that has the only copy of some keys/,
           }),
           () => {
             deepEqual(all.ran, []);
@@ -751,7 +757,7 @@ describe("redis steps", () => {
           snapshot: false,
           full: true,
         });
-        await rejects(done("verify", full, ...six), /db-1-1 could not write a snapshot/);
+        await rejects(done("verify", full, ...six), /db-1-1 failed to write a snapshot/);
         equal(full.servers["db-1-1"]!.mark.hasHadData, false);
       }));
 

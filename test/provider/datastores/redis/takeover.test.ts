@@ -222,7 +222,7 @@ describe("a redis replica that never comes to its end with a full sync", functio
       await lab.start("db-1-2");
       await rejects(
         perform(cared(lab), "promote", "db-1-2"),
-        /db-1-2 was cut off from its primary 3 times .*`client-output-buffer-limit`.* or write less for as long/,
+        /cannot sync db-1-2: its full sync restarted 3 times, .*`client-output-buffer-limit`.* or reduce writes during the sync/,
       );
       writes = false;
       await writing;
@@ -267,7 +267,8 @@ describe("a redis slot whose giver fails in the middle of its move", function ()
             async () => formatSlots(unownedOpenSlots(await lab.nodes("db-2-1"))) === String(slot) || "it does",
           );
         const wrong = async () => (await report(cared(lab), lab.member("db-2-1"))).wrong?.what ?? "";
-        if (build === "redis 7.0") match(await wrong(), new RegExp(`^db-2-1 answers CLUSTERDOWN for slots ${slot}: `));
+        if (build === "redis 7.0")
+          match(await wrong(), new RegExp(`^db-2-1 returns CLUSTERDOWN for slots ${slot}, because `));
         else await until("nothing to be wrong", async () => (await wrong()) === "" || wrong());
         await perform(cared(lab), "join", "db-2-2");
       } finally {
@@ -373,7 +374,7 @@ describe("a redis primary whose server is to be resized, though its replica stil
       );
       await lab.settled();
       equal(await lab.ask("db-1-2", "DBSIZE"), 350);
-      match(refused, /db-1-1 is the primary, and db-1-2 is not: a failover came between/);
+      match(refused, /db-1-1 is the primary instead of db-1-2, because a failover happened after the plan was made/);
     } finally {
       await lab.end();
     }
@@ -407,7 +408,7 @@ describe("a redis replica whose server is to be resized just when its primary ha
       );
       await lab.settled();
       equal(await lab.ask("db-1-2", "DBSIZE"), 100);
-      match(refused, /db-1-1 does not, and db-1-2 may have to take over from it/);
+      match(refused, /db-1-1 does not respond, and db-1-2 may have to take over from it/);
     } finally {
       await lab.end();
     }
