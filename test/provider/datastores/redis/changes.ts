@@ -6,8 +6,8 @@ import { blank, isCovered, named, running, runningMembers, type Seen } from "./m
 
 export const sizes = fc.record({ shards: fc.integer({ min: 3, max: 6 }), replicas: fc.integer({ min: 0, max: 2 }) });
 /**
- * A cluster that is to be made, or one that runs, with any member of each shard as its primary; and what it is to
- * become.
+ * An initial cluster and a target size. The cluster is either new, or running with any member of each shard as its
+ * primary.
  */
 export const changes = fc
   .record({
@@ -28,7 +28,10 @@ export const changes = fc
     };
   });
 
-/** Fails unless each member is in the cluster, each shard has one owner of its share, and the others follow it. */
+/**
+ * Asserts that all members are in the cluster, and that each shard has one primary with an even share of the slots and
+ * replicas for the rest.
+ */
 export function isWell(members: string[], observed: Seen): void {
   ok(isCovered(observed), "a slot has no owner");
   const views = runningMembers(observed).filter(([name]) => members.includes(name));

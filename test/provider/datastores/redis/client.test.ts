@@ -2,8 +2,8 @@ import { deepEqual, rejects } from "node:assert/strict";
 import { runCliCommand } from "../../../../provider/datastores/redis/cluster/client";
 import { guests, idOf } from "./servers";
 
-describe("a command that a person gives a redis server", () => {
-  it("is answered as it is where that is a text, and else as JSON; what Redis refuses is an error", async () => {
+describe("a Redis command from the CLI", () => {
+  it("prints a string reply unchanged and any other reply as JSON, and throws on an error reply", async () => {
     const { redis } = guests(["db-1-1", "db-2-1", "db-3-1"]);
     const asked = async (...words: string[]) => runCliCommand(redis, await redis.guest("db-2-1"), words);
     deepEqual(

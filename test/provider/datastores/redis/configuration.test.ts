@@ -33,7 +33,7 @@ const text = (value: object = {}, passwords: [string, ...string[]] = ["s3cr3t-pa
   );
 
 describe("a Redis member's configuration", () => {
-  it("listens on TLS alone, keeps each write, and lets replicas stay with their primary", () => {
+  it("listens only on TLS, persists every write, and disables replica migration", () => {
     for (const line of [
       "port 0",
       "tls-port 6379",
@@ -52,7 +52,7 @@ describe("a Redis member's configuration", () => {
     match(text({ maxMemory: "256mb" }), /^maxmemory "256mb"$/m);
   });
 
-  it("quotes what a person gives, so that a value stays one", () => {
+  it("quotes user values so that each remains a single value", () => {
     match(
       text({ configuration: { "proc-title-template": 'a "b" # c\\d\té' } }),
       /^proc-title-template "a \\"b\\" # c\\\\d\\x09é"$/m,
@@ -60,7 +60,7 @@ describe("a Redis member's configuration", () => {
     match(text({ configuration: { activedefrag: true, maxclients: 500 } }), /^activedefrag "yes"\nmaxclients "500"$/m);
   });
 
-  it("means by a value what redis.conf means by it", () => {
+  it("interprets values as redis.conf does", () => {
     const lines = (configuration: object) => text({ configuration }).split("\n");
     for (const [value, line] of [
       [true, "yes"],
@@ -75,18 +75,18 @@ describe("a Redis member's configuration", () => {
       ["normal 0 0 0 pubsub 32mb 8mb 60", "normal 0 0 0 pubsub 32mb 8mb 60"],
     ] as const)
       ok(lines({ timeout: value }).includes(`timeout "${line}"`), String(value));
-    // That there are no snapshots is so already: to say it is no change.
+    // Snapshots are already disabled, so disabling them explicitly changes nothing.
     equal(text({ configuration: { save: "" } }), text());
   });
 
-  it("holds no password of clients or administrators, only what tells them apart", () => {
+  it("contains only hashes of the client and administrator passwords", () => {
     doesNotMatch(text(), /pass-w0rd/);
     match(text(), /^user default reset on #[0-9a-f]{64} #[0-9a-f]{64} ~\* &\* \+@all -@dangerous -@admin /m);
     match(text(), /^user datastores reset on #[0-9a-f]{64} ~\* &\* \+@all$/m);
     match(text(), /^user replica reset on #[0-9a-f]{64} \+psync \+replconf \+ping$/m);
   });
 
-  it("has its users apart: with those of others and without any, the rest stays as it was", () => {
+  it("can have its client user replaced or removed without changing the rest", () => {
     const lines = clientUserLine(["another-password"]);
     equal(withClientUser(text(), lines), text({}, ["another-password"]));
     equal(withoutClientUser(text()), withoutClientUser(text({}, ["another-password"])));
@@ -94,7 +94,7 @@ describe("a Redis member's configuration", () => {
     match(withoutClientUser(text()), /^masteruser "replica"$/m);
   });
 
-  it("has other passwords under another authority", () =>
+  it("derives different internal passwords from a different CA", () =>
     deepEqual(
       Object.values(aclUsers(["same"], authority)).map(
         (rules, index) => rules === Object.values(aclUsers(["same"], { ...authority, key: "another" }))[index],
@@ -102,7 +102,7 @@ describe("a Redis member's configuration", () => {
       [true, false, false],
     ));
 
-  it("lets in with the password of each authority that is trusted, and follows with the signer's", () => {
+  it("accepts the password of every trusted CA, and replicates with that of the signing CA", () => {
     const other = { key: "another", certificate: "-----BEGIN CERTIFICATE-----\nof another\n" };
     const both = { ...other, trusted: [authority] };
     const of = (one: typeof both) =>
@@ -130,11 +130,11 @@ describe("a Redis member's configuration", () => {
         false,
       ],
     );
-    // One whose key this run does not know is trusted, and has nobody to let in.
+    // A trusted CA whose key is unknown to this run adds no password.
     deepEqual(aclUsers(["same"], { ...other, trusted: [{ ...authority, key: "" }] }), aclUsers(["same"], other));
   });
 
-  it("tells by its first lines what a server has to be started anew for", () => {
+  it("records in its header the settings that require a restart", () => {
     const started = configHeader(wanted({ configuration: { "io-threads": "2", maxclients: "500" } }));
     for (const [change, current] of [
       [{ "io-threads": "2", maxclients: "500" }, true],
@@ -142,7 +142,7 @@ describe("a Redis member's configuration", () => {
       [{ "io-threads": "2", maxclients: "500", timeout: "5" }, true],
       [{ "io-threads": "4", maxclients: "500" }, false],
       [{ maxclients: "500" }, false],
-      // A server goes back to its own default only when it starts.
+      // A server reverts to its default only at startup.
       [{ "io-threads": "2" }, false],
     ] as const)
       equal(needsNoRestart(wanted({ configuration: change }), started), current, JSON.stringify(change));
@@ -150,7 +150,7 @@ describe("a Redis member's configuration", () => {
     equal(needsNoRestart(wanted(), configHeader(wanted())), true);
   });
 
-  it("says of each setting that changes how it comes to count", () => {
+  it("reports whether each changed setting applies live or at a restart", () => {
     const of = (was: object, now: object) => describeSettingChanges(wanted(was), wanted(now));
     equal(
       of(
@@ -164,13 +164,13 @@ describe("a Redis member's configuration", () => {
     equal(of({}, { upgradeTrigger: "today" }), "upgradeTrigger at a restart");
   });
 
-  it("is to be started anew for another upgradeTrigger, and not for none", () => {
+  it("requires a restart for a changed upgradeTrigger, but not for an empty one", () => {
     const started = configHeader(wanted());
     equal(needsNoRestart(wanted({ upgradeTrigger: "" }), started), true);
     equal(needsNoRestart(wanted({ upgradeTrigger: "today" }), started), false);
   });
 
-  it("is to be started anew for another restartTrigger, and does not tell which", () => {
+  it("requires a restart for a changed restartTrigger, without revealing its value", () => {
     const started = configHeader(wanted({ restartTrigger: "because" }));
     deepEqual(
       [
@@ -183,15 +183,15 @@ describe("a Redis member's configuration", () => {
     doesNotMatch(started, /because/);
   });
 
-  it("knows which settings are live in any spelling", () =>
+  it("classifies settings as live or fixed regardless of case", () =>
     deepEqual(serverSettings(wanted({ configuration: { "IO-Threads": 2, MaxClients: "5" } })), {
       live: { maxclients: "5", appendonly: "yes", appendfsync: "everysec", save: "" },
       fixed: { "io-threads": "2" },
     }));
 });
 
-describe("a Redis member's machine", () => {
-  it("has memory for its keys, and for what changes while they are written anew", () => {
+describe("a Redis member's host", () => {
+  it("needs memory for its keys and for copy-on-write during saves", () => {
     deepEqual(hostRequirements(wanted({ maxMemory: "512mb" })).memory, {
       mib: 640,
       by: "maxMemory = 512mb and 128 MiB of overhead",

@@ -7,7 +7,7 @@ import { canHaveLab, Lab, programOf, until, type Build } from "./lab";
 import { keyIn } from "./moving";
 import { variants } from "../../../support/depth";
 
-describe("a redis primary whose process ends", function () {
+describe("a Redis primary that crashes", function () {
   this.timeout(150_000);
   before(function () {
     if (!canHaveLab()) this.skip();
@@ -34,7 +34,7 @@ describe("a redis primary whose process ends", function () {
   const write = async (lab: Lab, what: string, count: number) => {
     for (let key = 0; key < count; key++) await lab.ask("db-1-1", "SET", `${keyIn(1)}${what}${key}`, "v".repeat(500));
   };
-  /** Has the primary cut its replica off, as `client-output-buffer-limit` has it, while clients write on. */
+  /** Disconnects the replica while clients keep writing, as an exceeded `client-output-buffer-limit` would. */
   const cutOff = async (lab: Lab, count: number) => {
     lab.signal("db-1-2", "SIGSTOP");
     await lab.ask("db-1-1", "CLIENT", "KILL", "TYPE", "replica");
@@ -55,7 +55,7 @@ describe("a redis primary whose process ends", function () {
   };
 
   for (const build of variants<Build>(["redis 7.0", "redis 8.0", "valkey 8.1"]))
-    it(`comes back at once with all keys where its replica is still getting its data, and lets one that follows take over (${build})`, async () => {
+    it(`restarts at once with all keys while its replica is syncing, and lets a synced replica take over (${build})`, async () => {
       const lab = await Lab.cluster({ build, members, configuration });
       try {
         await beforeStart(lab, "db-1-1", build);
@@ -82,7 +82,7 @@ describe("a redis primary whose process ends", function () {
     });
 
   for (const build of variants<Build>(["redis 7.0", "redis 8.0", "valkey 8.1"]))
-    it(`comes back at once with all keys where its replica still reads the data that it got (${build})`, async () => {
+    it(`restarts at once with all keys while its replica is loading the data it received (${build})`, async () => {
       const lab = await Lab.cluster({
         build,
         members,

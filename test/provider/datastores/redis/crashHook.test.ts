@@ -12,7 +12,7 @@ const primary = `${own} 198.18.0.1:6379@16379 myself,master - 0 0 1 connected 0-
 const replica = `${other} 198.18.0.2:6379@16379 slave ${own} 0 0 1 connected\n`;
 
 const unit = "redis-server";
-/** What the unit runs, with the places of this machine, and a file in place of the journal. */
+/** Returns the crash hook with local paths, and with a file in place of the journal. */
 const placed = (persistence: Options["persistence"], data: string, options: string, journal: string) =>
   crashHookScript(unit, persistence)
     .replace(printJournalScript(unit), `cat ${journal}`)
@@ -24,7 +24,7 @@ const follows = (host: number) => `* Synchronization with replica 198.18.0.${hos
 const lost = (host: number) => `* Connection with replica 198.18.0.${host}:6379 lost.`;
 const saved = "* Background saving terminated with success";
 
-describe("a redis server that starts after a crash", () => {
+describe("a Redis server that starts after a crash", () => {
   let folder: string;
   beforeEach(() => {
     folder = mkdtempSync(join(tmpdir(), "crash-"));
@@ -41,11 +41,11 @@ describe("a redis server that starts after a crash", () => {
   const program = (name: string, text: string) =>
     writeFileSync(join(folder, "bin", name), `#!/bin/sh\n${text}\n`, { mode: 0o755 });
 
-  /** What the server has said so far. */
+  /** Writes the server's journal. */
   const said = (...lines: string[]) =>
     writeFileSync(join(folder, "journal"), lines.map((line) => `1:M 22 Dec 2026 10:00:00.000 ${line}\n`).join(""));
 
-  /** Runs what the unit runs, and says for how many seconds it waited. */
+  /** Runs the crash hook and returns the number of seconds that it waited. */
   const run = async (
     persistence: Options["persistence"],
     words: string[] = [],
@@ -61,7 +61,7 @@ describe("a redis server that starts after a crash", () => {
     run("snapshots", ["stopped"], { SERVICE_RESULT: how, EXIT_CODE: how === "success" ? "exited" : "killed" });
   const knows = (nodes: string) => writeFileSync(join(folder, "data", nodesFile), nodes);
 
-  it("as a primary waits until a replica has had the time to take over, which has more than its last snapshot", async () => {
+  it("waits as a primary for a failover to a replica that has more data than its last snapshot", async () => {
     knows(primary + replica);
     equal(await run("snapshots"), 0);
     await ended("signal");
@@ -70,13 +70,13 @@ describe("a redis server that starts after a crash", () => {
     equal(await run("snapshots"), 10);
   });
 
-  it("waits also in an upgrade, in which who has the older version is not to take over again", async () => {
+  it("also waits during an upgrade, when failover to the older version is disabled", async () => {
     knows(primary.replace("master", "master,nofailover") + replica);
     await run("snapshots");
     equal(await run("snapshots"), 30);
   });
 
-  it("waits for nobody after an end in order", async () => {
+  it("does not wait after a clean shutdown", async () => {
     knows(primary + replica);
     await run("snapshots");
     await ended("success");
@@ -84,14 +84,14 @@ describe("a redis server that starts after a crash", () => {
     equal(await run("snapshots"), 0);
   });
 
-  it("waits again where it was stopped while it waited", async () => {
+  it("waits again if it was stopped while waiting", async () => {
     knows(primary + replica);
     await run("snapshots");
     await run("snapshots", ["stopped"], { SERVICE_RESULT: "success" });
     equal(await run("snapshots"), 30);
   });
 
-  it("waits for nobody where no replica has its data, or it is one", async () => {
+  it("does not wait if it has no replica or is itself a replica", async () => {
     for (const nodes of [
       primary,
       primary.replace("master -", `slave ${other}`) + replica.replace(`slave ${own}`, "master -"),
@@ -102,13 +102,13 @@ describe("a redis server that starts after a crash", () => {
     }
   });
 
-  it("waits also with an append-only file, which lacks what came while it was written through to the disk", async () => {
+  it("also waits with an append-only file, which lacks the writes since the last fsync", async () => {
     knows(primary + replica);
     await run("every-second");
     equal(await run("every-second"), 30);
   });
 
-  it("waits for nobody where each write was on the disk", async () => {
+  it("does not wait if every write was synced to disk", async () => {
     knows(primary + replica);
     await run("always");
     equal(await run("always"), 0);
@@ -117,15 +117,15 @@ describe("a redis server that starts after a crash", () => {
   const again =
     "* Partial resynchronization request from 198.18.0.2:6379 accepted. Sending 7 bytes of backlog starting from offset 1.";
   for (const [what, lines, everySecond, snapshots] of [
-    ["follows", [starts, follows(2)], 30, 30],
-    ["lost it, and follows again", [starts, follows(2), lost(2), again], 30, 30],
-    ["has lost it", [starts, follows(2), lost(2)], 0, 30],
-    ["has lost it, while another one follows", [starts, follows(2), follows(3), lost(2)], 30, 30],
-    ["has lost it, and a snapshot was made since", [starts, follows(2), lost(2), saved], 0, 0],
-    ["followed it before its last start", [starts, follows(2), starts], 0, 30],
-    ["is there of which nothing is known", [], 0, 30],
+    ["is in sync", [starts, follows(2)], 30, 30],
+    ["reconnected", [starts, follows(2), lost(2), again], 30, 30],
+    ["disconnected", [starts, follows(2), lost(2)], 0, 30],
+    ["disconnected while another is in sync", [starts, follows(2), follows(3), lost(2)], 30, 30],
+    ["disconnected before the last snapshot", [starts, follows(2), lost(2), saved], 0, 0],
+    ["synced before the last start", [starts, follows(2), starts], 0, 30],
+    ["is not mentioned in the journal", [], 0, 30],
   ] as const)
-    it(`waits for a replica only where that has more than its disk: one that ${what}`, async () => {
+    it(`waits only for a replica that is ahead of its disk: a replica that ${what}`, async () => {
       knows(primary + replica);
       said(...lines);
       for (const [persistence, seconds] of [
@@ -138,17 +138,17 @@ describe("a redis server that starts after a crash", () => {
     });
 
   for (const [what, answer, everySecond] of [
-    ["follows", "OK\nPONG\n", 30],
+    ["is in sync", "OK\nPONG\n", 30],
     [
-      "says that it has lost its primary",
+      "reports that it has lost its primary",
       "OK\nMASTERDOWN Link with MASTER is down and replica-serve-stale-data is set to 'no'.\n",
       30,
     ],
-    ["is not reached", "Could not connect to Redis at 198.18.0.2:6379: Network is unreachable\n", 30],
-    ["still reads its primary's data", "OK\nLOADING Redis is loading the dataset in memory\n", 0],
-    ["still drops what it had before", "", 0],
+    ["is unreachable", "Could not connect to Redis at 198.18.0.2:6379: Network is unreachable\n", 30],
+    ["is still loading its primary's data", "OK\nLOADING Redis is loading the dataset in memory\n", 0],
+    ["is still flushing its old data", "", 0],
   ] as const)
-    it(`asks who follows, and waits only where that has more than its disk: one that ${what}`, async () => {
+    it(`queries its replicas, and waits only for one that is ahead of its disk: a replica that ${what}`, async () => {
       knows(primary + replica);
       writeFileSync(join(folder, "options"), 'masteruser "replica"\nmasterauth "word"\n');
       writeFileSync(join(folder, "answer"), answer);
@@ -165,7 +165,7 @@ describe("a redis server that starts after a crash", () => {
       );
     });
 
-  it("takes nothing for known where its journal cannot be read to the end", async () => {
+  it("assumes nothing about its replicas if the journal cannot be read", async () => {
     knows(primary + replica);
     rmSync(join(folder, "journal"));
     for (const [persistence, seconds] of [
@@ -177,7 +177,7 @@ describe("a redis server that starts after a crash", () => {
     }
   });
 
-  it("does not serve what it had before its last full sync: that goes aside, for another had more, be it away just now", async () => {
+  it("moves data from before its last full sync aside instead of serving them, even if it has no replica now", async () => {
     for (const nodes of [primary, primary + replica]) {
       mkdirSync(join(folder, "data/cluster"), { recursive: true });
       mkdirSync(join(folder, "data/appendonlydir"), { recursive: true });

@@ -6,7 +6,7 @@ import {
   describeUnsavedData,
 } from "../../../../provider/datastores/redis/persistence/disk";
 
-/** What a replica says in INFO, as Redis 7.0.15, 8.0.2 and Valkey 8.1.1 do. */
+/** A healthy replica's INFO fields, as in Redis 7.0.15, 8.0.2 and Valkey 8.1.1. */
 const well = {
   master_link_status: "up",
   master_sync_in_progress: "0",
@@ -17,15 +17,15 @@ const well = {
   aof_last_write_status: "ok",
 };
 
-describe("what a redis server has on its disk", () => {
-  it("is all that it has, once a rewrite after its last full sync has ended well", () => {
+describe("the data on a Redis server's disk", () => {
+  it("are complete once a rewrite has succeeded after the last full sync", () => {
     equal(describeUnsavedData(well, "every-second", undefined), undefined);
-    // It goes on with the file that it had.
+    // The server keeps using its existing file.
     equal(describeUnsavedData({ ...well, aof_last_bgrewrite_status: "err" }, "every-second", undefined), undefined);
     equal(describeUnsavedData({ ...well, aof_rewrite_in_progress: "1" }, "every-second", undefined), undefined);
     for (const [observed, why] of [
       [{ aof_rewrite_in_progress: "1" }, /still being written/],
-      // The first rewrite has failed, and is about to begin anew.
+      // The first rewrite has failed and is about to be retried.
       [{ aof_rewrite_scheduled: "1", aof_last_bgrewrite_status: "err" }, /waiting to be written/],
       [{ aof_last_write_status: "err" }, /the last write/],
       [{ aof_enabled: "0" }, /not open yet/],
@@ -33,7 +33,7 @@ describe("what a redis server has on its disk", () => {
       match(describeUnsavedData({ ...well, ...observed }, "always", "yes")!, why);
   });
 
-  it("is with snapshots the last of them, and the data of a full sync, which come as one", () => {
+  it("count as saved in snapshot mode unless the last snapshot failed", () => {
     const snapshots = { ...well, aof_enabled: "0", rdb_last_bgsave_status: "ok" };
     equal(describeUnsavedData(snapshots, "snapshots", undefined), undefined);
     match(
@@ -42,7 +42,7 @@ describe("what a redis server has on its disk", () => {
     );
   });
 
-  it("is in memory alone only in the first rewrite after a full sync, which has a file of its own", () => {
+  it("are incomplete only during the first rewrite after a full sync, which uses a separate file", () => {
     equal(isFirstRewritePending({ ...well, aof_rewrite_in_progress: "1" }, "yes"), true);
     equal(isFirstRewritePending({ ...well, aof_rewrite_in_progress: "1" }, undefined), false);
     equal(isFirstRewritePending(well, "yes"), false);
@@ -50,10 +50,10 @@ describe("what a redis server has on its disk", () => {
   });
 });
 
-describe("how far a redis replica is", () => {
+describe("a Redis replica's sync progress", () => {
   const syncing = { master_link_status: "down", master_sync_in_progress: "1" };
 
-  it("is told in bytes, never below none, also where its primary tells no size", () => {
+  it("is reported in bytes and is never negative, even if the primary reports no total size", () => {
     equal(describeSyncProgress(well), undefined);
     equal(
       describeSyncProgress({ ...syncing, master_sync_total_bytes: "1000", master_sync_read_bytes: "400" }),
@@ -79,19 +79,19 @@ describe("how far a redis replica is", () => {
     );
   });
 
-  it("is for nothing once its primary cuts it off, which is counted", () => {
+  it("counts each sync that the primary aborts as failed", () => {
     const counts = (looks: Record<string, string>[]) => {
       const count = createFailedSyncCounter();
       return looks.map((info) => count({ master_link_status: "down", ...info }));
     };
     const at = (offset: number) => ({ slave_repl_offset: `${offset}` });
-    // As a replica of Redis 7.0 says in a loop: between two syncs its offset is where the last brought it, and none
-    // while the next comes.
+    // A Redis 7.0 replica in a sync loop: between syncs it reports the offset that the last sync reached, and during a
+    // sync it reports none.
     deepEqual(
       counts([at(0), at(1), at(13163599), at(13163599), at(1), at(27558121), at(1), at(41000000)]),
       [0, 0, 1, 1, 1, 2, 2, 3],
     );
-    // One whose link is lost, and which has read before, has not been cut off yet.
+    // Losing the link after a successful sync does not count as a failed sync.
     deepEqual(counts([at(500), at(500), at(1), { ...at(500), master_link_status: "up" }]), [0, 0, 0, 0]);
     const got = (bytes: number) => ({ ...at(1), master_sync_read_bytes: `${bytes}` });
     deepEqual(counts([got(0), got(700), got(900), got(100), at(1), got(800), got(0)]), [0, 0, 0, 1, 1, 1, 2]);

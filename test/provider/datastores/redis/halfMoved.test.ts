@@ -4,14 +4,14 @@ import { keyIn, moving } from "./moving";
 
 const slots = [[0, 60]] as const;
 const tags = Array.from({ length: 40 }, (_, index) => keyIn(index + 1));
-/** Of each slot. */
+/** The number of keys in each slot. */
 const keys = 500;
 
 /**
- * The program that moves slots is killed half way, as by a machine that fails, and servers of the two shards fail
- * before it runs again.
+ * The slot migration program is killed halfway, as if its host had failed. Servers of the two shards then fail before
+ * it runs again.
  */
-describe("redis slots that are half moved", function () {
+describe("half-migrated Redis slots", function () {
   this.timeout(180_000);
   let lab: Lab;
   before(function () {
@@ -45,7 +45,7 @@ describe("redis slots that are half moved", function () {
     await ended;
   });
   afterEach(() => lab?.end());
-  /** The keys that the taker has of the first slot that is on its way to it and has any. */
+  /** Returns the target's keys in the first importing slot that has any. */
   const comeOf = async (): Promise<string[]> => {
     for (const { slot } of (await lab.self("db-4-1")).open) {
       const come = (await lab.ask("db-4-1", "CLUSTER", "GETKEYSINSLOT", slot, keys)) as string[];
@@ -67,7 +67,7 @@ describe("redis slots that are half moved", function () {
     return all;
   };
 
-  it("keep under another name what a key had that a client did not find, and made anew", async () => {
+  it("keep the old value under another name when a client could not find a key and recreated it", async () => {
     await fail("db-1-1", "db-1-2");
     const gone = await comeOf();
     for (const key of gone) await lab.ask("db-1-2", "HSET", key, "d", 4);
@@ -84,7 +84,7 @@ describe("redis slots that are half moved", function () {
     equal(await lab.ask("db-4-1", "DBSIZE"), tags.length * keys + gone.length);
   });
 
-  it("come together again where both have failed, and no server says any more that they are on their way", async () => {
+  it("finish migrating after both primaries failed and no server reports the migration any more", async () => {
     await fail("db-1-1", "db-1-2");
     await fail("db-4-1", "db-4-2");
     await lab.settled();

@@ -6,7 +6,7 @@ import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests } from "./servers";
 
-describe("redis members that are held", () => {
+describe("Redis members that are held stopped", () => {
   const six = named(3, 1);
   const [primaries, replicas] = [
     ["db-1-1", "db-2-1", "db-3-1"],
@@ -24,7 +24,7 @@ describe("redis members that are held", () => {
   const of = ({ ran }: Guests, name: string) =>
     ran.filter((line) => line.startsWith(`${name} `)).map((line) => line.slice(name.length + 1));
 
-  it("are marked before they stop, replicas and then primaries, and nobody fails over", () =>
+  it("are marked before they stop, and stop replicas first without a failover", () =>
     fast(async () => {
       const all = guests(six);
       const before = all.owners("db-1-1");
@@ -40,7 +40,7 @@ describe("redis members that are held", () => {
       );
     }));
 
-  it("of snapshots write what they have first, and one that cannot runs on", () =>
+  it("save a snapshot first in snapshot mode, and keep running if that fails", () =>
     fast(async () => {
       const all = guests(six, { persistence: "snapshots" });
       await done("hold", all, replicas);
@@ -57,7 +57,7 @@ describe("redis members that are held", () => {
       ok(all.servers["db-2-1"]!.saved && all.servers["db-2-1"]!.down !== undefined);
     }));
 
-  it("are not begun with while one is down that is not held", () =>
+  it("do not begin to stop while a member that is not held is down", () =>
     fast(async () => {
       const all = guests(primaries);
       all.servers["db-3-1"]!.down = Date.now();
@@ -68,7 +68,7 @@ describe("redis members that are held", () => {
       deepEqual(all.ran, []);
     }));
 
-  it("go on where some are held, and lose power in the middle", () =>
+  it("continue to stop when some are already held and another has lost power", () =>
     fast(async () => {
       const all = guests(six);
       await done("hold", all, ["db-1-2", "db-2-2"]);
@@ -78,7 +78,7 @@ describe("redis members that are held", () => {
       ok(six.every((name) => all.servers[name]!.mark.held));
     }));
 
-  it("are refused where a failover came between: then who was to stop as a replica is a primary that another follows", () =>
+  it("refuse to stop if a failover turned a planned replica into a primary with a running replica", () =>
     fast(async () => {
       const all = guests(six);
       all.takeOver(all.servers["db-2-2"]!);
@@ -89,7 +89,7 @@ describe("redis members that are held", () => {
       deepEqual(all.ran, []);
     }));
 
-  it("start again, the replicas once all primaries agree, and each follows who it did", () =>
+  it("start again with the same roles, the replicas only after all primaries agree", () =>
     fast(async () => {
       const all = guests(six);
       const before = all.owners("db-1-1");

@@ -10,7 +10,7 @@ import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests } from "./servers";
 
-/** What Debian offers, and what vendors do in their own repositories. */
+/** Package versions from Debian and from the vendors' own repositories. */
 const offered = {
   redis: ["5:7.0.15-1~deb12u5", "6:7.2.4-1rl1~bookworm1", "6:7.4.1-1rl1~bookworm1", "5:7.72.0-1"],
   valkey: ["8.0.2+dfsg-1", "8.1.1+dfsg1-3+deb13u3"],
@@ -25,7 +25,7 @@ Size: 1
 SHA256: ${"0".repeat(64)}
 `;
 
-/** A source of packages of which apt only reads the index. */
+/** A package source that has only an index. */
 class Source {
   readonly folder = mkdtempSync(join(tmpdir(), "apt-"));
 
@@ -66,7 +66,7 @@ class Source {
     }
   }
 
-  /** What apt would install with these preferences. */
+  /** Returns the packages that apt would install with these preferences. */
   installs(name: string, preferences: string): string[] {
     writeFileSync(join(this.folder, "preferences/99-datastore"), preferences);
     return [...this.apt("--simulate", "install", name).matchAll(/^Inst (\S+) \((\S+)/gm)].map(
@@ -83,7 +83,7 @@ describe("the packages of a Redis member", function () {
   });
   after(() => source && rmSync(source.folder, { recursive: true }));
 
-  it("are of the major version that is asked for, also of a vendor's own and where there are later ones, or are none", () => {
+  it("are installed only in the requested major version, even from a vendor's repository or when newer ones exist", () => {
     const installed = (vendor: "redis" | "valkey", version: string) =>
       source.installs(`${vendor}-server`, aptPreferences(vendor, version));
     deepEqual(installed("redis", "7.0"), ["redis-tools 5:7.0.15-1~deb12u5", "redis-server 5:7.0.15-1~deb12u5"]);
@@ -92,7 +92,7 @@ describe("the packages of a Redis member", function () {
     deepEqual(installed("redis", "8.0"), []);
   });
 
-  it("that are not offered are refused with those that are", () =>
+  it("are refused with a list of the offered versions if the requested one is missing", () =>
     fast(async () => {
       const all = guests(named(3, 1));
       const written: string[] = [];

@@ -5,7 +5,7 @@ import { proofs } from "../../../support/invariants";
 import { changes, isWell } from "./changes";
 import { after, during, isCovered } from "./model";
 
-/** Who comes to a cluster that runs may have been in one before, and come without its data. */
+/** A member that joins a running cluster may be a former member that has lost its data. */
 const withReturning = fc.tuple(changes, fc.boolean()).map(([change, returns]) => {
   const emptied = (status: Status): Status => (status.is === "down" ? { ...status, hasHadData: true } : status);
   if (!change.was || !returns) return change;
@@ -23,7 +23,7 @@ proofs<Status>("redis", {
   isWell,
   mayServe: isCovered,
   begins: ["bootstrap"],
-  // Of different shards several may join side by side.
+  // Members of different shards may join in parallel.
   alone: ["bootstrap", "promote", "move", "leave", "restart"],
   isSpare: (status) => status.is === "down" && !status.data,
 });

@@ -2,8 +2,8 @@ import { deepEqual, equal, ok } from "node:assert/strict";
 import { queryServer } from "../../../../provider/datastores/redis/cluster/client";
 import { canHaveLab, Lab, until } from "./lab";
 
-/** Real servers with the configuration that the package renders: what it asks and tells them is understood. */
-describe("a lab of real redis servers", function () {
+/** Checks that real servers accept the rendered configuration and the package's commands. */
+describe("a lab of real Redis servers", function () {
   this.timeout(120_000);
   let lab: Lab;
   before(async function () {
@@ -15,12 +15,12 @@ describe("a lab of real redis servers", function () {
   });
   after(() => lab?.end());
 
-  it("is a cluster as the package sees one", async () => {
+  it("is observed by the package as a healthy cluster", async () => {
     const { said, why } = await queryServer(lab.guest("db-1-1"), lab.authority);
     deepEqual([why, said?.cluster.cluster_state, said?.nodes.length], ["", "ok", 4]);
   });
 
-  it("loses nothing that was acknowledged while a replica takes over from a server that was killed", async () => {
+  it("loses no acknowledged write when a replica takes over from a killed server", async () => {
     const { writer, missing, end } = lab.writer();
     try {
       await until("some rows", async () => writer.soFar().length > 50 || "too few");

@@ -44,7 +44,7 @@ import { unpackDebianPackage, type DebianSuite } from "../../../../tools/unpacke
 import { Client } from "../../../harness/redis/client";
 import { Writer } from "../../../harness/writer";
 
-/** The servers that Debian has, and where. */
+/** The server builds that Debian provides, with their suites. */
 const builds = {
   "redis 7.0": { suite: "bookworm", vendor: "redis" },
   "redis 8.0": { suite: "trixie", vendor: "redis" },
@@ -52,7 +52,7 @@ const builds = {
 } as const satisfies Record<string, { suite: DebianSuite; vendor: Options["vendor"] }>;
 export type Build = keyof typeof builds;
 
-/** The file of a build's server. */
+/** Returns the path of a build's server binary. */
 export async function programOf(build: Build): Promise<string> {
   const { suite, vendor } = builds[build];
   const { server } = vendorOf({ vendor });
@@ -61,9 +61,9 @@ export async function programOf(build: Build): Promise<string> {
 
 export interface Desired {
   build?: Build;
-  /** Names such as `db-1-1`, of shard 1 its first member. The first of each shard becomes its primary. */
+  /** Names such as `db-1-1`, the first member of shard 1. The first member of each shard becomes its primary. */
   members: string[];
-  /** Of the members: those that are in the cluster and own no slots yet. */
+  /** The members that join the cluster but own no slots yet. */
   empty?: string[];
   /** Settings as users give them. */
   configuration?: Options["configuration"];
@@ -72,12 +72,12 @@ export interface Desired {
 
 const password = "not-a-secret";
 
-/** Those that are there: a test that runs out of time does not get to end its own. */
+/** All existing labs, tracked because a test that times out cannot clean up its own. */
 const labs = new Set<Lab>();
 process.once("exit", () => labs.forEach((lab) => lab.remove()));
 const patienceSeconds = 60;
 
-/** Waits until it is so, and fails with what was last seen. */
+/** Polls until `probe` returns true. The timeout error includes its last result. */
 export async function until(
   what: string,
   probe: () => Promise<true | string>,
@@ -93,8 +93,8 @@ export async function until(
 }
 
 /**
- * Real Redis or Valkey servers on loopback, each with an address of its own and the configuration that the package
- * renders for it. `end` leaves nothing behind; servers also end with this process.
+ * Real Redis or Valkey servers on loopback, each with its own address and the configuration that the package renders
+ * for it. `end` removes everything; the servers also exit with this process.
  */
 export class Lab {
   private readonly processes = new Map<string, ChildProcess>();
@@ -105,7 +105,7 @@ export class Lab {
     readonly folder: string,
     readonly authority: Authority,
     private readonly wanted: Desired,
-    /** The addresses that no other lab has: `127.x.y.`, to which each member adds its number. */
+    /** An address prefix `127.x.y.` that is unique to this lab. Each member appends its number. */
     network: string,
   ) {
     this.members = wanted.members.map((name, index) => ({
@@ -116,7 +116,7 @@ export class Lab {
     }));
   }
 
-  /** Starts the servers and makes them one cluster, in which all agree. */
+  /** Starts the servers, forms a cluster and waits for it to settle. */
   static async cluster(wanted: Desired): Promise<Lab> {
     const lab = await Lab.servers(wanted);
     try {
@@ -128,7 +128,7 @@ export class Lab {
     }
   }
 
-  /** Starts the servers, none of which knows another. */
+  /** Starts the servers without forming a cluster. */
   static async servers(wanted: Desired): Promise<Lab> {
     const folder = mkdtempSync(join(tmpdir(), "redis-lab-"));
     const lab = new Lab(folder, await newAuthority("db"), wanted, await freeNetwork());
@@ -150,7 +150,7 @@ export class Lab {
 
   addressOf = (name: string): string => this.member(name).address;
 
-  /** Starts a server, with the data that it has, and waits until it answers; `build` is another than the lab's. */
+  /** Starts a server with its existing data and waits until it responds. `build` overrides the lab's build. */
   async start(name: string, build = this.wanted.build ?? "redis 7.0"): Promise<void> {
     const { suite, vendor } = builds[build];
     const { server } = vendorOf({ vendor });
@@ -160,7 +160,7 @@ export class Lab {
     await this.certify(name);
     writeFileSync(join(folder, "server.conf"), this.configurationOf(name, vendor));
     const log = openSync(join(folder, "log"), "a");
-    // The kernel ends it with this process, however that ends.
+    // The kernel kills the server when this process exits for any reason.
     const command = ["--pdeathsig", "KILL", join(programs, "run"), server, join(folder, "server.conf")];
     const process = spawn("setpriv", command, { stdio: ["ignore", log, log] });
     closeSync(log);
@@ -171,7 +171,7 @@ export class Lab {
     });
   }
 
-  /** What a member's server has written to its log. */
+  /** Returns the log of a member's server. */
   log = (name: string): string => readFileSync(join(this.folder, name, "log"), "utf8");
 
   private async certify(name: string): Promise<void> {
@@ -181,7 +181,7 @@ export class Lab {
     writeFileSync(join(this.folder, name, "server.key"), key);
   }
 
-  /** What the package would give this server, but for where its files lie and where it listens. */
+  /** Returns the package's configuration for this server, with the lab's paths and listen address. */
   private configurationOf(name: string, vendor: Options["vendor"]): string {
     const { configuration = {}, persistence } = this.wanted;
     const options = schema.parse({ vendor, configuration, ...(persistence && { persistence }) });
@@ -191,13 +191,13 @@ export class Lab {
       .replace(/^cluster-config-file .*$/m, `cluster-config-file ${nodesFile}`);
   }
 
-  /** A text for a guest, with the places of this lab. */
+  /** Replaces the guest paths in a string with this lab's paths. */
   private here = (name: string, text: string): string =>
     text
       .replaceAll("/etc/datastores/redis", join(this.folder, name))
       .replaceAll("/var/lib/datastore/redis", join(this.folder, name, "data"));
 
-  /** What a member's server answers its administrator. */
+  /** Runs a command on a member's server as the administrator. */
   async ask(name: string, ...[command = "", ...words]: (string | number | Buffer)[]): Promise<unknown> {
     return this.connectionTo(name).call(String(command), ...words);
   }
@@ -221,7 +221,7 @@ export class Lab {
     return connection;
   }
 
-  /** A section of what `INFO` says. */
+  /** Returns a section of `INFO`. */
   async info(name: string, section: string): Promise<Record<string, string | undefined>> {
     const lines = String(await this.ask(name, "INFO", section)).split("\r\n");
     return Object.fromEntries(
@@ -231,10 +231,10 @@ export class Lab {
 
   nodes = async (name: string): Promise<Node[]> => parseClusterNodes(String(await this.ask(name, "CLUSTER", "NODES")));
 
-  /** What a member says of itself. */
+  /** Returns a member's own entry in `CLUSTER NODES`. */
   self = async (name: string): Promise<Node> => (await this.nodes(name)).find(isSelf)!;
 
-  /** Since when a member has had each of its connections to another, in milliseconds of Unix time. */
+  /** Returns the creation times of a member's links to another member, in milliseconds of Unix time. */
   async reached(name: string, other: string): Promise<number[]> {
     const { id } = (await this.nodes(name)).find(({ address }) => address === this.addressOf(other))!;
     const links = ((await this.ask(name, "CLUSTER", "LINKS")) as unknown[][]).map(
@@ -245,7 +245,9 @@ export class Lab {
       .map((link) => Number(link.get("create-time")));
   }
 
-  /** Makes all one cluster: the first of each shard owns its share of the slots, the others follow it. */
+  /**
+   * Forms the cluster. The first member of each shard gets its share of the slots, and the others become its replicas.
+   */
   private async join(): Promise<void> {
     const { members, empty = [] } = this.wanted;
     const [first = "", ...others] = members;
@@ -262,7 +264,7 @@ export class Lab {
       return known || "some do not";
     });
     const replicas = members.filter((each) => !heads.includes(each));
-    // A primary waits some seconds for more replicas before it gives one its data.
+    // A primary waits a few seconds for more replicas before it starts a full sync.
     const delay = "repl-diskless-sync-delay";
     const [, usual] = (await this.ask(first, "CONFIG", "GET", delay)) as string[];
     for (const name of heads) await this.ask(name, "CONFIG", "SET", delay, 0);
@@ -273,7 +275,7 @@ export class Lab {
 
   private headOf = (name: string): string => this.wanted.members.find((other) => shardOf(other) === shardOf(name))!;
 
-  /** Waits until those that run agree whose the slots are, all is well, and each replica has its primary's data. */
+  /** Waits until the running members are healthy and agree on slot ownership, and every replica is in sync. */
   async settled(seconds?: number): Promise<void> {
     const names = [...this.processes.keys()];
     await until(
@@ -294,14 +296,17 @@ export class Lab {
     );
   }
 
-  /** A client that writes row after row and counts what is acknowledged; `missing` says which of these are gone. `tags`: how their keys begin, in turn. */
+  /**
+   * Returns a client that writes continuously and records the acknowledged rows. `missing` returns the rows that were
+   * lost. `tags` are key prefixes, used round-robin.
+   */
   writer(tags?: string[]): { writer: Writer; missing: (ids: number[]) => Promise<number[]>; end: () => void } {
     const endpoints = this.members.map(({ address }) => `${address}:${port}`);
     const client = new Client({ endpoints, password, caCertificate: this.authority.certificate, tags });
     return { writer: new Writer(client), missing: (ids) => client.missing(ids), end: () => client.end() };
   }
 
-  /** Ends a server as a crash does, or as an order from systemd; it can be started again. */
+  /** Stops a server, as a crash (SIGKILL) or systemd (SIGTERM) would. It can be started again. */
   async stop(name: string, signal: "SIGKILL" | "SIGTERM" = "SIGKILL"): Promise<void> {
     const process = this.processes.get(name);
     this.processes.delete(name);
@@ -313,27 +318,27 @@ export class Lab {
     await ended;
   }
 
-  /** Has a server that is down start as a new one. */
+  /** Moves a stopped server's data aside, so that it starts empty. */
   setDataAside = (name: string): void =>
     renameSync(join(this.folder, name, "data"), join(this.folder, name, `data.${Date.now()}`));
 
-  /** Keeps a server from doing anything, as a machine that hangs, until `SIGCONT`. */
+  /** Freezes a server, like a hung host, until `SIGCONT`. */
   signal = (name: string, signal: "SIGSTOP" | "SIGCONT"): boolean => this.processes.get(name)!.kill(signal);
 
   /**
-   * The machine of a member, as far as the package asks it for its server: what the program for guests does there it
-   * does on this member's server. All else is refused, for the lab has no systemd.
+   * Returns a guest that runs the package's client script against this member's server. It rejects other commands,
+   * because the lab has no systemd.
    */
   guest(name: string): Guest {
     const run = async (command: string, stdin = ""): Promise<string> => {
       if (!command.startsWith("python3 -c ") && command !== printFirstRewriteScript(dataPath))
         throw new Error(`the lab has only servers, and no machine that runs ${command.slice(0, 60)}`);
-      // A program that ends without a look at its input breaks the pipe to it.
+      // A program that exits without reading its input breaks the pipe.
       const given =
         stdin === ""
           ? { stdin: "ignore" as const }
           : { input: stdin.replace('"host":"127.0.0.1"', `"host":"${this.addressOf(name)}"`) };
-      // Debian's own Python, as on a guest: another one on PATH may be behind a script that takes longer than it.
+      // Uses Debian's Python, as a guest does. Another one on PATH may be behind a slow wrapper script.
       const env = { PATH: `/usr/bin:${process.env.PATH}` };
       const { exitCode, stdout, stderr } = await execa("bash", ["-c", this.here(name, command)], {
         ...given,
@@ -352,14 +357,14 @@ export class Lab {
     };
   }
 
-  /** The text of a program for guests, as a file of this member's. */
+  /** Writes a guest program to this member's directory and returns its path. */
   program(name: string, file: string, text: string): string {
     const path = join(this.folder, name, file);
     writeFileSync(path, this.here(name, text));
     return path;
   }
 
-  /** Ends the servers at once, and takes away what they wrote. */
+  /** Kills the servers and deletes their files. */
   remove(): void {
     labs.delete(this);
     for (const process of this.processes.values()) process.kill("SIGKILL");
@@ -373,7 +378,7 @@ export class Lab {
   }
 }
 
-/** Addresses of loopback on which nobody listens: labs run side by side. */
+/** Finds an unused range of loopback addresses, because labs run in parallel. */
 async function freeNetwork(): Promise<string> {
   for (let tries = 0; tries < 50; tries++) {
     const network = `127.${100 + Math.floor(Math.random() * 100)}.${Math.floor(Math.random() * 256)}.`;
@@ -388,5 +393,5 @@ async function freeNetwork(): Promise<string> {
   throw new Error(`no address of loopback has port ${port} free`);
 }
 
-/** Whether this machine can have a lab: it fetches Debian's packages with Debian's tools. */
+/** Returns whether this machine can run a lab, which needs Debian's tools to fetch packages. */
 export const canHaveLab = (): boolean => ["apt-get", "dpkg", "setpriv"].every((name) => existsSync(`/usr/bin/${name}`));

@@ -12,7 +12,7 @@ import { canHaveLab } from "./lab";
 describe("the limits of a real Redis server", function () {
   this.timeout(120_000);
 
-  it("are there from a server's start, which takes its options after them", async function () {
+  it("apply from startup, and the configuration file overrides them", async function () {
     if (!canHaveLab()) this.skip();
     const folder = mkdtempSync(join(tmpdir(), "redis-start-"));
     try {

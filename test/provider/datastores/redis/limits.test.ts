@@ -5,7 +5,7 @@ const gib = 2 ** 30;
 const of = (memory: number, configuration = {}) => memoryBasedLimits(String(memory), { configuration });
 
 describe("the limits of a Redis server", () => {
-  it("follow from the memory of its machine, and are never less than the server's own", () => {
+  it("scale with the host's memory, and are never below the server's defaults", () => {
     deepEqual(of(64 * gib), {
       "client-output-buffer-limit": `replica ${8 * 2 ** 20}kb 0 0`,
       "repl-backlog-size": `${256 * 1024}kb`,
@@ -20,7 +20,7 @@ describe("the limits of a Redis server", () => {
     });
   });
 
-  it("are the user's own where these are given, by any name", () => {
+  it("yield to the user's settings under any alias", () => {
     deepEqual(
       Object.keys(
         of(gib, { "Repl-Timeout": 90, "repl-backlog-size": "64mb", "client-output-buffer-limit": "slave 4gb 4gb 0" }),

@@ -26,7 +26,7 @@ const wanted = (configuration: Options["configuration"]): Options => ({
   configuration,
 });
 
-/** Tells a real server these settings; `files` are those of its machine. */
+/** Applies these settings to a real server. `files` stands in for the files on its host. */
 async function tellAll(
   lab: Lab,
   configuration: Options["configuration"],
@@ -47,13 +47,13 @@ async function tellAll(
   await applyLiveSettings({ authority: lab.authority, spec }, guest, []);
 }
 
-/** All that a server says of its settings. */
+/** Returns all settings that the server reports. */
 async function settingsOf(lab: Lab): Promise<Map<string, string>> {
   const answer = (await lab.ask(member, "CONFIG", "GET", "*")) as string[];
   return new Map(answer.flatMap((name, index) => (index % 2 === 0 ? [[name, answer[index + 1]!]] : [])));
 }
 
-/** Settings of the past: later servers read over them in a file, and tell nobody of them. */
+/** Obsolete settings, which newer servers ignore in a file and do not report. */
 const past = {
   "list-max-ziplist-entries": 512,
   "list-max-ziplist-value": 64,
@@ -76,7 +76,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
     });
     after(() => lab?.end());
 
-    it("are known to a preview by their names", async () => {
+    it("are all known by name to the preview", async () => {
       const answer = (await lab.ask(member, "CONFIG", "GET", ...wordsIn(await programOf(build)))) as string[];
       const names = [
         ...(await settingsOf(lab)).keys(),
@@ -89,7 +89,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       );
     });
 
-    it("are refused by each of their names where the package sets them itself", async () => {
+    it("are refused under every alias if the package controls them", async () => {
       for (const name of ["masterauth", "masteruser", "cluster-replica-no-failover", "maxmemory"]) {
         const before = await settingsOf(lab);
         const value = before.get(name)!;
@@ -107,7 +107,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       }
     });
 
-    it("are taken live where no restart is announced for them", async () => {
+    it("can be set live unless they are listed as needing a restart", async () => {
       const failed: string[] = [];
       for (const [name, value] of await settingsOf(lab)) {
         const answer = await lab.ask(member, "CONFIG", "SET", name, value).catch((error: Error) => error.message);
@@ -116,7 +116,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       deepEqual(failed, []);
     });
 
-    it("change live also beside those that only a file may have, and with more blanks than one between values", async () => {
+    it("are applied live alongside file-only settings, and with several spaces between values", async () => {
       await tellAll(lab, {
         ...past,
         "client-output-buffer-limit": "normal  0 0 0   pubsub 64MB 16mb 60",
@@ -131,8 +131,8 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       match(now.get("client-output-buffer-limit")!, /pubsub 67108864 16777216 60/);
     });
 
-    it("that the server itself takes only at its start let it be started anew, once", async () => {
-      // Here no list says of this one that it needs a restart: as if it were of a later version.
+    it("cause one restart if the server accepts them only at startup", async () => {
+      // This setting is not listed as needing a restart, like a setting from a newer version.
       const configuration = { "cluster-port": 0 };
       const files = { [runningHeaderFile]: configHeader(wanted(configuration)), [configFile]: "bind *\n" };
       await tellAll(lab, configuration, files);
@@ -145,7 +145,7 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       equal(needsNoRestart(wanted(configuration), files[runningHeaderFile]!), true);
     });
 
-    it("are refused before a server has them, where it would not start with them", async () => {
+    it("are refused before they are applied if the server would not start with them", async () => {
       const program = await programOf(build);
       const probe: Guest["probe"] = async (command, input) => {
         const here = command.replace(/^runuser .* \/usr\/bin\//, `${join(program, "../../../run")} `);
@@ -160,6 +160,6 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       );
     });
 
-    it("fail by the server's own word", () =>
+    it("fail with the server's own error message", () =>
       rejects(tellAll(lab, { "maxmemory-samples": "many" }), /maxmemory-samples/));
   });

@@ -22,14 +22,14 @@ import {
 
 export type Seen = Record<string, Status>;
 
-/** Each sight anew. Lists are shared: a step gives a member another list, and never changes the one that it has. */
+/** Returns a shallow copy of each status. Lists are shared, because a step replaces a list and never mutates it. */
 function copied(observed: Seen): Seen {
   const next: Seen = {};
   for (const name in observed) next[name] = { ...observed[name]! };
   return next;
 }
 
-/** The names of a cluster of so many shards, each with so many replicas. */
+/** Returns the member names of a cluster with the given numbers of shards and replicas per shard. */
 export const named = (shards: number, replicas: number): string[] =>
   Array.from({ length: shards }, (_, shard) =>
     Array.from({ length: replicas + 1 }, (_, number) => `db-${shard + 1}-${number + 1}`),
@@ -61,7 +61,7 @@ const alone = (name: string, id = `id-of-${name}`): Status => ({
   hasHadData: false,
 });
 
-/** A cluster that runs; `primary` says which of a shard's members is its primary. */
+/** Returns a running cluster. `primary` selects the primary of each shard. */
 export function running(shards: number, replicas: number, primary: (shard: number) => number = () => 0): Seen {
   const names = named(shards, replicas);
   const dealt = divideSlotsEvenly(shards);
@@ -87,7 +87,7 @@ const inIt = (observed: Seen) => runningMembers(observed).filter(([, { knows }])
 const byId = (observed: Seen, id: string | undefined): RunningStatus | undefined =>
   runningMembers(observed).find(([, view]) => view.id === id)?.[1];
 
-/** All that are in know each other. */
+/** Makes all members in the cluster know each other. */
 function meet(observed: Seen, names: string[]): void {
   const all = [
     ...new Set(
@@ -103,7 +103,7 @@ function meet(observed: Seen, names: string[]): void {
   for (const [, view] of inIt(observed)) view.ok = covered;
 }
 
-/** Follows who owns the slots of its shard; where nobody does, who came first. */
+/** Makes a member a replica of its shard's slot owner or, if there is none, of the first member that joined. */
 function follow(observed: Seen, name: string): void {
   const self = observed[name] as RunningStatus;
   const of = (holds: (view: RunningStatus) => boolean) =>
@@ -131,7 +131,7 @@ function give(observed: Seen, from: string, to: string, slots: Slots): void {
   taker.open = moved(taker.open);
 }
 
-/** The version that is wanted, where that is another; else the one that was there. */
+/** Installs the desired version if it differs, and otherwise the previous one. */
 function install(self: HostStatus, words: string | undefined): void {
   const version = / to (\S+)$/.exec(words ?? "")?.[1] ?? self.version ?? self.writtenBy;
   Object.assign(self, { installed: true, ...(version && { version }) });
@@ -140,14 +140,14 @@ function install(self: HostStatus, words: string | undefined): void {
 
 const opened = (self: HostStatus): void => void (self.version !== undefined && (self.writtenBy = self.version));
 
-/** What is not on its volume is gone. */
+/** Returns the status after a rebuild, which keeps only what is on the volume. */
 function onNewDisk(status: Status): Status {
   const { authorities: _, secured: __, version, unheld: ___, ...volume } = status as Down;
   const { writtenBy = version } = volume;
   return { ...volume, ...(writtenBy && { writtenBy }), installed: false, mounted: false, configured: false };
 }
 
-/** What the guests show once `step` is done on `on`. `wanted` are the members of the whole plan. */
+/** Returns the statuses after `step` has run on `on`. `wanted` lists the members of the whole plan. */
 export function after(observed: Seen, step: Step, wanted: string[], on: string[] = step.on): Seen {
   const next = copied(observed);
   const change = (some: object) => on.forEach((name) => Object.assign(next[name]!, some));
@@ -158,7 +158,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
     case "mount":
       change({ mounted: true });
       break;
-    // With which options a silent server runs is seen to be as before, until it is started anew.
+    // An unresponsive server appears to run with its old options until it restarts.
     case "configure":
       on.forEach((name) =>
         Object.assign(next[name]!, { secured: true, ...(next[name]!.is !== "silent" && { configured: true }) }),
@@ -170,7 +170,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
     case "clean":
       change({ data: false, hasHadData: false, left: false, id: undefined });
       break;
-    // One that read its data may answer before it comes to that.
+    // A member that was loading its data may respond before this step runs.
     case "start":
       on.filter((name) => next[name]!.is !== "up").forEach((name) => {
         next[name] = {
@@ -203,7 +203,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
       on.forEach((name) => {
         const self = next[name] as RunningStatus;
         const old = byId(next, self.of);
-        // Failing over to who is primary already is done.
+        // Promoting a primary does nothing.
         if (!old) return;
         Object.assign(self, { role: "primary", of: undefined, linked: false, slots: old.slots });
         for (const [, view] of runningMembers(next))
@@ -225,7 +225,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
       );
     case "resize":
       return step.argument === "idle" ? next : after(observed, { ...step, do: "restart" }, wanted, on);
-    // One that was to answer nobody and does is configured.
+    // A member that was expected to be unresponsive but responds is only configured.
     case "restart":
       change({ configured: true });
       on.filter((name) => step.argument !== "silent" || observed[name]!.is === "silent").forEach((name) => {
@@ -248,7 +248,7 @@ export function after(observed: Seen, step: Step, wanted: string[], on: string[]
       for (const name of on) if (!there.has(name)) throw new Error(`a verification of ${name} waits in vain`);
       change({ hasHadData: true, left: false });
       on.forEach((name) => delete (next[name] as { held?: string }).held);
-      // Who left is known to nobody any more, though a cut came between one who forgot it and the next.
+      // All members forget a removed member, even if an interruption left some of them knowing it.
       const left = leavers(next);
       runningMembers(next).forEach(([, view]) =>
         Object.assign(view, {
@@ -270,13 +270,13 @@ const leavers = (observed: Seen): string[] =>
     status.is === "down" && status.left && status.id !== undefined ? [status.id] : [],
   );
 
-/** Down with its data, as one that lost power: it comes back as it was. */
+/** A member that is down with its data, as after a power loss. It comes back unchanged. */
 type Down = Extract<Status, { is: "down" }> & { was?: RunningStatus };
 
-/** With which identity a server starts, where one lies on its volume and it did not leave: else it takes a new one. */
+/** Returns the node ID stored on the volume, unless the member has left the cluster and so gets a new one. */
 const idOn = ({ id, left }: Down): string | undefined => (left ? undefined : id);
 
-/** What the guests show once these have lost power, or run with the users of a run that was cut. */
+/** Returns the statuses after these members lost power, or were left with the credentials of an interrupted run. */
 export function outage(observed: Seen, on: string[], estranged = false): Seen {
   const next = copied(observed);
   for (const [name, was] of runningMembers(next).filter(([each]) => on.includes(each))) {
@@ -298,7 +298,7 @@ export function outage(observed: Seen, on: string[], estranged = false): Seen {
 
 type Silent = Extract<Status, { is: "silent" }> & { was?: RunningStatus };
 
-/** What the guests show of a cluster whose settings are to be others, once these answer nobody any more. */
+/** Returns the statuses of a cluster with pending setting changes, after these members became unresponsive. */
 export function silence(observed: Seen, on: string[]): Seen {
   const next = copied(observed);
   for (const [name, was] of runningMembers(next)) {
@@ -333,7 +333,7 @@ const marks = (status: Status) => {
   };
 };
 
-/** What the guests may show when `step` is cut, beside doing nothing and being done. */
+/** Returns the intermediate statuses that an interruption of `step` can leave. */
 export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
   const shown = (act: (next: Seen) => void): Seen => {
     const next = copied(observed);
@@ -354,7 +354,7 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
         }),
       ];
     }
-    // All know it; it may have lost power before it wrote down that it knows them.
+    // All members know the new one, but it may have lost power before it saved that it knows them.
     case "join":
       return [
         ...some,
@@ -404,7 +404,7 @@ export function during(observed: Seen, step: Step, wanted: string[]): Seen[] {
   }
 }
 
-/** All slots are owned, each once. */
+/** Returns whether every slot has exactly one owner. */
 export const isCovered = (observed: Seen): boolean => {
   const all = runningMembers(observed).map(([, { slots }]) => parseSlots(slots));
   return (

@@ -17,8 +17,8 @@ const made = "for i = 1, ARGV[1] do redis.call('SET', KEYS[1] .. i, ARGV[2] or s
 const old =
   "local n = 0 for i = 1, ARGV[1] do if redis.call('GET', KEYS[1] .. i) ~= ARGV[2] then n = n + 1 end end return n";
 
-/** Real servers, a client that writes, and slots on their way. */
-describe("a move of redis slots", function () {
+/** Migrates slots between real servers while a client writes. */
+describe("a Redis slot migration", function () {
   this.timeout(180_000);
   let lab: Lab;
   before(function () {
@@ -35,7 +35,7 @@ describe("a move of redis slots", function () {
     });
     after(() => lab?.end());
   };
-  /** What a client that writes to these slots meanwhile was acknowledged is there, and all slots have one owner. */
+  /** Asserts that every write acknowledged during `act` is still there, and that each slot has one owner. */
   async function losingNothing(slots: Slots, act: (writer: Writer) => Promise<void>): Promise<void> {
     const { writer, missing, end } = lab.writer(Array.from({ length: slots[0]![1] }, (_, slot) => keyIn(slot)));
     writer.patience = 1000;
@@ -58,11 +58,11 @@ describe("a move of redis slots", function () {
     return all;
   };
 
-  describe("while all is well", () => {
+  describe("in a healthy cluster", () => {
     withLab({});
     const slots: Slots = [[0, 1365]];
 
-    it("brings all keys with what belongs to them, while a client writes to them", async () => {
+    it("moves all keys with their expiry times and the functions while a client writes", async () => {
       const key = keyIn(7);
       await lab.ask("db-1-1", "SET", `${key}ends`, "soon", "PX", 100_000);
       await lab.ask(
@@ -80,26 +80,22 @@ describe("a move of redis slots", function () {
       equal(await lab.ask("db-4-1", "FCALL", "own", 0), "called");
     });
 
-    it("is done already where it was", async () => {
+    it("moves nothing if the slots have already moved", async () => {
       const lines = (await ended(await moving(lab, "db-1-1", "db-4-1", slots))).split("\n");
       deepEqual(parseMoveProgress(lines.at(-1)!), { slots: 1366, keys: 0 });
     });
 
-    slow(
-      "keeps no server from answering while it counts what keys have, however many of these have many elements",
-      async () => {
-        const key = keyIn(1402);
-        const members = "for i = 1, 500 do for j = 1, 1000 do redis.call('SADD', KEYS[1] .. i, 'member' .. j) end end";
-        await lab.ask("db-1-1", "EVAL", members, 1, key);
-        await lab.ask("db-1-1", "CONFIG", "RESETSTAT");
-        await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1402")));
-        const [, calls] =
-          /cmdstat_eval:calls=(\d+)/.exec(String(await lab.ask("db-1-1", "INFO", "commandstats"))) ?? [];
-        ok(Number(calls) >= 10, `half a million elements in ${calls} calls`);
-      },
-    );
+    slow("measures many large keys without blocking a server", async () => {
+      const key = keyIn(1402);
+      const members = "for i = 1, 500 do for j = 1, 1000 do redis.call('SADD', KEYS[1] .. i, 'member' .. j) end end";
+      await lab.ask("db-1-1", "EVAL", members, 1, key);
+      await lab.ask("db-1-1", "CONFIG", "RESETSTAT");
+      await ended(await moving(lab, "db-1-1", "db-4-1", parseSlots("1402")));
+      const [, calls] = /cmdstat_eval:calls=(\d+)/.exec(String(await lab.ask("db-1-1", "INFO", "commandstats"))) ?? [];
+      ok(Number(calls) >= 10, `half a million elements in ${calls} calls`);
+    });
 
-    it("leaves what a client writes to the taker while a key that is at both ends is compared", async () => {
+    it("keeps a client's write to the target while a key on both shards is being compared", async () => {
       const key = `${keyIn(1401)}name`;
       for (const name of ["db-1-1", "db-4-1"]) {
         if (name === "db-4-1")
@@ -137,7 +133,7 @@ except Failure as failure:
       equal(await lab.ask("db-4-1", "GET", key), "later");
     });
 
-    it("asks no server for many keys in one go, however many had come before a cut", async () => {
+    it("fetches keys in small batches, however many had moved before an interruption", async () => {
       const key = keyIn(1403);
       await lab.ask("db-4-1", "CLUSTER", "SETSLOT", 1403, "IMPORTING", (await lab.self("db-1-1")).id);
       await lab.ask("db-4-1", "ASKING");
@@ -162,7 +158,7 @@ except Failure as failure:
       equal(await lab.ask("db-4-1", "CLUSTER", "COUNTKEYSINSLOT", 1403), 25_001);
     });
 
-    it("goes on where a cut has left a key at both ends that an earlier move had kept", async () => {
+    it("resumes when an interruption left a key on both shards that an earlier migration had preserved", async () => {
       const key = `datastores-replaced:${keyIn(1400)}:name`;
       await lab.ask("db-1-1", "SET", key, "later");
       await lab.ask("db-4-1", "CLUSTER", "SETSLOT", 1400, "IMPORTING", (await lab.self("db-1-1")).id);
@@ -179,7 +175,7 @@ except Failure as failure:
     ["gives hangs", "db-1-1", "db-1-2"],
   ] as const;
   for (const [who, fails, heir] of variants(failures))
-    it(`loses nothing when the server that ${who} and another takes over`, async () => {
+    it(`loses nothing when the ${who.replace("gives", "source").replace("takes", "target")} and its replica takes over`, async () => {
       lab = await Lab.cluster({
         members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1", "db-4-1", "db-4-2"],
         empty: ["db-4-1", "db-4-2"],
@@ -198,13 +194,13 @@ except Failure as failure:
           if (who.endsWith("dies")) await lab.stop(fails);
           else lab.signal(fails, "SIGSTOP");
           await until(`${heir} to take over`, async () => (await lab.self(heir)).of === undefined || "it follows");
-          // What one that hung for so long was asked before it still acknowledges, and loses: the client has to have
-          // turned to the other.
+          // A server that hung this long still acknowledges earlier requests and then loses them, so the client must
+          // have switched to the new primary first.
           const before = writer.soFar().length;
           await until("the client to go on", async () => writer.soFar().length > before + 100 || "it waits");
           await ended(run);
           if (who !== "gives hangs") return;
-          // It still does what it was told before it hung, with the values of then.
+          // The server still runs the commands that it received before it hung, with their old values.
           for (const key of keys) await lab.ask("db-4-1", "EVAL", made, 1, key, 1000, "newer");
           lab.signal(fails, "SIGCONT");
         });
@@ -220,7 +216,7 @@ except Failure as failure:
       }
     });
 
-  describe("of what cannot be moved", () => {
+  describe("with keys that cannot be moved", () => {
     withLab({
       members: ["db-1-1", "db-2-1", "db-3-1", "db-4-1"],
       empty: ["db-4-1"],
@@ -232,14 +228,14 @@ except Failure as failure:
       for (const name of ["db-1-1", "db-4-1"]) deepEqual((await lab.self(name)).open, []);
       return parseMoveFailure(all, "the move").message;
     };
-    /** Follows the message: sets what it says as it says, on all members. */
+    /** Applies the settings that the message recommends to all members. */
     const follow = async (message: string) => {
       const [, settings = ""] = /Way forward: set (.*) in `configuration`/.exec(message)!;
       for (const [, name = "", value = ""] of settings.matchAll(/`(\S+)` to (\d+)/g))
         for (const member of lab.members) await lab.ask(member.name, "CONFIG", "SET", name, value);
     };
 
-    it("begins nothing for a key that the taker does not take, and names the setting that helps", async () => {
+    it("refuses a key that is too large for the target, and names the setting to raise", async () => {
       await lab.ask(
         "db-1-1",
         "EVAL",
@@ -257,7 +253,7 @@ except Failure as failure:
     });
 
     slow(
-      "begins nothing for a key for which both servers would be taken for failed, and names the setting that helps",
+      "refuses a key that would block both servers until they count as failed, and names the setting to raise",
       async () => {
         for (let part = 0; part < 14; part++)
           await lab.ask(
@@ -280,7 +276,7 @@ except Failure as failure:
       },
     );
 
-    it("begins nothing from a later version to an earlier one", async () => {
+    it("refuses to move keys from a newer version to an older one", async () => {
       await lab.stop("db-1-1", "SIGTERM");
       await lab.start("db-1-1", "redis 8.0");
       await lab.settled();
@@ -292,10 +288,10 @@ except Failure as failure:
     });
   });
 
-  describe("of Valkey, whose primaries ask their replicas first", () => {
+  describe("on Valkey, whose primaries update their replicas first", () => {
     withLab({ build: "valkey 8.1", configuration: {} });
 
-    it("waits for a replica that is late", async () => {
+    it("waits for a slow replica", async () => {
       await lab.ask("db-1-1", "EVAL", made, 1, keyIn(3), 1000);
       const run = await moving(lab, "db-1-1", "db-4-1", parseSlots("0-40"));
       lab.signal("db-4-2", "SIGSTOP");

@@ -4,9 +4,9 @@ import { moveSlots } from "../../../../provider/datastores/redis/slots/move";
 import { handlers } from "../../../../provider/datastores/redis/actions/handlers";
 import { guests } from "./servers";
 
-describe("the step that moves redis slots", () => {
+describe("the step that moves Redis slots", () => {
   const names = ["db-1-1", "db-1-2", "db-2-1", "db-3-1"];
-  /** A cluster whose machines have a unit that ends with this journal. */
+  /** Returns a cluster whose migration unit ends with this journal. */
   const machines = (journal: string, result: string, settings: Parameters<typeof guests>[1] = {}) => {
     const { redis, ran } = guests(names, settings);
     const began: string[] = [];
@@ -51,7 +51,7 @@ describe("the step that moves redis slots", () => {
     );
   });
 
-  it("says which keys were kept under another name", async () => {
+  it("reports the keys that were kept under another name", async () => {
     const { redis, told, member } = machines(
       "10 of 10 slots, 9 keys, 5 a second; 2 keys existed on both shards; their older values are kept in keys named datastores-replaced:…\n",
       "success",
@@ -63,7 +63,7 @@ describe("the step that moves redis slots", () => {
     );
   });
 
-  it("has the taker make a snapshot, and then the giver: an old one would bring back what clients delete from now on", async () => {
+  it("takes a snapshot on the target and then the source, because an old one would restore deleted keys", async () => {
     const { redis, ran, member } = machines("10 of 10 slots, 0 keys, 0 a second\n", "success", {
       persistence: "snapshots",
     });
@@ -71,7 +71,7 @@ describe("the step that moves redis slots", () => {
     deepEqual(ran, ["db-2-1 BGSAVE SCHEDULE", "db-1-1 BGSAVE SCHEDULE"]);
   });
 
-  it("says what is refused in its own words", async () => {
+  it("reports the migration program's refusal", async () => {
     const { redis, member } = machines('{"refused": ["a rule", "a key", "split it"]}\n', "exit-code");
     await rejects(moveSlots(redis, member, step), { message: "refused: a rule. Seen: a key. Way forward: split it." });
   });

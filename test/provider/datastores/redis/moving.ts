@@ -15,11 +15,11 @@ export function slotOf(key: string): number {
   return crc % slotCount;
 }
 
-/** By slot, the first number whose text lies there, as far as was looked. */
+/** The first number whose decimal string hashes to each slot, among those tried so far. */
 const numbers = new Map<number, number>();
 let next = 0;
 
-/** The beginning of keys that lie in this slot. */
+/** Returns a key prefix that hashes to this slot. */
 export function keyIn(slot: number): string {
   for (; !numbers.has(slot); next++) if (!numbers.has(slotOf(`${next}`))) numbers.set(slotOf(`${next}`), next);
   return `{${numbers.get(slot)}}`;

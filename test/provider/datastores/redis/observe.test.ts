@@ -7,10 +7,10 @@ import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests, idOf } from "./servers";
 
-describe("a look at a redis member", () => {
+describe("observing a Redis member", () => {
   const six = named(3, 1);
 
-  it("waits until those that have just ended count as failed: before, nothing tells one of them from a stranger, nor from one that owns its slots", () =>
+  it("waits until members that just stopped count as failed, because until then they look like unmanaged nodes or slot owners", () =>
     fast(async () => {
       const all = guests(six);
       for (const name of ["db-1-1", "db-1-2"]) all.servers[name]!.down = Date.now();
@@ -22,7 +22,7 @@ describe("a look at a redis member", () => {
         );
     }));
 
-  it("waits until somebody has taken over from a primary that failed, or for a minute where nobody can", () =>
+  it("waits for a replica to take over from a failed primary, or for a minute if none can", () =>
     fast(async () => {
       const all = guests(six);
       all.servers["db-1-1"]!.down = Date.now();
@@ -44,7 +44,7 @@ describe("a look at a redis member", () => {
       equal(Math.round((Date.now() - began) / 10_000), 6);
     }));
 
-  it("finds keys that came before a move was cut, though no member says any more that their slot is on its way: the next plan moves the rest", () =>
+  it("finds keys from an interrupted migration that no member reports any more, so that the next plan finishes it", () =>
     fast(async () => {
       const all = guests(six);
       all.servers["db-2-1"]!.strays = { 7: 12 };
@@ -58,7 +58,7 @@ describe("a look at a redis member", () => {
       );
     }));
 
-  it("that is only a glance waits for nobody", () =>
+  it("does not wait in passive mode", () =>
     fast(async () => {
       const all = guests(six);
       all.servers["db-1-1"]!.down = Date.now();

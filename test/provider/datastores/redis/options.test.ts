@@ -8,7 +8,7 @@ const refused = (key: string, value: unknown = "x") =>
   problems({ configuration: { [key]: value } }).some(({ property }) => property === `configuration.${key}`);
 
 describe("redis options", () => {
-  it("the least that must be said is the vendor", () => {
+  it("require only the vendor", () => {
     deepEqual(parseOrThrow(options, { vendor: "valkey" }, "options"), {
       vendor: "valkey",
       persistence: "every-second",
@@ -61,10 +61,10 @@ describe("redis options", () => {
       "cannot be set together with its alias timeout. Remove one of them",
     ],
   ] as const)
-    it(`${inspect(wrong, { breakLength: Infinity, maxStringLength: 40 })} is refused, with the argument, its rule and the way forward`, () =>
+    it(`refuse ${inspect(wrong, { breakLength: Infinity, maxStringLength: 40 })}, naming the argument and the rule`, () =>
       deepEqual(problems(wrong), [{ property, reason }]));
 
-  it("usual settings are the user's own", () => {
+  it("accept common settings", () => {
     for (const key of [
       "maxmemory-policy",
       "maxclients",
@@ -115,5 +115,5 @@ describe("redis options", () => {
     "unixsocketgroup",
     "rdma-port",
   ])
-    it(`${key} is not`, () => ok(refused(key)));
+    it(`refuse the setting ${key}`, () => ok(refused(key)));
 });

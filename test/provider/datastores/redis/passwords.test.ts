@@ -18,7 +18,7 @@ import { guests } from "./servers";
 type Passwords = [string, ...string[]];
 const six = named(3, 1);
 
-/** One look, one plan and its steps, with these passwords; ends where the run is cut. */
+/** Observes, plans and runs the steps with these passwords. Returns early if the run is interrupted. */
 async function run({ redis, memberOf }: ReturnType<typeof guests>, passwords: Passwords): Promise<string[]> {
   const cluster = { ...redis, passwords };
   const observed = Object.fromEntries(
@@ -44,7 +44,7 @@ const holds = (all: ReturnType<typeof guests>, passwords: Passwords): void => {
 };
 
 describe("a rotation of Redis' passwords", () => {
-  it("is one step on all members, which changes users and nothing else, and names no password", () =>
+  it("is one step on all members, changes only users, and reveals no password", () =>
     fast(async () => {
       const all = guests(six);
       const before = all.servers["db-1-1"]!.file;
@@ -62,20 +62,20 @@ describe("a rotation of Redis' passwords", () => {
       deepEqual(await run(all, ["new-password", "not-a-secret"]), []);
     }));
 
-  it("gives clients at its end the same commands on all members, also where an earlier version has set one up", () =>
+  it("leaves all members with the same client permissions, including those set up by an earlier release", () =>
     fast(async () => {
       const all = guests(six);
       const former = acceptedClientUserLines(["not-a-secret"])[1]!;
       for (const name of ["db-1-1", "db-3-2"])
         all.servers[name]!.file = all.servers[name]!.file.replace(/^user default .*\n/m, former);
-      // By itself that is no change.
+      // The old permissions alone cause no change.
       deepEqual(await run(all, ["not-a-secret"]), []);
       all.servers["db-2-1"]!.file = all.servers["db-2-1"]!.file.replace(/#\w+/, `#${sha256("ended")}`);
       deepEqual(await run(all, ["not-a-secret"]), ["secure db-2-1", `verify ${six.join(" ")}`]);
       holds(all, ["not-a-secret"]);
     }));
 
-  it("waits for who reads its data: its file alone would be seen as wanted, and it would go on with the former password", () =>
+  it("waits for a member that is loading its data, which would otherwise keep the previous password despite an updated file", () =>
     fast(async () => {
       const all = guests(six);
       all.servers["db-2-2"]!.reads = Date.now() + 100_000;
@@ -88,7 +88,7 @@ describe("a rotation of Redis' passwords", () => {
       deepEqual(await run(all, ["new-password", "not-a-secret"]), []);
     }));
 
-  it("is seen where the file says so and the server does not yet, and where the server does and the file does not", () =>
+  it("is planned when either the file or the running server has the wrong password", () =>
     fast(async () => {
       for (const spoil of [
         (server: ReturnType<typeof guests>["servers"][string]) => server.users.default!.push(sha256("ended")),
@@ -103,7 +103,7 @@ describe("a rotation of Redis' passwords", () => {
       }
     }));
 
-  it("ends with exactly the wanted passwords, wherever it is cut, planned again, or taken back", () =>
+  it("ends with exactly the desired passwords, however it is interrupted, replanned or reverted", () =>
     fc.assert(
       fc.asyncProperty(
         fc.shuffledSubarray(["not-a-secret", "new-password", "another-password"], { minLength: 1 }),

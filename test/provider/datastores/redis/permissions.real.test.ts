@@ -43,7 +43,7 @@ const harmful = [
 const extra = ["FLUSHDB", "FLUSHALL", "RESTORE k 0 x"];
 
 for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies Build[])
-  describe(`what clients of ${build} may do`, function () {
+  describe(`the client permissions on ${build}`, function () {
     this.timeout(120_000);
     let lab: Lab;
     before(async function () {
@@ -72,11 +72,11 @@ for (const build of ["redis 7.0", "redis 8.0", "valkey 8.1"] as const satisfies 
       return answers.filter(([, answer]) => answer === "OK").map(([command]) => command);
     }
 
-    it("is what is about keys and how servers are, and nothing that harms the cluster", async () => {
+    it("allow key and status commands, and nothing that harms the cluster", async () => {
       deepEqual(await allowed([...usual, ...harmful, ...extra]), usual);
     });
 
-    it("is more and less where it is asked for", async () => {
+    it("can be extended and restricted", async () => {
       deepEqual(
         await allowed([...usual, ...harmful, ...extra], {
           allow: ["flushdb", "flushall", "restore"],

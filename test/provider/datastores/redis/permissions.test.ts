@@ -17,13 +17,13 @@ const optionsWith = (clientCommands: Commands): Options => ({
   clientCommands,
 });
 
-/** What clients could do of clusters that the first version made. */
+/** The client permissions on clusters created by the first release. */
 const first =
   `user default reset on #${sha256("not-a-secret")} ~* &* +@all -@dangerous -@admin +info +cluster|info +cluster|keyslot +cluster|myid +cluster|nodes +cluster|shards ` +
   "+cluster|slots +cluster|countkeysinslot +cluster|getkeysinslot\n";
 
-describe("what clients of a Redis cluster may do", () => {
-  it("stays as it was on a cluster that an earlier version made, until somebody asks for something", () => {
+describe("the client permissions of a Redis cluster", () => {
+  it("stay unchanged on a cluster from an earlier release until clientCommands is set", () => {
     equal(isAcceptedClientLineHash(sha256(first), ["not-a-secret"]), true);
     equal(isAcceptedClientLineHash(sha256(first), ["another-secret"]), false);
     for (const asked of [{}, { allow: ["flushdb"] }] as Commands[]) {
@@ -39,7 +39,7 @@ describe("what clients of a Redis cluster may do", () => {
     }
   });
 
-  it("changes as the preview says, beside passwords, and nothing restarts", () => {
+  it("change as previewed, together with passwords and without a restart", () => {
     const status = {
       is: "up",
       installed: true,
@@ -67,7 +67,7 @@ describe("what clients of a Redis cluster may do", () => {
     deepEqual(change({ refuse: ["keys"] }, { refuse: ["keys"] }), status);
   });
 
-  it("is refused where it would harm the cluster, or is no command", () => {
+  it("are refused if they would harm the cluster or do not name a command", () => {
     const wrong = (clientCommands: unknown) =>
       validationFailuresOf(schema, { vendor: "redis", clientCommands })
         .map(({ property, reason }) => `${property} ${reason}`)

@@ -10,7 +10,7 @@ import { predictionsOf } from "../../../support/predictions";
 
 const { newServer, toStored: kept, assume: recall, afterServerReplaced: underNew } = predictionsOf(previewModel);
 
-/** `3x1`: so many shards, each with so many replicas. */
+/** Parses a size such as `3x1`: shards by replicas per shard. */
 const size = (text: string): [shards: number, replicas: number] => {
   const [shards = 0, replicas = 0] = text.split("x").map(Number);
   return [shards, replicas];
@@ -26,7 +26,7 @@ const down = (data: boolean, more: object = {}): Status => ({
   ...more,
 });
 
-/** What happens to members of a cluster that runs, one word each: `db-1-1=emptied`, or to all: `all=by:2+1`. */
+/** Applies an event to one member (`db-1-1=emptied`) or to all members (`all=by:2+1`) of a running cluster. */
 function happened(observed: Seen, word: string): Seen {
   const [, name = "", what = ""] = /^(all|db-\d+-\d+)=(.+)$/.exec(word) ?? [];
   if (name === "all") return Object.keys(observed).reduce((now, each) => happened(now, `${each}=${what}`), observed);
@@ -164,10 +164,10 @@ describe("redis plan, by example", () => {
   });
 });
 
-describe("redis servers that Pulumi is to take away", () => {
+describe("replacing a Redis server", () => {
   const observed = (...words: string[]) => words.reduce(happened, running(3, 1));
 
-  it("stay while another of their shard has its data in memory alone", () => {
+  it("is refused while another member of its shard has unsaved data", () => {
     match(
       checkReplaceable(["db-2-1"], observed("db-2-2=unsaved"))!.message,
       /Seen: .*db-2-2 is up as replica \(6 known nodes, data not yet saved to disk\).* Wait until db-2-2 has saved its data, then run `pulumi refresh`/,
@@ -180,13 +180,13 @@ describe("redis servers that Pulumi is to take away", () => {
   });
 });
 
-describe("redis: what a preview remembers", () => {
-  it("of a cluster of which nothing is known is that it is well: there is nothing to do", () => {
+describe("the Redis preview model", () => {
+  it("assumes that a cluster with no stored status is healthy and needs no steps", () => {
     const members = named(4, 2);
     deepEqual(answer({ members }, recall(members, {})), []);
   });
 
-  it("of one that was seen is what was seen, though a member is seen no more, and one that was starting is well", () => {
+  it("assumes the last observed status, and that a starting member is now up", () => {
     const members = named(3, 1);
     const observed = running(3, 1, () => 1);
     deepEqual(recall(members, observed), observed);
@@ -201,7 +201,7 @@ describe("redis: what a preview remembers", () => {
     );
   });
 
-  it("of members that come is nothing: they are new", () => {
+  it("treats added members as new servers", () => {
     const members = named(4, 1);
     const now = {
       ...recall(named(3, 1), running(3, 1)),
@@ -214,7 +214,7 @@ describe("redis: what a preview remembers", () => {
     ]);
   });
 
-  it("of a look in the middle of a failover is that it has ended, whoever took over", () => {
+  it("assumes that a failover in progress has finished", () => {
     const members = named(3, 1);
     const [before, later] = [running(3, 1), running(3, 1, (shard) => (shard === 1 ? 1 : 0))];
     const mixed = { ...before, "db-1-1": later["db-1-1"]! };
@@ -222,13 +222,13 @@ describe("redis: what a preview remembers", () => {
     deepEqual(answer({ members }, recall(members, mixed)), []);
   });
 
-  it("is nothing that changes by itself", () => {
+  it("stores no volatile fields", () => {
     const observed = running(3, 1);
     (observed["db-1-1"] as RunningStatus).offset = 7;
     deepEqual(kept(observed), running(3, 1));
   });
 
-  it("of a server that is made again is its volume: who it was lies there", () => {
+  it("keeps the state of the volume when a server is replaced", () => {
     const observed = running(3, 1);
     deepEqual(underNew(observed["db-1-1"]!), {
       is: "down",

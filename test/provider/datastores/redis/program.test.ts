@@ -12,8 +12,8 @@ import type { Guest } from "../../../../provider/guest/guest";
 
 const password = "the-word-that-nobody-may-read";
 
-/** The program as it runs on guests, against a server that answers each command with one line of RESP. */
-describe("redis program", () => {
+/** Runs the guest's client script against a server that answers each command with one line of RESP. */
+describe("the Redis client script", () => {
   let folder: string;
   let server: Server;
   let answers: string[] = [];
@@ -47,12 +47,12 @@ describe("redis program", () => {
       input: JSON.stringify({ host: "127.0.0.1", logins: [["datastores", password]], commands }),
     });
 
-  it("answers each command, an error by its words", async () => {
+  it("returns a reply for each command, and the message for an error", async () => {
     answers = ["+OK", "+PONG", "-ERR unknown command"];
     deepEqual(JSON.parse((await asked([["PING"], ["NONE"]])).stdout), ["PONG", { error: "ERR unknown command" }]);
   });
 
-  it("says that a login is refused, and not with what", async () => {
+  it("reports a rejected login without revealing the password", async () => {
     answers = ["-WRONGPASS invalid username-password pair or user is disabled."];
     const { exitCode, all } = await asked([["PING"]]);
     equal(exitCode, 1);
@@ -60,7 +60,7 @@ describe("redis program", () => {
     doesNotMatch(all!, new RegExp(password));
   });
 
-  it("is let in by the first login that a server takes", async () => {
+  it("uses the first login that the server accepts", async () => {
     answers = ["-WRONGPASS invalid username-password pair or user is disabled.", "+OK", "+PONG"];
     const { stdout } = await execa("python3", ["-c", program()], {
       input: JSON.stringify({
@@ -75,7 +75,7 @@ describe("redis program", () => {
     deepEqual(JSON.parse(stdout), ["PONG"]);
   });
 
-  it("is told of by its own word, by which a server is known that has another authority", async () => {
+  it("reports errors that identify a server with a different CA", async () => {
     answers = ["-WRONGPASS invalid username-password pair or user is disabled."];
     const guest = {
       name: "db-1-1",
@@ -86,7 +86,7 @@ describe("redis program", () => {
     const { said, why } = await queryServer(guest, { certificate: "", key: "of the authority" });
     deepEqual([said, isCredentialMismatch(why)], [undefined, true]);
     match(why, /^127\.0\.0\.1 refuses datastores: WRONGPASS/);
-    // That one's file is there already, and the server has yet its former certificate.
+    // The new CA file is already in place, but the server still has its previous certificate.
     writeFileSync(join(folder, "ca.pem"), (await newAuthority("db")).certificate);
     ok(isCredentialMismatch((await queryServer(guest, { certificate: "", key: "of the authority" })).why));
   });

@@ -21,7 +21,7 @@ const done = (members: string[], observed: Seen): Seen =>
     .filter(({ on }) => on.length > 0)
     .reduce((now, step) => after(now, step, members), observed);
 
-/** Undefined where it refuses. */
+/** Returns the plan, or undefined if it is refused. */
 function planned(members: string[], observed: Seen) {
   try {
     return wanted(members, observed);
@@ -39,7 +39,7 @@ describe("redis plan", () => {
     );
 
   for (const shrinks of [false, true])
-    it(`cut anywhere, planned again from what is then seen, ends as well, where it ${shrinks ? "shrinks" : "is made, grows or stays as large"}`, () =>
+    it(`converges after an interruption at any point when the cluster ${shrinks ? "shrinks" : "is created, grows or keeps its size"}`, () =>
       holds(
         (members, observed) => {
           let now = observed;
@@ -52,7 +52,7 @@ describe("redis plan", () => {
         changes.filter(({ members, was }) => (was ?? []).length > members.length === shrinks),
       ));
 
-  it("cut by a power cut of any of them, or by who takes its authority along, ends as well, in as many plans as a run may make", () =>
+  it("converges within a run's limit of plans after any members lose power or are left with an aborted run's CA", () =>
     fc.assert(
       fc.property(
         changes,
@@ -75,7 +75,7 @@ describe("redis plan", () => {
       { numRuns: scaled(500) },
     ));
 
-  it("takes back settings that silenced any of them, from wherever it is cut, in as many plans as a run may make", () =>
+  it("reverts settings that made members unresponsive within a run's limit of plans, wherever it is interrupted", () =>
     fc.assert(
       fc.property(
         fc.record({ shards: fc.integer({ min: 3, max: 5 }), replicas: fc.integer({ min: 0, max: 2 }) }),
@@ -105,7 +105,7 @@ describe("redis plan", () => {
       { numRuns: scaled(500) },
     ));
 
-  it("gives servers another flavor or image, each once, of one member at a time where it runs, and of who is no primary that another follows", () =>
+  it("resizes or rebuilds each server once, running members one at a time, and never a primary that has replicas", () =>
     fc.assert(
       fc.property(changes, fc.nat(), fc.nat(), fc.nat(), ({ members, seen: observed }, resize, rebuild, at) => {
         const given = (which: number, what: string) =>
@@ -145,7 +145,7 @@ describe("redis plan", () => {
       { numRuns: scaled(300) },
     ));
 
-  it("upgrades, from wherever it was cut and whatever else is then asked for, and never moves slots to an older version", () =>
+  it("finishes an upgrade after any interruption or other change, and never moves slots to an older version", () =>
     fc.assert(
       fc.property(
         changes,
@@ -176,7 +176,7 @@ describe("redis plan", () => {
             ).filter(({ on }) => on.length > 0);
             for (const step of steps.slice(0, most)) {
               now = after(now, step, to);
-              // A new member gets what is wanted.
+              // A new member gets the desired version.
               for (const [, view] of runningMembers(now)) Object.assign(view, { version: view.version ?? "8.0" });
             }
             return steps.length;
@@ -197,7 +197,7 @@ describe("redis plan", () => {
       { numRuns: scaled(200) },
     ));
 
-  it("does nothing grave after a power cut that the preview did not announce which could not see who lost power", () => {
+  it("needs no unapproved step after a power loss that the preview could not see", () => {
     let compared = 0;
     const numRuns = scaled(500);
     fc.assert(
@@ -211,7 +211,7 @@ describe("redis plan", () => {
           const before = steps.slice(0, at % steps.length).reduce((now, step) => after(now, step, members), observed);
           const names = Object.keys(before);
           const away = names.filter((_, index) => hit[index]);
-          // Of who is not reached what was seen of it before is kept; there may be none.
+          // An unreachable member keeps its last observed status, if it has one.
           const last = (name: string): Status =>
             before[name]!.is === "up" && observed[name]!.is === "up"
               ? observed[name]!
@@ -236,7 +236,7 @@ describe("redis plan", () => {
     ok(compared > numRuns * 0.6, `of ${numRuns} cases only ${compared} were planned`);
   });
 
-  it("does nothing grave that the preview did not announce which remembers some as down, whoever of them is back by now, or reads its data", () => {
+  it("needs no unapproved step when members that the preview assumed down are back or loading their data", () => {
     let compared = 0;
     const numRuns = scaled(500);
     fc.assert(
@@ -255,7 +255,7 @@ describe("redis plan", () => {
               names.filter((_, index) => hit[index]! >= least),
             );
           const forecast = planned(members, recall(names, kept(down(2))));
-          // Who is back has started with the file that it has.
+          // A member that is back has started with its current configuration file.
           const there = down(3);
           for (const [name, view] of runningMembers(there)) view.current ||= hit[names.indexOf(name)] === 2;
           names.forEach((name, index) => {
@@ -278,7 +278,7 @@ describe("redis plan", () => {
     ok(compared > numRuns * 0.6, `of ${numRuns} cases only ${compared} were planned`);
   });
 
-  it("on its way never leaves a slot without its owner, and never has fewer than three owners", () =>
+  it("never leaves a slot without an owner, and never has fewer than three owners", () =>
     holds((members, observed) => {
       let now = observed;
       for (const step of wanted(members, observed)) {
@@ -289,7 +289,7 @@ describe("redis plan", () => {
       }
     }));
 
-  it("lets nobody leave who owns slots, or is followed by who stays", () =>
+  it("never removes a member that owns slots or has a replica that stays", () =>
     holds((members, observed) => {
       let now = observed;
       for (const step of wanted(members, observed)) {
@@ -306,7 +306,7 @@ describe("redis plan", () => {
       }
     }));
 
-  it("acts on one member at a time where a second failure would cost a shard", () =>
+  it("acts on one member at a time when a second failure would lose a shard", () =>
     holds((members, observed) => {
       const alone: Action[] = ["promote", "move", "leave", "restart"];
       for (const step of wanted(members, observed)) {
@@ -315,7 +315,7 @@ describe("redis plan", () => {
       }
     }));
 
-  it("restarts a primary only once another of its shard has taken over, and no member that needs none", () =>
+  it("restarts a primary only after a replica has taken over, and only members that need a restart", () =>
     holds((members, observed) => {
       let now = observed;
       for (const step of wanted(members, observed)) {
@@ -331,7 +331,7 @@ describe("redis plan", () => {
     }));
 });
 
-describe("redis plan, of a cluster that is to be stopped", () => {
+describe("redis plan for stopping a cluster", () => {
   const stop = (members: string[], observed: Seen) => plan({ members, state: "stopped" }, observed);
   const isHeld = (each: Status) => each.is === "down" && each.held !== undefined;
   const whole = fc
@@ -353,7 +353,7 @@ describe("redis plan, of a cluster that is to be stopped", () => {
     steps.filter(({ on }) => on.length > 0).reduce((now, step) => after(now, step, members), observed);
   const pick = (from: Seen[], at: number, otherwise: Seen) => from[at % Math.max(1, from.length)] ?? otherwise;
 
-  it("stops no primary that somebody follows, starts no replica before all that were primaries serve, and ends as it was", () =>
+  it("stops no primary with a running replica, starts replicas after all primaries, and restores the original state", () =>
     fc.assert(
       fc.property(whole, ({ members, seen: observed }) => {
         let now = observed;
@@ -377,7 +377,7 @@ describe("redis plan, of a cluster that is to be stopped", () => {
       { numRuns: 70 },
     ));
 
-  it("cut anywhere, and cut again, is gone on from, or taken back; so is the start after it", () =>
+  it("can resume or revert a stop after repeated interruptions, and likewise the start after it", () =>
     fc.assert(
       fc.property(whole, fc.nat(), fc.nat(), ({ members, seen: observed }, first, second) => {
         const cut = pick(middles(stop(members, observed), members, observed), first, observed);
@@ -397,7 +397,7 @@ describe("redis plan, of a cluster that is to be stopped", () => {
     ));
 });
 
-describe("redis plan, while the major version is to be another", () => {
+describe("redis plan for a major upgrade", () => {
   const [was, wanted] = ["7.0", "8.0"];
   const cases = fc
     .record({
@@ -416,7 +416,7 @@ describe("redis plan, while the major version is to be another", () => {
           view,
           has(done, members.indexOf(name)) ? { version: wanted, writtenBy: wanted } : { version: was, writtenBy: was },
         );
-      // On its new disk, without packages yet.
+      // These members are rebuilt, but have no packages yet.
       const rebuilt = members.filter(
         (name, index) =>
           has(away, index) && !has(done, index) && (observed[name] as { role: string }).role === "replica",
@@ -434,7 +434,7 @@ describe("redis plan, while the major version is to be another", () => {
         ),
       };
     });
-  /** Who follows a primary of a later version than its own. */
+  /** Returns the replicas whose primary has a newer version. */
   const fed = (observed: Seen): string[] =>
     runningMembers(observed)
       .filter(([, self]) =>
@@ -444,7 +444,7 @@ describe("redis plan, while the major version is to be another", () => {
       )
       .map(([name]) => name);
 
-  it("cut after any step and planned again, all get it once, and nobody is given anything by a primary of a later version but in the moment before its own server is made anew", () =>
+  it("upgrades each member once despite interruptions, and lets a replica have a newer primary only just before its rebuild", () =>
     fc.assert(
       fc.property(cases, fc.nat(), fc.nat(), ({ members, seen: observed, rebuild }, ...cuts) => {
         const left = { ...rebuild };

@@ -8,7 +8,7 @@ const [primary, replica, other] = ["a", "b", "c"].map((letter) => letter.repeat(
 const node = (id: string, flags: string, of = "-", slots = "") =>
   `${id} 198.18.0.1:6379@16379 ${flags} ${of} 0 1 1 connected ${slots}\n`;
 
-/** What a member's server answers, as Redis 7.0 writes it, and what else lies on its guest. */
+/** The replies of a member's server, in the format of Redis 7.0, and the state of its guest. */
 interface Answers {
   unit?: string;
   nodes?: string;
@@ -76,7 +76,7 @@ async function told({
 }
 
 describe("redis report", () => {
-  it("of a replica that is well says how much it has still to apply", async () => {
+  it("shows the lag of a healthy replica", async () => {
     deepEqual(await told({}), {
       role: "replica",
       state: "cluster ok",
@@ -89,7 +89,7 @@ describe("redis report", () => {
     });
   });
 
-  it("of one that is kept stopped finds that wrong only where it is to run", async () => {
+  it("shows a held member as a problem only if it should be running", async () => {
     const stopped = { role: "stopped", state: "held", version: "7.0.15" };
     deepEqual(await told({ unit: "inactive", held: true, wanted: "stopped" }), stopped);
     deepEqual(await told({ unit: "inactive", held: true }), {
@@ -98,7 +98,7 @@ describe("redis report", () => {
     });
   });
 
-  it("of a primary that is well", async () => {
+  it("shows a healthy primary", async () => {
     const nodes = node(primary, "myself,master", "-", "0-16383") + node(replica, "slave", primary);
     deepEqual(await told({ nodes, id: primary, info: { role: "master" } }), {
       role: "primary",
@@ -107,7 +107,7 @@ describe("redis report", () => {
     });
   });
 
-  it("of a server that is down, or does not answer, says which", async () => {
+  it("distinguishes a server that is down from one that is unresponsive or starting", async () => {
     deepEqual(await told({ unit: "failed" }), {
       role: "down",
       state: "failed",
@@ -120,21 +120,25 @@ describe("redis report", () => {
     deepEqual((await told({ silent: "LOADING Redis is loading the dataset in memory" })).role, "starting");
   });
 
-  it("of one that rewrites its file as it now and then does finds nothing wrong", async () =>
+  it("shows no problem for a routine rewrite of the append-only file", async () =>
     deepEqual((await told({ info: { aof_rewrite_in_progress: 1 } })).wrong, undefined));
 
-  it("of one that reads its data says so", async () =>
+  it("shows that a member is loading its data", async () =>
     deepEqual((await told({ info: { loading: 1 } })).state, "loading data"));
 
   for (const [what, answers, words] of [
-    ["whose cluster is not whole", { state: "fail" }, /^db-1-2 reports cluster state fail: some slots have no owner/],
+    [
+      "whose cluster is in state fail",
+      { state: "fail" },
+      /^db-1-2 reports cluster state fail: some slots have no owner/,
+    ],
     [
       "that has lost its primary",
       { info: { master_link_status: "down" } },
       /^db-1-2 is not in sync with its primary: the replication link is down$/,
     ],
     [
-      "that takes slots for nobody's which were coming to it",
+      "whose importing slots have no owner",
       {
         nodes:
           `${node(primary, "myself,master", "-", "5-16383")}`.replace(
@@ -149,12 +153,12 @@ describe("redis report", () => {
       /^db-1-2 returns CLUSTERDOWN for slots 3-4, because .* Run `pulumi up` to finish the move$/,
     ],
     [
-      "that was cut off from its primary again and again",
+      "whose full sync keeps restarting",
       { info: { master_link_status: "down" }, syncs: 4 },
       /^db-1-2 has begun 4 full syncs within a day .*`client-output-buffer-limit`/,
     ],
     [
-      "whose disk has not yet what it has in memory",
+      "with unsaved data",
       { info: { aof_rewrite_in_progress: 1 }, first: true },
       /^db-1-2 has unsaved data in memory, and is still writing them to disk/,
     ],
@@ -165,7 +169,7 @@ describe("redis report", () => {
       /^the last write to disk failed on db-1-2/,
     ],
     [
-      "that counts a member which is dead",
+      "that knows a failed node",
       {
         nodes:
           node(primary, "master", "-", "0-16383") +
@@ -175,5 +179,5 @@ describe("redis report", () => {
       /^db-1-2 reports 1 failed node$/,
     ],
   ] as [string, Answers, RegExp][])
-    it(`of one ${what} says what is wrong`, async () => match((await told(answers)).wrong!.what, words));
+    it(`describes the problem of a member ${what}`, async () => match((await told(answers)).wrong!.what, words));
 });

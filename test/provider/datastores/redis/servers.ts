@@ -23,7 +23,7 @@ import { allowStartScript } from "../../../../provider/guest/guard";
 import type { Guest } from "../../../../provider/guest/guest";
 import { cluster, member } from "../../../support/cluster";
 
-/** The hashes of the passwords that these rules let a user in with, after those that it had (Redis: ACL SETUSER). */
+/** Returns a user's password hashes after these rules are applied to the previous ones (Redis: ACL SETUSER). */
 function letIn(rules: string[], had: string[] = []): string[] {
   return rules.reduce((hashes, rule) => {
     if (rule === "reset" || rule === "resetpass") return [];
@@ -41,7 +41,7 @@ const usersOf = (file: string): Record<string, string[]> =>
 const settingsOf = (file: string): Record<string, string> =>
   Object.fromEntries([...file.matchAll(/^([a-z-]+) "(.*)"$/gm)].map(([, key = "", value = ""]) => [key, value]));
 
-/** What a server believes of a node. */
+/** A server's view of a node. */
 interface Node {
   of?: string;
   slots: Slots;
@@ -52,92 +52,92 @@ export interface Server {
   name: string;
   address: string;
   id: string;
-  /** Whom it knows, itself among them, by id. */
+  /** The nodes that it knows, including itself, by ID. */
   view: Map<string, Node>;
-  /** Whom it was told to forget: it hears of them from nobody, until they are met again. */
+  /** The nodes that it was told to forget. It ignores gossip about them until they meet again. */
   forgotten: Set<string>;
   open: MigratingSlot[];
   keys: number;
-  /** How many keys it has of slots that it does not own. */
+  /** The number of keys in each slot that it does not own. */
   strays: Record<number, number>;
-  /** The hashes of the passwords with which each user is let in. */
+  /** The password hashes of each user. */
   users: Record<string, string[]>;
-  /** What it runs with, of its options file and of what it was told since. */
+  /** The active settings, from the configuration file and later CONFIG SET commands. */
   settings: Record<string, string>;
   /** Its options file. */
   file: string;
   /** Its other files, by their paths. */
   files: Map<string, string>;
-  /** So many times it still answers its administrator, until it is started anew. */
+  /** The number of requests that it still answers before it becomes unresponsive until a restart. */
   answers: number;
-  /** How often it was started anew. */
+  /** The number of restarts. */
   invocations: number;
-  /** How often it was asked whom it knows. */
+  /** The number of CLUSTER NODES requests. */
   told: number;
   mark: { hasHadData: boolean; left: boolean; held?: true };
-  /** It has written what it has in memory, as it was asked to. */
+  /** Whether it saved its data at shutdown. */
   saved: boolean;
   /** It has a snapshot on its disk. */
   snapshot: boolean;
-  /** How many it has made since it was started. */
+  /** The number of snapshots since it started. */
   saves: number;
-  /** Since when it is down. */
+  /** The time at which it went down. */
   down?: number;
   enabled: boolean;
-  /** Who is in its cluster it saves in a directory that a power cut leaves whole. */
+  /** Whether its node table is in a directory with synchronous writes, which survives a power loss. */
   writesThrough: boolean;
-  /** When it answers, after its last start. */
+  /** The time at which it begins to respond after its last start. */
   starts: number;
-  /** Until when it reads its data, and answers little else than that. */
+  /** The time until which it is loading its data and rejects most commands. */
   reads: number;
-  /** When it last began to follow somebody. */
+  /** The time at which it last became a replica. */
   followed: number;
-  /** Seconds until it has the data of whom it follows. */
+  /** The duration of a full sync, in seconds. */
   syncs: number;
-  /** When it had them, once it has taken over. */
+  /** The time at which its last sync finished. Set when it takes over. */
   synced: number;
-  /** How far it has read what its primary sends. */
+  /** The replication offset that it has read. */
   offset: number;
-  /** How much it has sent, or could. */
+  /** The replication offset that it has written as a primary. */
   sent: number;
   /**
-   * Seconds that it then writes them to its disk for the first time. Until that has ended its disk has those from
-   * before, and it does not end when it is asked to.
+   * The duration of the first rewrite after a sync, in seconds. Until that ends, its disk has the old data and it
+   * refuses to shut down.
    */
   writes: number;
-  /** It writes its data anew, as it now and then does. */
+  /** Whether a routine rewrite is in progress. */
   rewrites: boolean;
-  /** So many of its rewrites have failed, one after another. */
+  /** The number of consecutive failed rewrites. */
   failures: number;
-  /** It does not hear what others say. */
+  /** Whether it ignores gossip. */
   deaf: boolean;
   /** It cannot write to its disk. */
   full: boolean;
-  /** Seconds that it writes when it is told to end; until then it answers nobody. */
+  /** The duration of the save at shutdown, in seconds. It does not respond during that time. */
   saving: number;
-  /** When it has written, and ends or answers again. */
+  /** The time at which that save ends, and it either exits or responds again. */
   ends?: number;
-  /** Until when a program that a former run began moves slots from there. */
+  /** The time until which an earlier run's slot migration keeps running on this member. */
   moves: number;
-  /** MiB that its data take on its volume, and that are free there. */
+  /** The used and free space on its volume, in MiB. */
   room: [number, number];
   failsOver: boolean;
   /** The major version that is installed. */
   version: string;
-  /** So many of its failovers come to nothing. */
+  /** The number of failover attempts that have no effect. */
   fruitless: number;
 }
 
 export const idOf = (name: string): string => name.replace(/\D/g, "").padStart(40, "0");
 const addressOf = (name: string): string => name.replace(/^.*-(\d+)-(\d+)$/, "198.18.$1.$2");
-/** How long others have no link to one that is silent before one of them says so, and before most agree. */
+/** The time until one node suspects an unresponsive node, and the further time until a majority agrees. */
 const [nodeTimeout, agreement] = [15_000, 1000];
 const startTakes = 1000;
 
 /**
- * Guests with a server of Redis Cluster each. Those in `inCluster` are one cluster, in which the first of each shard
- * owns its slots and the others follow it; those `alone` know nobody. `strangers` are in the cluster and no members.
- * They gossip when one is asked, at most once a second.
+ * Returns fake guests with one Redis Cluster server each. The `inCluster` servers form a cluster, in which the first of
+ * each shard owns its slots and the others are its replicas. The `alone` servers know no other node. `strangers` are in
+ * the cluster but are not members. The servers gossip when one is queried, at most once a second.
  */
 export function guests(
   inCluster: string[],
@@ -203,12 +203,12 @@ export function guests(
     const { of } = own(self);
     return of !== undefined && runs(self) && runs(at(of)) && Date.now() >= synced(self);
   };
-  /** When it had, or will have, all of whom it follows, or did until it took over. */
+  /** Returns the time at which its sync with its current or last primary finished, or will finish. */
   const synced = (self: Server): number => {
     const { of } = own(self);
     return of === undefined ? self.synced : Math.max(self.followed, self.starts, at(of).starts) + self.syncs * 1000;
   };
-  /** Until then its disk has not what it has in memory (Redis: `aof.c`, AOF_WAIT_REWRITE). */
+  /** Returns whether its disk still lacks the data in memory (Redis: `aof.c`, AOF_WAIT_REWRITE). */
   const isWriting = (self: Server): boolean =>
     persistence !== "snapshots" &&
     runs(self) &&
@@ -247,8 +247,8 @@ export function guests(
     self.failsOver = false;
   };
   /**
-   * What a node believes another that it owns: of slots that come to itself it goes on believing what it did, but that
-   * a replica owns some (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
+   * Returns the slots that a node believes another node owns. For slots that it is importing it keeps its previous
+   * belief, except that a replica owns none (Redis: `cluster.c`, clusterUpdateSlotsConfigWith).
    */
   const claims = (self: Server, other: Server): Slots => {
     const { of, slots } = own(other);
@@ -259,8 +259,8 @@ export function guests(
       : unionSlots(subtractSlots(slots, coming), subtractSlots(had, subtractSlots(had, coming)));
   };
   /**
-   * Whoever says with the greater epoch that it owns a slot is believed (Redis: Cluster specification, Hash slots
-   * configuration propagation).
+   * Applies gossip from another node. The claim with the greater epoch wins a slot (Redis: Cluster specification, Hash
+   * slots configuration propagation).
    */
   const hear = (self: Server, other: Server): void => {
     for (const id of other.view.keys()) know(self, id);
@@ -273,7 +273,7 @@ export function guests(
       if (node.epoch < said.epoch) node.slots = subtractSlots(node.slots, said.slots);
       else slots = subtractSlots(slots, node.slots);
     }
-    // What a primary does not claim any more stays its own in the eyes of others until somebody else does.
+    // When a primary stops claiming a slot, the others still count it as the owner until another node claims the slot.
     const kept =
       said.of === undefined
         ? subtractSlots(
@@ -292,7 +292,7 @@ export function guests(
       follow(self, other.id);
     else if (primary !== self.id && others?.of !== undefined && others.of !== self.id) follow(self, others.of);
   };
-  /** All that is said on the cluster's bus in a second. */
+  /** Simulates one second of traffic on the cluster bus. */
   const gossip = (): void => {
     for (const pair of meetings.splice(0).filter((both) => both.every(runs)))
       pair.forEach((self, index) => {
@@ -318,7 +318,7 @@ export function guests(
     const silent = other.down === undefined ? 0 : Date.now() - other.down;
     return silent < nodeTimeout ? [] : [silent < nodeTimeout + agreement ? "fail?" : "fail"];
   };
-  /** While it tries to reach one that is gone, it has a link to it for a moment. */
+  /** A link to a dead node briefly shows as connected during each reconnection attempt. */
   const hasLink = (self: Server, id: string): boolean => runs(at(id)) || self.told % 3 === 1;
   const nodes = (self: Server): string =>
     [
@@ -361,7 +361,7 @@ export function guests(
     const owners = [...self.view].filter(([, { slots }]) => countSlots(slots) > 0);
     const well = owners.filter(([id]) => health(at(id)).length === 0);
     const slotsOf = (those: typeof owners) => those.reduce((sum, [, { slots }]) => sum + countSlots(slots), 0);
-    // Slots that nobody owns are no matter: cluster-require-full-coverage is off.
+    // Unassigned slots do not matter, because cluster-require-full-coverage is off.
     return lines({
       cluster_state: well.length * 2 > owners.length ? "ok" : "fail",
       cluster_slots_assigned: slotsOf(owners),
@@ -404,8 +404,7 @@ export function guests(
     },
     "CLUSTER INFO": clusterInfo,
     "INFO replication": replication,
-    // As 7.0, 8.0 and Valkey 8.1 answer: the link is up in the same answer that first says that a rewrite is in
-    // progress.
+    // As in Redis 7.0, 8.0 and Valkey 8.1, the link is up in the same reply that first reports a rewrite in progress.
     "INFO persistence": (self) =>
       lines({
         loading: 0,
@@ -522,7 +521,7 @@ export function guests(
     "CLUSTER SETSLOT": (self, slot, ...how) => {
       if (how.join(" ") !== "STABLE") throw new Error(`nobody sets slot ${slot} ${how.join(" ")}`);
       if (own(self).of !== undefined) return error("Please use SETSLOT only with masters.");
-      // A replica of Valkey does what its primary was told, and is told nothing itself (valkey-io/valkey#1664).
+      // A Valkey replica applies its primary's SETSLOT and does not accept the command itself (valkey-io/valkey#1664).
       for (const each of [
         self,
         ...(vendor === "valkey" ? all.filter((other) => own(other).of === self.id && isLinked(other)) : []),
@@ -532,11 +531,11 @@ export function guests(
     },
   };
 
-  /** What was changed on each guest, in order. */
+  /** The changes made on the guests, in order. */
   const ran: string[] = [];
-  /** What each server was asked. */
+  /** The queries sent to the servers. */
   const asked: string[] = [];
-  /** A run ends after so many changes. */
+  /** The run is interrupted after this many changes. */
   const cut = { after: Infinity };
   const note = (what: string): void => {
     if (ran.length >= cut.after) throw new Error("the run is cut");
@@ -719,14 +718,14 @@ export function guests(
     leaving: leaving.map(memberOf),
     spec: { ...of.spec, members: members.map(memberOf), options: { vendor, persistence, configuration: {} } },
   };
-  /** Who owns which slots, as one of them says. */
+  /** Returns the slots of each owner, as one member sees them. */
   const owners = (name: string): Record<string, string> =>
     Object.fromEntries(
       [...servers[name]!.view]
         .filter(([, { slots }]) => countSlots(slots) > 0)
         .map(([id, { slots }]) => [at(id).name, formatSlots(slots)]),
     );
-  /** It ends by itself, and systemd starts it again. */
+  /** Simulates a crash followed by a restart by systemd. */
   const crash = (name: string): void => units.restart!(servers[name]!);
   return { redis, servers, ran, asked, cut, memberOf, takeOver, owners, crash };
 }

@@ -10,7 +10,7 @@ import { guests } from "./servers";
 const six = named(3, 1);
 const policy = "maxmemory-policy";
 
-/** Guests whose servers are to get another setting, of which `db-2-2` is looked at. */
+/** Returns guests with a pending setting change. The tests inspect `db-2-2`. */
 async function wanting(value: string) {
   const all = guests(six, { authority: await newAuthority("db") });
   const { spec, passwords, authority } = all.redis;
@@ -25,20 +25,20 @@ async function wanting(value: string) {
   };
 }
 
-/** What Redis 7.0 says of a setting that needs a restart and that it could not start with. */
+/** The error of Redis 7.0 for an invalid value of a setting that needs a restart. */
 const refusal = `\n*** FATAL CONFIG FILE ERROR (Redis 7.0.15) ***\nReading the configuration file, at line 23\n>>> 'io-threads "many"'\nargument couldn't be parsed into an integer\n`;
 
 const restarts = (ran: string[]): string[] => ran.filter((line) => /systemctl (stop|start|restart)/.test(line));
 
-describe("a setting that a redis server takes while it runs", () => {
-  it("is told it, and its options file says so", () =>
+describe("a live Redis setting", () => {
+  it("is applied to the server and written to its configuration file", () =>
     fast(async () => {
       const { cluster, self, server, text, ran } = await wanting("allkeys-lru");
       await handlers.configure(cluster, self, { do: "configure", on: ["db-2-2"] });
       deepEqual([server.settings[policy], server.file, restarts(ran)], ["allkeys-lru", text, []]);
     }));
 
-  it("is told to none whose server would not start with it: neither is its options file changed", () =>
+  it("is neither applied nor written if the server would not start with it", () =>
     fast(async () => {
       const { cluster, self, server, ran } = await wanting("allkeys-lru");
       const before = server.file;
@@ -61,7 +61,7 @@ describe("a setting that a redis server takes while it runs", () => {
       deepEqual([server.file, ran], [before, []]);
     }));
 
-  it("is told again to one that was started anew before its options file said so", () =>
+  it("is applied again if the server restarted before its file was updated", () =>
     fast(async () => {
       const { cluster, self, server, text, ran, crash } = await wanting("allkeys-lru");
       const guest = await cluster.guest("db-2-2");
@@ -77,7 +77,7 @@ describe("a setting that a redis server takes while it runs", () => {
       equal(ran.filter((line) => line.includes(`CONFIG SET ${policy}`)).length, 2);
     }));
 
-  it("comes to one that fell silent by a restart, also where it answered before it was told and no more when it was", () =>
+  it("reaches an unresponsive server through a restart, even if the server responds briefly first", () =>
     fast(async () => {
       for (const answers of [0, 1, 2]) {
         const { cluster, self, server, text, ran } = await wanting("allkeys-lru");
@@ -94,7 +94,7 @@ describe("a setting that a redis server takes while it runs", () => {
       }
     }));
 
-  it("spares the restart of one that was silent, answers, and takes it", () =>
+  it("is applied without a restart if an unresponsive server responds again", () =>
     fast(async () => {
       const { cluster, self, server, ran } = await wanting("allkeys-lru");
       await handlers.restart(cluster, self, { do: "restart", on: ["db-2-2"], argument: "silent" });

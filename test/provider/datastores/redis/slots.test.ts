@@ -19,7 +19,7 @@ import {
 const any = fc
   .uniqueArray(fc.integer({ min: 0, max: slotCount - 1 }), { maxLength: 30 })
   .map((slots) => unionSlots(slots.map((slot) => [slot, slot])));
-/** All slots, dealt to so many shards in pieces. */
+/** All slots, distributed in ranges among the given number of shards. */
 const dealt = (shards: number) =>
   fc.array(fc.integer({ min: 0, max: shards - 1 }), { minLength: 1, maxLength: 40 }).map((owners) => {
     const owned = new Map<number, Slots>(Array.from({ length: shards }, (_, shard) => [shard, []]));
@@ -38,11 +38,11 @@ const after = <Shard>(owned: ReadonlyMap<Shard, Slots>, planned: Move<Shard>[]) 
   }
   return now;
 };
-/** What is in `slots` and not in `others`. */
+/** Returns the slots that are in `slots` but not in `others`. */
 const without = (slots: Slots, others: Slots): Slots => complementSlots(unionSlots(complementSlots(slots), others));
 
 describe("slots", () => {
-  it("are read as Redis writes them", () => {
+  it("are parsed in the format that Redis prints", () => {
     deepEqual(parseSlots("0-5460 5462"), [
       [0, 5460],
       [5462, 5462],
@@ -51,7 +51,7 @@ describe("slots", () => {
     fc.assert(fc.property(any, (slots) => deepEqual(parseSlots(formatSlots(slots)), slots)));
   });
 
-  it("that are joined lose and gain none", () =>
+  it("are neither lost nor added by a union", () =>
     fc.assert(
       fc.property(any, any, (some, others) => {
         deepEqual(unionSlots(some, others), unionSlots(others, some));
@@ -60,7 +60,7 @@ describe("slots", () => {
       }),
     ));
 
-  it("that two have in common are those of one without those that the other lacks", () =>
+  it("intersect as one set minus the complement of the other", () =>
     fc.assert(
       fc.property(any, any, (some, others) => {
         deepEqual(intersectSlots(some, others), without(some, complementSlots(others)));
@@ -71,7 +71,7 @@ describe("slots", () => {
       }),
     ));
 
-  it("that are parted are the same slots", () =>
+  it("are preserved by a split", () =>
     fc.assert(
       fc.property(any, fc.nat(40), (slots, many) => {
         const [some, rest] = splitSlots(slots, many);
@@ -81,7 +81,7 @@ describe("slots", () => {
     ));
 
   for (let shards = 3; shards <= 64; shards++)
-    it(`are dealt to ${shards} shards whole, each once, none with two more than another`, () => {
+    it(`are divided among ${shards} shards in single ranges whose sizes differ by at most one`, () => {
       const all = divideSlotsEvenly(shards);
       equal(all.length, shards);
       deepEqual(unionSlots(...all), [[0, slotCount - 1]]);
@@ -94,7 +94,7 @@ describe("slots", () => {
       ok(Math.max(...counts) - Math.min(...counts) <= 1);
     });
 
-  describe("that are moved", () => {
+  describe("in a rebalance", () => {
     const cases = fc.integer({ min: 3, max: 9 }).chain((there) =>
       fc.record({
         owned: dealt(there),
@@ -105,7 +105,7 @@ describe("slots", () => {
       }),
     );
 
-    it("leave each wanted shard with its share, and others with none", () =>
+    it("end up evenly on the desired shards, and on no others", () =>
       fc.assert(
         fc.property(cases, ({ owned, wanted }) => {
           const now = after(owned, planRebalance(owned, wanted));
@@ -117,7 +117,7 @@ describe("slots", () => {
         }),
       ));
 
-    it("are each with its owner, once, and never with the same shard again", () =>
+    it("move at most once, from their owner to a different shard", () =>
       fc.assert(
         fc.property(cases, ({ owned, wanted }) => {
           const planned = planRebalance(owned, wanted);
@@ -134,7 +134,7 @@ describe("slots", () => {
         }),
       ));
 
-    it("are as few as can be", () =>
+    it("move in the smallest possible number", () =>
       fc.assert(
         fc.property(cases, ({ owned, wanted }) => {
           const planned = planRebalance(owned, wanted);
@@ -156,7 +156,7 @@ describe("slots", () => {
         }),
       ));
 
-    it("need no more moves once they are there, and after a cut what is left of them", () =>
+    it("need no further moves afterwards, and only the remaining moves after an interruption", () =>
       fc.assert(
         fc.property(cases, fc.nat(), fc.nat(), ({ owned, wanted }, at, part) => {
           const planned = planRebalance(owned, wanted);
@@ -175,7 +175,7 @@ describe("slots", () => {
         }),
       ));
 
-    it("are none of a cluster whose shards own nearly the same", () =>
+    it("do not move if the shards are nearly balanced", () =>
       deepEqual(
         planRebalance(
           new Map([
@@ -188,7 +188,7 @@ describe("slots", () => {
         [],
       ));
 
-    it("say of a grow who gives what to whom", () =>
+    it("move from every existing shard to an added shard", () =>
       deepEqual(
         planRebalance(new Map(divideSlotsEvenly(3).map((slots, index) => [index + 1, slots])), [1, 2, 3, 4]).map(
           ({ from, to, slots }) => `${countSlots(slots)} from ${from} to ${to}: ${formatSlots(slots)}`,

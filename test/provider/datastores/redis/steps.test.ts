@@ -6,27 +6,27 @@ import { fast } from "../../../support/clock";
 import { named } from "./model";
 import { guests, idOf } from "./servers";
 
-/** It has all of its primary's data since now, and writes them to its disk for a long time. */
+/** The state of a replica that has just synced and takes a long time to write the data to disk. */
 const inMemory = { followed: 0, syncs: 0, writes: 1e9 };
 
 describe("redis steps", () => {
   const six = named(3, 1);
   type Guests = ReturnType<typeof guests>;
-  /** One step on these at the same time, as the loop does it. */
+  /** Runs one step on these members in parallel, as the run loop does. */
   const done = async (what: Action, { redis, memberOf }: Guests, ...on: string[]): Promise<void> => {
     const step = { do: what, on };
     await Promise.all(on.map((name) => handlers[what](redis, memberOf(name), step)));
   };
-  /** What was run of this, in order. */
+  /** Returns the recorded changes that contain this string, in order. */
   const those = ({ ran }: Guests, what: string): string[] => ran.filter((line) => line.includes(what));
-  /** A step that runs still after a while, and ends once `change` is made. */
+  /** Asserts that a step keeps running until `change` is made, and then ends. */
   const endsOnlyAfter = async (running: Promise<void>, change: () => void): Promise<void> => {
     equal(await Promise.race([running.then(() => "ended"), sleep(10_000, "runs")]), "runs");
     change();
     await running;
   };
 
-  it("sets what is left of lost keys aside before it says that the member is new", () =>
+  it("moves leftover data aside before it marks the member as new", () =>
     fast(async () => {
       const all = guests(six);
       all.servers["db-1-2"]!.down = Date.now();
@@ -34,7 +34,7 @@ describe("redis steps", () => {
       deepEqual(all.ran, ["db-1-2 sets its data aside", 'db-1-2 marked {"hasHadData":false,"left":false}']);
     }));
 
-  it("starts a new member whose table of nodes is written through to its disk", () =>
+  it("starts a new member with synchronous writes for its node table", () =>
     fast(async () => {
       const all = guests(six.slice(0, 4), { alone: ["db-3-1"] });
       all.servers["db-3-1"]!.down = Date.now();
@@ -46,7 +46,7 @@ describe("redis steps", () => {
     const five = six.filter((name) => name !== "db-2-2");
     const coming = () => guests(five, { alone: ["db-2-2"] });
 
-    it("has exactly one other meet a new member, which then follows the primary of its shard", () =>
+    it("has exactly one member meet the new one, which becomes a replica of its shard's primary", () =>
       fast(async () => {
         const all = coming();
         await done("join", all, "db-2-2");
@@ -57,7 +57,7 @@ describe("redis steps", () => {
         ok(!all.ran[0]!.startsWith("db-2-2"));
       }));
 
-    it("takes in one of each shard at the same time", () =>
+    it("adds one member of each shard in parallel", () =>
       fast(async () => {
         const replicas = ["db-1-2", "db-2-2", "db-3-2"];
         const all = guests(["db-1-1", "db-2-1", "db-3-1"], { alone: replicas });
@@ -78,7 +78,7 @@ describe("redis steps", () => {
         });
       }));
 
-    it("has each that has forgotten the member meet it", () =>
+    it("has every node that forgot the member meet it again", () =>
       fast(async () => {
         const all = guests(six);
         for (const name of ["db-1-1", "db-3-2"]) {
@@ -90,7 +90,7 @@ describe("redis steps", () => {
         for (const name of six) ok(all.servers[name]!.view.has(idOf("db-2-2")), name);
       }));
 
-    it("has a member met again that all know and that knows nobody: it lost power when it had been met, before it wrote that down", () =>
+    it("meets a member again that lost power before it saved its node table", () =>
       fast(async () => {
         const all = guests(six);
         Object.assign(all.servers["db-2-2"]!, { view: coming().servers["db-2-2"]!.view, sent: 0 });
@@ -98,7 +98,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-1-1 CLUSTER MEET 198.18.2.2 6379", `db-2-2 CLUSTER REPLICATE ${idOf("db-2-1")}`]);
       }));
 
-    it("goes on where a failover has left a slot in the middle of its move, whose taker takes it for nobody's", () =>
+    it("continues when a failover left a migrating slot that its target considers unowned", () =>
       fast(async () => {
         const all = coming();
         all.servers["db-3-1"]!.open = [{ slot: 7, peer: idOf("db-1-1"), way: "in" }];
@@ -113,10 +113,10 @@ describe("redis steps", () => {
       }));
 
     for (const [what, keys] of [
-      ["with keys, which lets it follow nobody", 7],
-      ["without keys, which would get but the latest writes", 0],
+      ["with keys, which prevent it from becoming a replica", 7],
+      ["without keys, when it would get only the latest writes", 0],
     ] as const)
-      it(`starts one anew that hung until another took over while slots came to it: ${what}`, () =>
+      it(`resyncs a primary that hung and was replaced while importing slots: ${what}`, () =>
         fast(async () => {
           const all = guests(six);
           all.takeOver(all.servers["db-2-2"]!);
@@ -135,7 +135,7 @@ describe("redis steps", () => {
           equal(old.view.get(old.id)!.of, idOf("db-2-2"));
         }));
 
-    it("starts none anew beside whose data there is no room for them all, and stops it not", () =>
+    it("refuses to resync a member that has no space for a second copy, and leaves it running", () =>
       fast(async () => {
         const all = guests(six);
         all.takeOver(all.servers["db-2-2"]!);
@@ -151,7 +151,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("starts none anew that has begun to follow by itself, and whose primary has failed since: it may have to take over", () =>
+    it("refuses to resync a member that became a replica by itself and whose primary has since failed", () =>
       fast(async () => {
         const all = guests(six);
         all.takeOver(all.servers["db-2-2"]!);
@@ -177,7 +177,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("keeps the keys of one to whose shard the first slot is still to come", () =>
+    it("keeps the keys of a member whose shard is still importing its first slot", () =>
       fast(async () => {
         const all = guests([...six, "db-4-1", "db-4-2"]);
         for (const { view } of Object.values(all.servers))
@@ -189,7 +189,7 @@ describe("redis steps", () => {
         deepEqual([...those(all, "aside"), ...those(all, "REPLICATE")], []);
       }));
 
-    it("lets the member follow nobody before it knows the others", () =>
+    it("does not make the member a replica before it knows the other nodes", () =>
       fast(async () => {
         const all = coming();
         all.servers["db-2-2"]!.deaf = true;
@@ -200,7 +200,7 @@ describe("redis steps", () => {
         equal(those(all, "REPLICATE").length, 1);
       }));
 
-    it("of a member whose server does not answer says so", () =>
+    it("reports a member whose server does not respond", () =>
       fast(async () => {
         const all = coming();
         all.servers["db-2-2"]!.down = 0;
@@ -208,7 +208,7 @@ describe("redis steps", () => {
         deepEqual(those(all, "CLUSTER"), []);
       }));
 
-    it("is refused when no other is in a cluster", () =>
+    it("is refused when no other member is in a cluster", () =>
       fast(async () => {
         const all = guests([], { alone: six });
         await rejects(done("join", all, "db-2-2"), {
@@ -218,7 +218,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("says that another took over when its member follows somebody else than it waits for", () =>
+    it("reports a failover that changes the member's primary during the sync", () =>
       fast(async () => {
         const all = guests(
           named(3, 2).filter((name) => name !== "db-2-3"),
@@ -240,7 +240,7 @@ describe("redis steps", () => {
       equal(new Set(heads.map((name) => all.servers[name]!.view.get(idOf(name))!.epoch)).size, 3);
     };
 
-    it("gives each head an epoch of its own before they meet", () =>
+    it("gives each primary a unique epoch before they meet", () =>
       fast(async () => {
         const all = guests([], { alone: six });
         await done("bootstrap", all, "db-1-1");
@@ -256,7 +256,7 @@ describe("redis steps", () => {
         );
       }));
 
-    it("deals all slots evenly, each once, and ends when all heads say so", () =>
+    it("assigns all slots evenly, each once, and ends when all primaries agree", () =>
       fast(async () => {
         const all = guests([], { alone: six });
         await done("bootstrap", all, "db-1-1");
@@ -268,7 +268,7 @@ describe("redis steps", () => {
         isFormed(all);
       }));
 
-    it("is refused when a head holds keys, before anything is changed", () =>
+    it("is refused before any change if a primary has keys", () =>
       fast(async () => {
         const all = guests([], { alone: six });
         all.servers["db-3-1"]!.keys = 1;
@@ -279,14 +279,14 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("names the head that does not answer", () =>
+    it("names the primary that does not respond", () =>
       fast(async () => {
         const all = guests([], { alone: six });
         all.servers["db-3-1"]!.down = 0;
         await rejects(done("bootstrap", all, "db-1-1"), /db-3-1/);
       }));
 
-    it("finishes what a cut has left, wherever it was", () =>
+    it("resumes after an interruption at any point", () =>
       fast(async () => {
         for (let after = 0, cut = true; cut; after++) {
           const all = guests([], { alone: six });
@@ -298,7 +298,7 @@ describe("redis steps", () => {
             ({ message }: Error) => equal(message, "the run is cut"),
           );
           all.cut.after = Infinity;
-          // The next run looks first, which takes a while.
+          // The next run observes the members first, which takes a while.
           await sleep(3000);
           await done("bootstrap", all, "db-1-1");
           isFormed(all);
@@ -307,14 +307,14 @@ describe("redis steps", () => {
   });
 
   describe("a promotion", () => {
-    it("has the replica take over in agreement with its primary", () =>
+    it("performs a coordinated failover to the replica", () =>
       fast(async () => {
         const all = guests(six);
         await done("promote", all, "db-2-2");
         deepEqual(all.ran, ["db-2-2 CLUSTER FAILOVER"]);
       }));
 
-    it("asks again for one that came to nothing", () =>
+    it("retries a failover that had no effect", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-2"]!.fruitless = 1;
@@ -322,7 +322,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-2-2 CLUSTER FAILOVER", "db-2-2 CLUSTER FAILOVER"]);
       }));
 
-    it("lets an older primary never take over again, and waits for no more than that it follows", () =>
+    it("disables failover on a primary with an older version, and waits only until it becomes a replica", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-2"]!.version = "8.0";
@@ -332,7 +332,7 @@ describe("redis steps", () => {
         equal(all.servers["db-2-1"]!.view.get(idOf("db-2-1"))!.of, idOf("db-2-2"));
       }));
 
-    it("asks none that has no link, which would hold up the writes of its primary in vain", () =>
+    it("waits for the replication link first, because the attempt would needlessly pause the primary's writes", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-2"]!.syncs = Infinity;
@@ -343,7 +343,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-2-2 CLUSTER FAILOVER"]);
       }));
 
-    it("waits until the disk of who takes over has what it has in memory: after a crash it would serve what lies there", () =>
+    it("waits until the candidate has saved its data, because it would serve stale data after a crash", () =>
       fast(async () => {
         const all = guests(six);
         Object.assign(all.servers["db-2-2"]!, inMemory);
@@ -354,7 +354,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-2-2 CLUSTER FAILOVER"]);
       }));
 
-    it("is not held up by a former rewrite that failed: the file before it has all", () =>
+    it("ignores an earlier failed rewrite, because the previous file is complete", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-2"]!.failures = 7;
@@ -362,7 +362,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-2-2 CLUSTER FAILOVER"]);
       }));
 
-    it("ends where the first rewrite after a full sync fails again and again", () =>
+    it("fails if the first rewrite after a full sync keeps failing", () =>
       fast(async () => {
         const all = guests(six);
         const replica = all.servers["db-2-2"]!;
@@ -374,14 +374,14 @@ describe("redis steps", () => {
         deepEqual(those(all, "FAILOVER"), []);
       }));
 
-    it("of snapshots has who takes over make one first", () =>
+    it("takes a snapshot on the candidate first in snapshot mode", () =>
       fast(async () => {
         const all = guests(six, { persistence: "snapshots" });
         await done("promote", all, "db-2-2");
         deepEqual(all.ran, ["db-2-2 BGSAVE SCHEDULE", "db-2-2 CLUSTER FAILOVER"]);
       }));
 
-    it("ends where a full sync is cut off again and again, and says what helps", () =>
+    it("fails with a remedy if the full sync keeps restarting", () =>
       fast(async () => {
         const all = guests(six);
         const replica = all.servers["db-2-2"]!;
@@ -396,7 +396,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("ends where nothing moves for half an hour", () =>
+    it("times out after half an hour without progress", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-2"]!.syncs = Infinity;
@@ -406,22 +406,22 @@ describe("redis steps", () => {
         });
       })).timeout(60_000);
 
-    it("does nothing on who is the primary", () =>
+    it("does nothing on a primary", () =>
       fast(async () => {
         const all = guests(six);
         await done("promote", all, "db-2-1");
         deepEqual(all.ran, []);
       }));
 
-    it("says of a member that has taken over, and answers nobody any more, that it does not", () =>
+    it("reports a member that stops responding after it has taken over", () =>
       fast(async () => {
         const all = guests(six);
-        // So often it is asked until it is seen to be the primary.
+        // The number of requests needed to see that it is the primary.
         all.servers["db-2-1"]!.answers = 3;
         await rejects(done("promote", all, "db-2-1"), /the server on db-2-1 does not respond/);
       }));
 
-    it("ends only once the old primary follows", () =>
+    it("ends only once the old primary is a replica", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-1"]!.deaf = true;
@@ -433,7 +433,7 @@ describe("redis steps", () => {
   });
 
   describe("a restart", () => {
-    it("of who is the primary, with another that follows it, is refused before anything is done: a failover came between", () =>
+    it("is refused before any change if a failover made the member a primary with a replica", () =>
       fast(async () => {
         const all = guests(six);
         await rejects(done("restart", all, "db-2-1"), {
@@ -443,14 +443,14 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("of a replica is done once it follows again", () =>
+    it("stops and starts a replica", () =>
       fast(async () => {
         const all = guests(six);
         await done("restart", all, "db-2-2");
         deepEqual(all.ran, ["db-2-2 SHUTDOWN", "db-2-2 systemctl stop", "db-2-2 systemctl start"]);
       }));
 
-    it("waits for no rewrite but the first after a full sync: with many writes somebody is always at one", () =>
+    it("waits only for the first rewrite after a full sync, because under heavy writes some member is always rewriting", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-2-1"]!.rewrites = true;
@@ -458,7 +458,7 @@ describe("redis steps", () => {
         equal(all.servers["db-2-2"]!.saved, true);
       }));
 
-    it("waits for a disk on which nothing moves no longer because clients write to others of its shard", () =>
+    it("times out on a stalled disk even while clients write to other members of the shard", () =>
       fast(async () => {
         const all = guests(six);
         Object.assign(all.servers["db-2-2"]!, inMemory);
@@ -487,7 +487,7 @@ describe("redis steps", () => {
       ["rebuild", "db-2-2"],
       ["hold", "db-2-2"],
     ] as const)
-      it(`(${act}) waits until what its shard has in memory lies on disks: its own, or that of who took over`, () =>
+      it(`(${act}) waits until both the member and its primary have saved their data to disk`, () =>
         fast(async () => {
           for (const writer of ["db-2-1", "db-2-2"]) {
             const all = guests(six);
@@ -502,7 +502,7 @@ describe("redis steps", () => {
           }
         }));
 
-    it("has a server write first what it has in memory alone, where that lies on no disk else; of one that cannot, none stops", () =>
+    it("saves a snapshot first in snapshot mode, and does not stop a server that fails to save", () =>
       fast(async () => {
         for (const act of ["restart", "rebuild"] as const) {
           const all = guests(six, { persistence: "snapshots" });
@@ -520,7 +520,7 @@ describe("redis steps", () => {
         deepEqual(those(full, "systemctl"), []);
       }));
 
-    it("waits for a server that saves for longer than a command may take, and says of one that cannot that it runs on", () =>
+    it("waits for a save that outlasts the command timeout, and reports a save that fails", () =>
       fast(async () => {
         const all = guests(six, { persistence: "snapshots" });
         all.servers["db-2-2"]!.saving = 600;
@@ -544,10 +544,10 @@ describe("redis steps", () => {
       ["hold", "db-3-2"],
       ["leave", "db-3-2"],
     ] as const)
-      it(`(${act}) is refused to a replica whose primary does not answer, before anything is marked: it may have to take over`, () =>
+      it(`(${act}) is refused before any change for a replica whose primary does not respond`, () =>
         fast(async () => {
           const all = guests(six, act === "leave" ? { leaving: [name] } : {});
-          // One was held already: whether all are in is asked no more.
+          // One member is already held, so the check that all members are in the cluster is skipped.
           if (act === "hold") await done("hold", all, "db-1-2");
           const before = all.ran.length;
           all.servers["db-3-1"]!.answers = 0;
@@ -558,7 +558,7 @@ describe("redis steps", () => {
           deepEqual(all.ran.slice(before), []);
         }));
 
-    it("of a replica that answers nobody is refused while its primary is down: it may have to take over", () =>
+    it("is refused for an unresponsive replica while its primary is down", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-3-2"]!.answers = 0;
@@ -571,7 +571,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("of a replica that answers nobody is done while its primary answers nobody either, and runs", () =>
+    it("proceeds for an unresponsive replica whose primary is running but also unresponsive", () =>
       fast(async () => {
         const all = guests(six);
         for (const name of ["db-3-1", "db-3-2"]) all.servers[name]!.answers = 0;
@@ -583,7 +583,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-3-2 systemctl stop", "db-3-2 systemctl start"]);
       }));
 
-    it("of a shard's only member asks nobody to take over", () =>
+    it("attempts no failover for a shard's only member", () =>
       fast(async () => {
         const all = guests(["db-1-1", "db-2-1", "db-3-1"]);
         await done("restart", all, "db-2-1");
@@ -594,7 +594,7 @@ describe("redis steps", () => {
   describe("a leave", () => {
     const leaver = "db-3-2";
 
-    it("is refused while another says that the member owns slots, though it says itself that it owns none", () =>
+    it("is refused while another node reports that the member owns slots, even if the member reports none", () =>
       fast(async () => {
         const all = guests(six, { leaving: ["db-3-1"] });
         all.servers["db-1-2"]!.deaf = true;
@@ -607,7 +607,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("waits until all who stay have on their disks what they have: its own copy counts no more", () =>
+    it("waits until the remaining members have saved their data, but not the leaving ones", () =>
       fast(async () => {
         const all = guests(six, { leaving: [leaver] });
         Object.assign(all.servers["db-1-2"]!, inMemory);
@@ -626,7 +626,7 @@ describe("redis steps", () => {
         equal(both.servers[leaver]!.down === undefined, false);
       }));
 
-    it("waits for a move that a run before has begun, and is refused while keys that came so are with the member", () =>
+    it("waits for an earlier run's migration, and is refused while the member has keys from it", () =>
       fast(async () => {
         const all = guests(six, { leaving: ["db-3-1", leaver] });
         all.servers["db-3-1"]!.view.get(idOf("db-3-1"))!.slots = [];
@@ -647,7 +647,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, []);
       }));
 
-    it("says so on the volume before the server stops for good, and has all others forget it", () =>
+    it("marks the volume before it stops and disables the server, and makes all other nodes forget the member", () =>
       fast(async () => {
         const all = guests(six, { leaving: [leaver] });
         await done("leave", all, leaver);
@@ -667,14 +667,14 @@ describe("redis steps", () => {
   });
 
   for (const [which, change] of Object.entries<(follower: Guests["servers"][string]) => void>({
-    "do again": (follower) => {
+    "are in sync again": (follower) => {
       follower.syncs = 0;
     },
-    "answer nobody any more": (follower) => {
+    "stop responding": (follower) => {
       follower.answers = 0;
     },
   }))
-    it(`a restart of a primary that answered nobody ends only once those that followed it ${which}`, () =>
+    it(`a restart of an unresponsive primary ends only once its replicas ${which}`, () =>
       fast(async () => {
         const all = guests(six);
         const { "db-2-1": primary, "db-2-2": follower } = all.servers;
@@ -690,7 +690,7 @@ describe("redis steps", () => {
         deepEqual(all.ran, ["db-2-1 systemctl stop", "db-2-1 systemctl start"]);
       }));
 
-  it("a restart of a replica ends only once it follows again", () =>
+  it("a restart of a replica ends only once it is in sync again", () =>
     fast(async () => {
       const all = guests(six);
       all.servers["db-2-2"]!.syncs = Infinity;
@@ -701,7 +701,7 @@ describe("redis steps", () => {
     }));
 
   describe("a verification", () => {
-    it("asks each member once for all whether they agree", () =>
+    it("checks for agreement once, however many members it verifies", () =>
       fast(async () => {
         const asked = async (...on: string[]) => {
           const all = guests(six);
@@ -711,7 +711,7 @@ describe("redis steps", () => {
         equal(await asked(...six), await asked("db-1-1"));
       }));
 
-    it("says on each volume that it has had data", () =>
+    it("marks each volume as initialized", () =>
       fast(async () => {
         const all = guests(six);
         for (const name of six) all.servers[name]!.mark.hasHadData = false;
@@ -722,7 +722,7 @@ describe("redis steps", () => {
         );
       }));
 
-    it("counts a member only once its disk has what it has in memory", () =>
+    it("marks a member only once it has saved its data to disk", () =>
       fast(async () => {
         const all = guests(six);
         Object.assign(all.servers["db-2-2"]!, inMemory);
@@ -733,7 +733,7 @@ describe("redis steps", () => {
         equal(those(all, "db-2-2 marked").length, 1);
       }));
 
-    it("has those of snapshots write one before their volumes say that they had data: without one they would count as emptied", () =>
+    it("takes a snapshot before it marks a volume in snapshot mode, because the member would otherwise count as emptied", () =>
       fast(async () => {
         const all = guests(six, { persistence: "snapshots" });
         for (const name of six)
@@ -761,7 +761,7 @@ describe("redis steps", () => {
         equal(full.servers["db-1-1"]!.mark.hasHadData, false);
       }));
 
-    it("takes slots off their way which nobody moves any more", () =>
+    it("closes abandoned slot migrations", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-1-1"]!.open = [
@@ -777,7 +777,7 @@ describe("redis steps", () => {
         ]);
       }));
 
-    it("leaves a slot on its way of which keys have come already: nobody would find them any more", () =>
+    it("leaves a migration open if some keys have already moved, because clients could no longer find them", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-1-1"]!.open = [
@@ -790,7 +790,7 @@ describe("redis steps", () => {
         equal(those(all, "marked").length, 6);
       }));
 
-    it("leaves all slots on their way while a member does not answer: keys may have come to it", () =>
+    it("leaves all migrations open while a member does not respond, because keys may have moved to it", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-1-1"]!.open = [{ slot: 7, peer: idOf("db-2-1"), way: "out" }];
@@ -799,8 +799,9 @@ describe("redis steps", () => {
         deepEqual(those(all, "SETSLOT"), []);
       }));
 
-    // So it is left on one that was away when its primary was told where the slot went (valkey-io/valkey#998).
-    it("takes off its way what on Valkey a replica has from its primary", () =>
+    // This state remains on a replica that was away when its primary learned the slot's new owner
+    // (valkey-io/valkey#998).
+    it("closes a migration that a Valkey replica inherited from its primary", () =>
       fast(async () => {
         const all = guests(six, { vendor: "valkey" });
         for (const name of ["db-2-1", "db-2-2"])
@@ -812,7 +813,7 @@ describe("redis steps", () => {
         );
       }));
 
-    it("is not held up by what on Valkey is left on a replica alone", () =>
+    it("ignores a migration that remains only on a Valkey replica", () =>
       fast(async () => {
         const all = guests(six, { vendor: "valkey" });
         all.servers["db-2-2"]!.open = [{ slot: 7, peer: idOf("db-1-1"), way: "in" }];
@@ -820,7 +821,7 @@ describe("redis steps", () => {
         deepEqual(those(all, "SETSLOT"), []);
       }));
 
-    it("has all forget who failed and owns nothing", () =>
+    it("makes all members forget a failed node that owns no slots", () =>
       fast(async () => {
         const all = guests([...six, "db-9-1"], { strangers: ["db-9-1"] });
         all.servers["db-9-1"]!.down = -Infinity;
@@ -831,7 +832,7 @@ describe("redis steps", () => {
         );
       }));
 
-    it("does not end while somebody does not know all members", () =>
+    it("does not end until every member knows all the others", () =>
       fast(async () => {
         const all = guests(six);
         const { view, forgotten } = all.servers["db-3-1"]!;
@@ -842,7 +843,7 @@ describe("redis steps", () => {
         });
       }));
 
-    it("names a member that is down, and has nobody forget it though it owns nothing", () =>
+    it("names a member that is down, and does not forget it even though it owns no slots", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-3-2"]!.down = -Infinity;
@@ -850,7 +851,7 @@ describe("redis steps", () => {
         deepEqual(those(all, "FORGET"), []);
       }));
 
-    it("does not end while there are two views of who owns the slots", () =>
+    it("does not end while the members disagree on slot ownership", () =>
       fast(async () => {
         const all = guests(six);
         all.servers["db-3-1"]!.deaf = true;

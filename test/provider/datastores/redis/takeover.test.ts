@@ -10,7 +10,7 @@ import { cluster } from "../../../support/cluster";
 import { canHaveLab, Lab, until, type Build } from "./lab";
 import { slow, variants } from "../../../support/depth";
 
-/** How the package runs a lab's servers: where it asks for more than these, it is told that all is well. */
+/** Returns a run context for a lab's servers. Commands that need a real host get a healthy fake reply. */
 function cared(lab: Lab, persistence: RedisContext["spec"]["options"]["persistence"] = "every-second"): RedisContext {
   const guestOf = (name: string): Guest => {
     const guest = lab.guest(name);
@@ -40,19 +40,18 @@ function cared(lab: Lab, persistence: RedisContext["spec"]["options"]["persisten
   };
 }
 
-/** Microseconds for each key that a server writes to its disk, as some MB take otherwise. */
+/** The delay in microseconds for each key written to disk, which simulates a few MB of data. */
 const slowly = 30_000;
 const keys = 150;
 
-/** Real servers. */
-describe("a redis replica that takes over by the package's word", function () {
+describe("a Redis replica that the package promotes", function () {
   this.timeout(90_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
   for (const build of variants<Build>(["redis 7.0", "redis 8.0", "valkey 8.1"]))
-    it(`has all of the data after a crash, though its last full sync was just before (${build})`, async () => {
+    it(`has all data after a crash, even if its last full sync was just before the promotion (${build})`, async () => {
       const lab = await Lab.cluster({ build, members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1"] });
       try {
         const redis = cared(lab);
@@ -95,8 +94,8 @@ describe("a redis replica that takes over by the package's word", function () {
     });
 });
 
-/** Between the two its primary cuts it off, and it gets all data anew. */
-describe("a redis replica that loses its link after it was found ready, and before it takes over", function () {
+/** The primary disconnects the replica in between, which forces a full sync. */
+describe("a Redis replica that loses its link between the readiness check and the failover", function () {
   this.timeout(90_000);
   before(function () {
     if (!canHaveLab()) this.skip();
@@ -140,13 +139,13 @@ describe("a redis replica that loses its link after it was found ready, and befo
   });
 });
 
-describe("a redis replica with snapshots that takes over by the package's word", function () {
+describe("a Redis replica in snapshot mode that the package promotes", function () {
   this.timeout(90_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
-  it("has a snapshot of all that it gets, though it asks for a full sync only now, and that comes to no disk", async () => {
+  it("has a snapshot of all data, even if it has only just begun a diskless full sync", async () => {
     const lab = await Lab.cluster({
       persistence: "snapshots",
       members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1"],
@@ -166,7 +165,7 @@ describe("a redis replica with snapshots that takes over by the package's word",
     }
   });
 
-  it("makes its own snapshot after one that the server begins by itself just then", async () => {
+  it("takes its own snapshot after one that the server has just started by itself", async () => {
     const lab = await Lab.cluster({ persistence: "snapshots", members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1"] });
     try {
       await lab.ask("db-1-1", "SET", `{${await tagOf(lab, "db-1-1")}}`, "v");
@@ -191,17 +190,17 @@ describe("a redis replica with snapshots that takes over by the package's word",
 });
 
 /**
- * A replica that reads its primary's data so long that this one cuts it off, for a client writes more meanwhile than it
- * keeps for a replica.
+ * The replica loads its primary's data so slowly that client writes overflow the replication buffer, and the primary
+ * disconnects it.
  */
-describe("a redis replica that never comes to its end with a full sync", function () {
+describe("a Redis replica whose full sync never finishes", function () {
   this.timeout(120_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
-  slow("is given up with what helps, and then takes over", async () => {
-    // Microseconds for each key that a server reads.
+  slow("fails the promotion with a remedy, and is promoted once the writes stop", async () => {
+    // The delay in microseconds for each key that a server loads.
     const slow = { "key-load-delay": 100_000 };
     const configuration = {
       "client-output-buffer-limit": "replica 1mb 1mb 1",
@@ -235,15 +234,15 @@ describe("a redis replica that never comes to its end with a full sync", functio
   });
 });
 
-/** `db-1-1` is killed while it gives a slot to `db-2-1`. */
-describe("a redis slot whose giver fails in the middle of its move", function () {
+/** `db-1-1` is killed while it migrates a slot to `db-2-1`. */
+describe("a Redis slot whose source fails during its migration", function () {
   this.timeout(90_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
   for (const build of variants<Build>(["redis 7.0", "valkey 8.1"]))
-    it(`is named, and keeps no step from its end (${build})`, async () => {
+    it(`is reported, and blocks no step (${build})`, async () => {
       const lab = await Lab.cluster({
         build,
         members: ["db-1-1", "db-1-2", "db-2-1", "db-2-2", "db-3-1"],
@@ -278,17 +277,17 @@ describe("a redis slot whose giver fails in the middle of its move", function ()
 });
 
 /**
- * `db-1-1` hangs while a slot comes to it, `db-1-2` takes over and gets more slots, and `db-1-1` comes back with keys
- * and without slots. Of Valkey it follows by itself then.
+ * `db-1-1` hangs while it imports a slot, `db-1-2` takes over and gets more slots, and `db-1-1` comes back with keys
+ * but no slots. On Valkey it then becomes a replica by itself.
  */
-describe("a redis primary that hung until another took over in the middle of a move", function () {
+describe("a Redis primary that hung and was replaced during a migration", function () {
   this.timeout(90_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
   for (const build of variants<Build>(["redis 7.0", "redis 8.0"]))
-    it(`follows that one in the end (${build})`, async () => {
+    it(`becomes a replica of the new primary (${build})`, async () => {
       const members = ["db-1-1", "db-1-2", "db-2-1", "db-3-1"];
       const lab = await Lab.cluster({ build, members, configuration: { "cluster-node-timeout": 2000 } });
       try {
@@ -307,7 +306,7 @@ describe("a redis primary that hung until another took over in the middle of a m
         for (const name of members.slice(1))
           await until(`${name} to know that`, async () => (await isKnown(name)) || "not yet");
         for (const name of members.slice(1)) await lab.ask(name, "CLUSTER", "SETSLOT", came, "NODE", id);
-        // What was sent to it before then names its own slots alone, and would have it follow by itself.
+        // Earlier messages to it list only its own slots, and would make it become a replica by itself.
         const given = Date.now();
         await until(
           "its successor to reach for it anew",
@@ -327,17 +326,17 @@ describe("a redis primary that hung until another took over in the middle of a m
 });
 
 /**
- * A failover since the plan was made has given the member its shard. While it is away for minutes, its replica would
- * take over.
+ * A failover after the plan was made has turned the member into the primary. Its replica would take over during the
+ * minutes that a resize takes.
  */
-describe("a redis primary whose server is to be resized, though its replica still reads the data that it got", function () {
+describe("resizing a Redis primary whose replica is still loading its data", function () {
   this.timeout(120_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
-  it("is refused that, and keeps all that clients have written", async () => {
-    // With values as long on their way as in memory, the replica answers while it reads them.
+  it("is refused, and no write is lost", async () => {
+    // Without compression, the replica responds while it loads the values.
     const configuration = {
       "cluster-node-timeout": 2000,
       "repl-backlog-size": "16kb",
@@ -381,18 +380,18 @@ describe("a redis primary whose server is to be resized, though its replica stil
   });
 });
 
-/** What came since its primary's last snapshot is in the replica's memory alone. */
-describe("a redis replica whose server is to be resized just when its primary has crashed", function () {
+/** The writes since the primary's last snapshot exist only in the replica's memory. */
+describe("resizing a Redis replica whose primary has just crashed", function () {
   this.timeout(90_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
-  it("is refused that, and takes over with all that clients have written", async () => {
+  it("is refused, and the replica takes over with all writes", async () => {
     const lab = await Lab.cluster({
       persistence: "snapshots",
       members: ["db-1-1", "db-1-2", "db-2-1", "db-3-1"],
-      // Long enough for a busy machine to ask before the replica has taken over.
+      // Long enough for a busy machine to run the check before the replica takes over.
       configuration: { "cluster-node-timeout": 10_000 },
     });
     try {
@@ -415,14 +414,17 @@ describe("a redis replica whose server is to be resized just when its primary ha
   });
 });
 
-/** In an upgrade one of three members has the later version already. It is to take over, and still gets the data. */
-describe("a redis primary that crashes while a replica of a later version gets ready to take over", function () {
+/**
+ * During an upgrade, one of three members already has the newer version. It is about to be promoted, but is still
+ * syncing.
+ */
+describe("a Redis primary that crashes while a replica with a newer version prepares to take over", function () {
   this.timeout(120_000);
   before(function () {
     if (!canHaveLab()) this.skip();
   });
 
-  it("is succeeded by the one that has all data, though that has the earlier version", async () => {
+  it("is replaced by the replica that has all data, even though it has the older version", async () => {
     const configuration = { "cluster-node-timeout": 2000, "repl-backlog-size": "16kb", "repl-diskless-sync-delay": 0 };
     const lab = await Lab.cluster({ members: ["db-1-1", "db-1-2", "db-1-3", "db-2-1", "db-3-1"], configuration });
     try {
@@ -454,7 +456,7 @@ describe("a redis primary that crashes while a replica of a later version gets r
         () => "",
         (error: Error) => error.message,
       );
-      // By then it waits.
+      // By then the promotion is waiting for the sync.
       await new Promise((done) => setTimeout(done, 2000));
       await lab.stop("db-1-1");
       await until(
@@ -478,7 +480,7 @@ const perform = async (redis: RedisContext, act: Action, name: string): Promise<
     { do: act, on: [name] },
   );
 
-/** A word that has all keys with it in the slots of a member. */
+/** Returns a hash tag that maps to one of a member's slots. */
 async function tagOf(lab: Lab, name: string): Promise<string> {
   const [range = ""] = (await lab.self(name)).slots.split(" ");
   const [first, last] = range.split("-").map(Number);
