@@ -37,7 +37,7 @@ export const readCaBundle = (guest: Guest, { folder }: Pick<CertificateLocation,
   guest.probe(sh`cat ${folder}/ca.pem 2>/dev/null || true`);
 
 /**
- * Writes a member's CA bundle, and issues a new server certificate if needed (`anew` in the result). `step` names the
+ * Writes a member's CA bundle, and issues a new server certificate if needed (`isNewCertificate` in the result). `step` names the
  * phase of a CA rotation.
  *
  * The CA bundle is written first; the options file lists the CAs only after the server has loaded all of them. The old
@@ -48,7 +48,7 @@ export async function writeCertificates(
   member: Member,
   { wanted, step }: { wanted: Authority; step: string | undefined },
   { folder, owner, shared }: CertificateLocation,
-): Promise<{ authority: Authority; anew: boolean }> {
+): Promise<{ authority: Authority; isNewCertificate: boolean }> {
   const currentBundle = await readCaBundle(guest, { folder });
   const authority = authoritiesAfterStage(step, wanted, currentBundle);
   if (currentBundle !== trustBundleOf(authority)) await guest.write(reloadPendingFile(folder), "");
@@ -68,7 +68,7 @@ export async function writeCertificates(
     await guest.write(`${folder}/server.key`, leaf.key, { mode: "600", owner });
     await guest.write(`${folder}/server.pem`, leaf.certificate, { owner: shared });
   }
-  return { authority, anew: needsNewCertificate };
+  return { authority, isNewCertificate: needsNewCertificate };
 }
 
 /**

@@ -65,9 +65,9 @@ export interface StartGuardOptions {
   service?: string[];
   /**
    * Set for datastores whose members get their data by state transfer. `file` is recreated by each transfer, and is
-   * relative to the volume's root. `anew` is a shell condition that is true if a start would request a new transfer.
+   * relative to the volume's root. `requestsNewTransfer` is a shell condition that is true if a start would request a new transfer.
    */
-  transfers?: { file: string; anew: string };
+  transfers?: { file: string; requestsNewTransfer: string };
 }
 
 /**
@@ -111,10 +111,7 @@ fi
 /**
  * Returns the guard line that refuses to start after an incomplete state transfer, unless the start requests a new one.
  */
-function incompleteTransferCheck({
-  file,
-  anew: requestsNewTransfer,
-}: NonNullable<StartGuardOptions["transfers"]>): string {
+function incompleteTransferCheck({ file, requestsNewTransfer }: NonNullable<StartGuardOptions["transfers"]>): string {
   const isComplete = transferSyncedCondition(`${mountPoint}/${file}`, mountPoint);
   return `${isComplete} || ${requestsNewTransfer} || [ -e /run/datastores/let-start ] || refuse "its last state transfer was not whole on the disk when it lost power: the next pulumi up starts it"\n`;
 }

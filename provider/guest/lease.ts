@@ -232,11 +232,11 @@ function leaseLostError(name: string, output: string): Refused {
       `${name} rebooted during the run, which ended its lease`,
       "run `pulumi up` again",
     );
-  const readLeaseHolder = /^held (.*)/.exec(output)?.[1];
+  const holder = /^held (.*)/.exec(output)?.[1];
   return new Refused(
     "cannot continue, because the run lost its lease while it was disconnected",
-    readLeaseHolder
-      ? `${name} is held by: ${readLeaseHolder}`
+    holder
+      ? `${name} is held by: ${holder}`
       : `the lease of ${name} was removed, probably by another run, \`unlock --force\` or a reboot`,
     "wait until any other run has ended, then run `pulumi up` again",
   );
@@ -251,9 +251,9 @@ async function acquireOrWait(guest: Guest, run: string, title: string) {
   const startedAt = Date.now();
   let hasLogged = false;
   for (;;) {
-    const readLeaseHolder = await tryAcquire(guest, run, title);
-    if (readLeaseHolder === "") return;
-    const [seconds, ...holderWords] = readLeaseHolder.split(" ");
+    const holder = await tryAcquire(guest, run, title);
+    if (holder === "") return;
+    const [seconds, ...holderWords] = holder.split(" ");
     if (Date.now() - startedAt > (leaseTtlSeconds + 10) * 1000)
       throw new Refused(
         "cannot change a cluster while another run holds its lease",

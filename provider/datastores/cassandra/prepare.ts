@@ -75,7 +75,7 @@ export const configure: ActionHandler = async (cluster, member, step) => {
   const owner = "cassandra:cassandra";
   await guest.run(sh`mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${configDirectory}`);
   await installGuardedUnit(cluster, guest, member.address);
-  const { authority, anew: isNewCertificate } = await writeCertificates(
+  const { authority, isNewCertificate } = await writeCertificates(
     guest,
     member,
     { wanted: cluster.authority, step: step.argument },

@@ -71,7 +71,7 @@ mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${conf
   await writeUnit(cluster, guest);
   await guest.write(keyFile, await getOrCreateSharedKey(cluster), { mode: "600", owner });
   const certificates = { wanted: cluster.authority, step: step.argument };
-  const { authority, anew } = await writeCertificates(guest, member, certificates, {
+  const { authority, isNewCertificate } = await writeCertificates(guest, member, certificates, {
     folder: configDirectory,
     owner,
     shared: owner,
@@ -82,7 +82,7 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
   await refuseInvalidOptions(guest, text);
   await guest.write(optionsFile, text, { mode: "600", owner });
   const needsCertificateReload =
-    anew || (await guest.probe(`${certificatesLoadedCondition(configDirectory)} || echo unread`)) !== "";
+    isNewCertificate || (await guest.probe(`${certificatesLoadedCondition(configDirectory)} || echo unread`)) !== "";
   if (needsCertificateReload && (await readUnitState(guest, unit)) === "active") {
     await runCommand(guest, { rotateCertificates: 1 });
     await waitUntilCertificateIsServed(guest, authority, [`-connect ${hostAndPortOf(member)}`], {

@@ -62,7 +62,7 @@ describe("a member's certificates", () => {
     const write = async (path: string, text: string) => writeFileSync(path, text);
     const guest = { probe: shell, run: shell, write } as never;
     const mend = async () =>
-      (await writeCertificates(guest, self, { wanted: one, step: undefined }, { ...place, folder })).anew;
+      (await writeCertificates(guest, self, { wanted: one, step: undefined }, { ...place, folder })).isNewCertificate;
     const isKeyless = async () =>
       (await shell(printCertificatesScript(folder, "/dev/null", ""))).includes("keyless=yes");
     try {
@@ -78,14 +78,14 @@ describe("a member's certificates", () => {
 
   it("are written CA bundle first, and never leave a certificate with the wrong key", async () => {
     const { guest, files, changed } = guestWith(await had(one));
-    const { authority, anew } = await writeCertificates(
+    const { authority, isNewCertificate } = await writeCertificates(
       guest,
       self,
       { wanted: combineAuthorities([two, one]), step: "sign" },
       place,
     );
     deepEqual(
-      [changed, anew],
+      [changed, isNewCertificate],
       [["unread 644", "ca.pem 644", "rm -f /etc/db/server.pem", "server.key 600", "server.pem 644"], true],
     );
     deepEqual([listAuthorities(authority), splitCertificates(files["ca.pem"]!).length], [[two, one], 2]);
@@ -99,13 +99,16 @@ describe("a member's certificates", () => {
 
   it("are kept when another CA is added to the bundle", async () => {
     const { guest, files, changed } = guestWith(await had(one));
-    const { authority, anew } = await writeCertificates(
+    const { authority, isNewCertificate } = await writeCertificates(
       guest,
       self,
       { wanted: combineAuthorities([two, one]), step: "trust" },
       place,
     );
-    deepEqual([changed, anew, listAuthorities(authority)], [["unread 644", "ca.pem 644"], false, [one, two]]);
+    deepEqual(
+      [changed, isNewCertificate, listAuthorities(authority)],
+      [["unread 644", "ca.pem 644"], false, [one, two]],
+    );
     ok(signedBy(files, one));
   });
 

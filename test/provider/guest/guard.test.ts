@@ -42,7 +42,7 @@ describe("the guard of a datastore's unit", () => {
       configured: "/var/lib/configured",
       data: "data",
       first: "/bin/rm -f /run/told",
-      transfers: { file: "data/space", anew: "[ -e /var/lib/datastore/data/nothing-known ]" },
+      transfers: { file: "data/space", requestsNewTransfer: "[ -e /var/lib/datastore/data/nothing-known ]" },
     });
     [take, settle, guard] = written
       .map(([, content]) => content)

@@ -143,7 +143,7 @@ export async function installUnitGuards(guest: GaleraGuest): Promise<void> {
     user: "mysql",
     configured: vendor.optionsFile,
     data: dataDirectory,
-    transfers: { file: stateTransferIndicatorFile, anew: noStateUuidCondition },
+    transfers: { file: stateTransferIndicatorFile, requestsNewTransfer: noStateUuidCondition },
     before,
     // mariadb-backup, which the server starts for a state transfer, keeps every table's file open.
     service: [...conditions, ...evictionGuardLines, `LimitNOFILE=${maxOpenFiles}`, ...after],
@@ -205,7 +205,7 @@ interface ConfigurationChange {
   options: string;
   authority: Authority;
   /** Whether the member's own certificate was reissued. */
-  anew: boolean;
+  isNewCertificate: boolean;
 }
 
 /**
@@ -215,7 +215,7 @@ interface ConfigurationChange {
 async function applyToRunningServer(
   guest: GaleraGuest,
   member: Member,
-  { before, options, authority, anew }: ConfigurationChange,
+  { before, options, authority, isNewCertificate }: ConfigurationChange,
 ): Promise<boolean> {
   const state = await databaseUnitState(guest);
   const running = (await readFileOrEmpty(guest, runningOptionsFile)) || before;
@@ -226,7 +226,7 @@ async function applyToRunningServer(
   await execute(guest, guest.vendor.name === "percona" ? reloadCertificatesInPercona : reloadCertificatesInMariadb);
   await applyRuntimeSettings(guest, running, options);
   const endpoints = [`-starttls mysql -connect ${member.address}:3306`, `-connect ${member.address}:4567`];
-  if (anew || !before.includes(sha256(trustBundleOf(authority))))
+  if (isNewCertificate || !before.includes(sha256(trustBundleOf(authority))))
     await waitUntilCertificateIsServed(guest, authority, endpoints, { folder: certificateDirectory });
   return true;
 }

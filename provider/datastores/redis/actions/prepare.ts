@@ -127,7 +127,7 @@ export async function applyConfiguration(cluster: RedisContext, member: Member, 
   await guest.run(sh`mkdir -p ${configDirectory}; chown ${owner} ${configDirectory}; chmod 700 ${configDirectory}`);
   // Update the unit for the next start, in case an earlier version of this package wrote it.
   await installUnitGuards(cluster, guest);
-  const { authority, anew } = await writeCertificates(
+  const { authority, isNewCertificate } = await writeCertificates(
     guest,
     member,
     { wanted: cluster.authority, step: step.argument },
@@ -144,7 +144,7 @@ export async function applyConfiguration(cluster: RedisContext, member: Member, 
   await validateConfiguration(guest, server, user, text);
   if (view) {
     await configureRunningServer(cluster, guest, authority, view);
-    if (anew || !(await isConfiguredForAuthorities(guest, authority)))
+    if (isNewCertificate || !(await isConfiguredForAuthorities(guest, authority)))
       await waitForNewCertificate(guest, member, authority);
   }
   const wrote = await guest.write(configFile, text, { mode: "600", owner });
