@@ -63,6 +63,15 @@ describe("the step that moves Redis slots", () => {
     );
   });
 
+  it("reports the kept keys of a move that an older release started", async () => {
+    const { redis, told, member } = machines(
+      "10 of 10 slots, 9 keys, 5 a second; 2 keys were there twice, and what the older ones had is in keys called datastores-replaced:…\n",
+      "success",
+    );
+    await moveSlots(redis, member, step);
+    match(told.join("\n"), /^2 keys were there twice.*datastores-replaced:… on db-2-1\./m);
+  });
+
   it("takes a snapshot on the target and then the source, because an old one would restore deleted keys", async () => {
     const { redis, ran, member } = machines("10 of 10 slots, 0 keys, 0 a second\n", "success", {
       persistence: "snapshots",
