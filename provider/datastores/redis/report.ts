@@ -32,7 +32,8 @@ export async function report(cluster: RedisContext, { name }: Member): Promise<M
   return {
     role: roleOf(findSelfNode(nodes)),
     version: version ?? info.redis_version,
-    state: info.loading === "1" ? "loading data" : `cluster ${view.cluster.cluster_state}`,
+    // Scripts may match this value in `status --json`, so it keeps its released wording.
+    state: info.loading === "1" ? "loads its data" : `cluster ${view.cluster.cluster_state}`,
     ...(findSelfNode(nodes).of !== undefined && { lag: lagOf(info) }),
     ...(problem !== undefined && { wrong: { what: problem } }),
   };

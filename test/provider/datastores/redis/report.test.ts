@@ -124,7 +124,7 @@ describe("redis report", () => {
     deepEqual((await told({ info: { aof_rewrite_in_progress: 1 } })).wrong, undefined));
 
   it("shows that a member is loading its data", async () =>
-    deepEqual((await told({ info: { loading: 1 } })).state, "loading data"));
+    deepEqual((await told({ info: { loading: 1 } })).state, "loads its data"));
 
   for (const [what, answers, words] of [
     [
