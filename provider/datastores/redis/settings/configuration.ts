@@ -53,7 +53,6 @@ export const dataPath = `${mountPoint}/${dataDirectory}`;
 export const nodesFile = "cluster/nodes.conf";
 export const configDirectory = "/etc/datastores/redis";
 export const configFile = `${configDirectory}/server.conf`;
-export const clientScriptPath = `${configDirectory}/redis.py`;
 /**
  * The file that holds the header of the running server's configuration: its startup settings, and the live changes
  * since.
