@@ -16,12 +16,15 @@ import {
 } from "./mongosh";
 
 /**
- * Returns whether a member is a config server. Users on the config servers are valid across the cluster, whereas a
- * shard's users apply only to direct connections to that shard.
+ * Returns whether a member is a config server. A user that is created on the config servers is valid across the
+ * cluster. A user that is created on a shard is valid only for direct connections to that shard.
  */
 const isConfigServer = ({ name }: Guest): boolean => roleOf(name) === "config";
 
-/** Returns whether the users of a replica set accept their desired passwords. */
+/**
+ * Returns whether `admin` can log in to a replica set's primary with the desired password. On the config servers, the
+ * provider's own user must be able to log in too.
+ */
 export async function hasDesiredPasswords({ passwords }: MongoDbContext, primary: Guest): Promise<boolean> {
   if (isConfigServer(primary) && !(await acceptsLogin(primary, providerUserLogin))) return false;
   return acceptsLogin(primary, administratorLogin(passwords[0]));

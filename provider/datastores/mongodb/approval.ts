@@ -7,7 +7,7 @@ import {
 } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** The approval rule for each action: whether a run may perform it only if the preview listed it. */
+/** Defines, for each plan action, whether `pulumi up` may perform it even if the preview did not list it. */
 export const approval: ApprovalRules<Action> = {
   ...commonApprovalRules,
   // The member starts with its existing data, exactly as it does after a reboot.

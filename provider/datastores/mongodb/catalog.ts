@@ -7,7 +7,10 @@ export interface ShardEntry {
   draining?: boolean;
 }
 
-/** The document in the `admin` database which records that a run paused the balancer and must resume it. */
+/**
+ * The document that the provider stores in the `admin` database while it has the balancer paused. If `pulumi up` is
+ * interrupted, this document tells the next run to resume the balancer.
+ */
 export const balancerPauseMarker = { collection: "datastores", document: { _id: "balancer paused" } };
 
 /** The queries that read the shard list and the balancer state from a config server. */
@@ -27,8 +30,8 @@ export const parseShards = ({ cursor }: CursorReply<ShardEntry>): ShardingState[
   Object.fromEntries(cursor!.firstBatch.map(({ _id, draining }) => [_id, draining ? "drains" : "serves"]));
 
 /**
- * Parses the replies to `catalogQueries`. Throws if a query failed, because a missing reply must not be mistaken for a
- * cluster without shards.
+ * Parses a config server's replies into the list of shards and the balancer state. Throws if a query failed, so that a
+ * failure is not mistaken for a cluster without shards.
  */
 export function parseShardingState(replies: CatalogReplies): ShardingState {
   const failed = replies.find(({ cursor }) => !cursor);

@@ -7,7 +7,10 @@ import type { Status, RunningStatus } from "./status";
 
 const roles: Role[] = ["config", "shard", "router"];
 
-/** Returns the status that a member would report while it has not yet received new settings or a new password. */
+/**
+ * Predicts a member's status after the cluster's arguments have changed, but before the change is applied. For example,
+ * a new setting marks the member as needing a restart.
+ */
 export function withPendingChange(status: Status, { members, options, passwords }: ArgumentChange<Options>): Status {
   if (!("configured" in status)) return status;
   const affectedRoles = status.is === "up" ? [roleFromStatus(status)] : roles;
@@ -25,7 +28,10 @@ export function withPendingChange(status: Status, { members, options, passwords 
 
 const isRouter = (status: Status): boolean => status.is === "up" && status.state === "routes";
 
-/** Marks a router as not configured when the members change, because its options file lists the config servers. */
+/**
+ * Marks a router as needing a new config file when the cluster's member list changes. The router's config file lists
+ * the config servers.
+ */
 const afterMemberChange = (status: Status, haveChanged: boolean): { configured?: false } =>
   haveChanged && isRouter(status) ? { configured: false } : {};
 
@@ -34,7 +40,7 @@ function roleFromStatus({ state, sharding }: RunningStatus): Role {
   return sharding ? "config" : "shard";
 }
 
-/** Returns a description of each setting of a role that has changed. */
+/** Describes each changed setting of one role (config server, shard or router), for display in the plan. */
 const describeChangedSettings = (role: Role, previous: Options, desired: Options): string[] => [
   ...differingKeys(previous.configuration[role], desired.configuration[role])
     .sort()

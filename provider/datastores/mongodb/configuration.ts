@@ -10,7 +10,7 @@ import { groupOf, roleOf } from "./roles";
 
 export type MongoDbContext = RunContext<Options>;
 
-/** The name of the data directory, which is in the volume's root next to the marker file. */
+/** The name of MongoDB's data directory, which is directly below the data volume's mount point. */
 export const dataDirectory = "mongodb";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 export const configDirectory = "/etc/datastores/mongodb";
@@ -20,9 +20,12 @@ export const authorityFile = `${configDirectory}/ca.pem`;
 export const identityFile = `${configDirectory}/identity.pem`;
 /** The file with the shared secret that members use to authenticate to each other. */
 export const keyFile = `${configDirectory}/keyfile`;
-/** A copy of the options file, made when the server started. */
+/** The path of a copy of the server's config file, made at each start. It shows which settings are in effect. */
 export const runningOptionsFile = "/run/datastores/options";
-/** The file that keeps a router stopped across reboots. Other members record this in their volume's marker. */
+/**
+ * While this file exists, a router refuses to start, even after a reboot. Config servers and shard members store the
+ * same flag on their data volume instead.
+ */
 export const routerHoldFile = `${configDirectory}/held`;
 
 const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
@@ -40,8 +43,8 @@ export const seedListOf = (members: Member[]): string =>
   `${groupOf(members[0]!.name)}/${members.map(hostAndPortOf).join()}`;
 
 /**
- * Returns the first line of the options file, which holds a hash of the settings. A server that was started with a
- * different first line needs a restart.
+ * Returns the first line of the server's config file: a comment with a hash of the user's settings. If the hash has
+ * changed since the server started, the server needs a restart.
  */
 export function settingsHashHeader(
   { configuration, restartTrigger = "", upgradeTrigger = "" }: Options,
@@ -51,7 +54,7 @@ export function settingsHashHeader(
   return `# settings ${sha256(JSON.stringify([settings, restartTrigger, upgradeTrigger]))}`;
 }
 
-/** Renders a member's options file. The body is JSON, which is also valid YAML. */
+/** Renders the config file for a member's mongod or mongos. The body is JSON, which is also valid YAML. */
 export function renderOptionsFile(
   { members, options }: ClusterSpec<Options>,
   self: Member,

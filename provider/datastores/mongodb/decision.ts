@@ -6,17 +6,20 @@ import { groupOf } from "./roles";
 import { memberWithNewestData, type ReplicaSet } from "./sets";
 import { describeMembers, isServing, runningMembers, type Status, type RunningStatus } from "./status";
 
-/** The votes of a replica set that has no primary. */
+/** The voting members of a replica set that has no primary, and which of them are available. */
 interface Votes {
   /** The member with the newest data. */
   newestMember: [name: string, view: RunningStatus];
-  /** The voting members, according to that member's replica set configuration. */
+  /** The voting members, according to the replica set configuration on `newestMember`. */
   voters: string[];
   /** The voting members that are running and have a full copy of the data. */
   available: string[];
 }
 
-/** Returns the votes of a replica set without a primary. Returns undefined if it has one or was never initiated. */
+/**
+ * Lists the voting members of a replica set that has no primary, and which of them are available. Returns undefined if
+ * the set has a primary or was never initiated.
+ */
 export function votesWithoutPrimary({ statuses, primary }: ReplicaSet): Votes | undefined {
   const views = runningMembers(statuses).filter(([, view]) => view.set !== undefined && view.state !== "removed");
   const best = memberWithNewestData(views);
@@ -35,7 +38,7 @@ export function hasLostMajority(set: ReplicaSet): boolean {
   return votes !== undefined && votes.available.length <= votes.voters.length / 2;
 }
 
-/** Returns the members that the user may recover from: the available voters that have the newest data. */
+/** Returns the members that the user may choose for a forced recovery: the available voters with the newest data. */
 function recoveryCandidates(set: ReplicaSet): string[] {
   const { newestMember: best, available: there } = votesWithoutPrimary(set)!;
   return namesOf(
@@ -44,13 +47,13 @@ function recoveryCandidates(set: ReplicaSet): string[] {
 }
 
 /**
- * Returns the voters that were not observed. They may still be running, form a majority and accept writes, so a forced
- * recovery could create a second primary.
+ * Returns the voting members whose state this run has not read. Those members may still form a majority and accept
+ * writes, so a forced reconfiguration could create a second primary.
  */
 const unobservedVoters = (set: ReplicaSet): string[] =>
   votesWithoutPrimary(set)!.voters.filter((name) => !namesOf(set.statuses).includes(name));
 
-/** Returns the user's options for a replica set that has lost its majority, for the "Way forward" of a refusal. */
+/** Returns the part of an error message that tells the user how to recover a replica set that lost its majority. */
 export function recoveryAdvice(set: ReplicaSet): string {
   const mainAdvice =
     "attach the volumes that hold the other members' data. If those volumes are lost, acknowledged writes may be lost too, so restore a backup into a new cluster";
@@ -65,8 +68,12 @@ export function recoveryAdvice(set: ReplicaSet): string {
 }
 
 /**
- * Returns the member that the user chose in `recovery.from`, or undefined unless its replica set has lost its majority
- * and all voters were observed. Throws if the evidence is outdated or the member lacks the newest data.
+ * Returns the member that the user named in `recovery.from`, to become primary by a forced reconfiguration.
+ *
+ * - Returns undefined if the member's replica set has not lost its majority.
+ * - Returns undefined if the state of a voting member has not been read.
+ * - Throws if `recovery.evidence`, a hash of the members' optimes, is out of date.
+ * - Throws if the member does not have the newest data.
  */
 export function chosenRecoveryMember(recovery: Recovery | undefined, sets: ReplicaSet[]): string | undefined {
   const set = sets.find(({ name }) => recovery !== undefined && name === groupOf(recovery.from));
@@ -86,7 +93,7 @@ export function chosenRecoveryMember(recovery: Recovery | undefined, sets: Repli
   return recovery.from;
 }
 
-/** Returns the expected statuses after the chosen member has become the primary and only voter of its replica set. */
+/** Predicts the members' statuses after a forced recovery, which makes `chosen` the primary and only voter. */
 export function statusesAfterRecovery(chosen: string, observed: Record<string, Status>): Record<string, Status> {
   const self = observed[chosen] as RunningStatus;
   const others = [...self.voters, ...self.others].filter((name) => name !== chosen);

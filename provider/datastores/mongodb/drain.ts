@@ -64,8 +64,8 @@ async function refuseJumboChunks(router: Guest, shard: string): Promise<void> {
 }
 
 /**
- * Moves one database or unsharded collection off the draining shard, which the balancer does not do, and returns a
- * progress message. Databases go first, because their collections move with them.
+ * Moves one database or unsharded collection off a shard that is being removed, and returns a progress message. The
+ * balancer does not move unsharded data. Databases are moved first, because their collections move with them.
  */
 async function moveUnshardedData(cluster: MongoDbContext, router: Guest, removal: RemoveShardReply): Promise<string> {
   const { dbsToMove: [database] = [], collectionsToMove: [collection] = [] } = removal;
@@ -76,7 +76,7 @@ async function moveUnshardedData(cluster: MongoDbContext, router: Guest, removal
   return outcome === true ? `${database ?? collection} has moved to ${to}` : outcome;
 }
 
-/** Returns the remaining shard that holds the least data. */
+/** Returns the shard that holds the least data, among the shards that are not being removed. */
 async function emptiestShard(cluster: MongoDbContext, router: Guest): Promise<string> {
   const shards = await listShards(router);
   const staying = memberNamesOf(cluster.spec)

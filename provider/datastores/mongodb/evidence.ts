@@ -2,10 +2,16 @@ import { createHash } from "node:crypto";
 import type { ReplicaSet } from "./sets";
 import type { Status } from "./status";
 
-/** Returns a member's last applied optime as a string. It is hashed into `recovery.evidence`, so keep its format. */
+/**
+ * Formats a member's last applied optime as a string. Do not change the format: users copy a hash of these strings into
+ * the `recovery.evidence` argument.
+ */
 export const dataPositionOf = (status: Status): string => (status.is === "up" && status.optime?.join(":")) || "nothing";
 
-/** Returns the value for `recovery.evidence`: 12 hex digits that identify the data of each member of a replica set. */
+/**
+ * Returns a 12-digit hex hash of the optimes of a replica set's members. To confirm a forced recovery, the user copies
+ * this hash into the `recovery.evidence` argument.
+ */
 export function evidenceHashOf({ statuses }: ReplicaSet): string {
   const table = statuses.map(([name, status]) => `${name} ${dataPositionOf(status)}`).sort();
   return createHash("sha256").update(table.join("\n")).digest("hex").slice(0, 12);

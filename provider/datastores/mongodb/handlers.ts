@@ -18,7 +18,12 @@ import { addShard, commitFeatureVersion, pauseBalancer, resumeBalancer } from ".
 import { runReadCommands } from "./mongosh";
 import { stopAndHold, start } from "./start";
 
-/** Waits until a router reaches all shards, or until a replica set is healthy. Then updates the members' markers. */
+/**
+ * Checks a member at the end of a plan.
+ *
+ * - For a router, waits until it reaches all shards. Then deletes the file that keeps the router stopped.
+ * - For other members, waits until the replica set is healthy. Then records on each volume that it holds cluster data.
+ */
 const verify: ActionHandler = async (cluster, member, { on }) => {
   const guest = await cluster.guest(member.name);
   if (!hasVolume(member.name)) {
@@ -38,7 +43,7 @@ const verify: ActionHandler = async (cluster, member, { on }) => {
     await markAsMember(cluster, each);
 };
 
-/** The handler for each action in a plan. */
+/** Maps each action in a plan, such as `install` or `restart`, to the function that performs it. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
   mount: mountDataVolume,

@@ -20,7 +20,7 @@ import {
 import { groupOf, hasVolume } from "./roles";
 import { systemdUnitOf } from "./vendor";
 
-/** The timeout for waits that involve no data transfer. */
+/** The timeout for waits that involve no data transfer, such as waiting for an election. */
 export const gateTimeoutSeconds = 300;
 /** The time without progress after which a long operation, such as an initial sync, times out. */
 export const stallTimeoutSeconds = 1800;
@@ -51,7 +51,10 @@ export interface Primary {
   replication: ReplicationInfo;
 }
 
-/** Returns the current primary among the replies. A stale primary that has not stepped down yet has an older term. */
+/**
+ * Finds the current primary in the members' replies. If two members claim to be primary, the one with the higher
+ * election term is the current one.
+ */
 const findCurrentPrimary = (replicationByMember: Map<string, ReplicationInfo>): [string, ReplicationInfo] | undefined =>
   [...replicationByMember]
     .filter(([, { state, config }]) => state === "primary" && config)
@@ -85,8 +88,11 @@ export const summarizeReplication = (replicationByMember: Map<string, Replicatio
 const statePhrase = ({ state, status }: ReplicationInfo): string => state ?? `not responding (${status.errmsg})`;
 
 /**
- * Waits until a member's replica set is healthy in two consecutive checks: every voter has a full copy of the data,
- * follows the same primary with little lag, and has the same replica set configuration.
+ * Waits until a member's replica set is healthy in two consecutive checks. In a healthy set, every voting member:
+ *
+ * - has a full copy of the data,
+ * - follows the same primary with little lag, and
+ * - has the same version of the replica set configuration.
  */
 export async function waitForHealthyReplicaSet(cluster: MongoDbContext, member: string): Promise<void> {
   const { log } = await cluster.guest(member);
@@ -130,7 +136,7 @@ export async function findRunningRouter(cluster: MongoDbContext): Promise<Guest>
   throw new Error(`cannot find a running router among ${routers.join(", ")}. Run \`pulumi up\` again to start them`);
 }
 
-/** Throws if a member's server has exited. The error quotes the last error lines from its journal. */
+/** Throws if a member's mongod or mongos has exited. The error quotes the last errors from the systemd journal. */
 export async function throwIfServerExited(guest: Guest): Promise<void> {
   const unit = systemdUnitOf(guest.name);
   if (!isUnitConfirmedStopped(await readUnitState(guest, unit))) return;

@@ -30,8 +30,8 @@ import { systemdUnitOf } from "./vendor";
 import { setVotingStatus, votingStatusOf } from "./votes";
 
 /**
- * Marks a member's volume as holding cluster data. From then on the server starts at boot, and refuses to start with an
- * empty data directory.
+ * Records on a member's volume that it holds cluster data. From then on, mongod starts at boot, but refuses to start if
+ * its data directory is empty.
  */
 export const markAsMember = async ({ guest, spec }: MongoDbContext, member: Member): Promise<boolean> =>
   writeMarker(await guest(member.name), spec.owner, member, { hasHadData: true, left: false });
@@ -53,7 +53,10 @@ export const initiate: ActionHandler = async (cluster, member) => {
   await markAsMember(cluster, member);
 };
 
-/** Throws if another member of the replica set has data or is already initiated, which would create a second set. */
+/**
+ * Throws if any member of the replica set other than `first` has data or is already initiated. Initiating `first` would
+ * then create a second replica set with the same name.
+ */
 async function refuseIfOtherMemberHasData(cluster: MongoDbContext, first: Member): Promise<void> {
   const others = replicaSetMembersOf(cluster, first.name).filter((name) => name !== first.name);
   for (const other of [...cluster.spec.members, ...cluster.leaving].filter(({ name }) => others.includes(name))) {

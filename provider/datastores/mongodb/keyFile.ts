@@ -7,9 +7,11 @@ import { keyFile, type MongoDbContext } from "./configuration";
 const keyCache = new WeakMap<MongoDbContext["spec"], Promise<string>>();
 
 /**
- * Returns the shared secret that members use to authenticate to each other: the existing one, or a new one if no member
- * has a key file. The result is cached, so all members in a run get the same key. It is stored only on the members,
- * because no data depends on it.
+ * Returns the content of MongoDB's key file, the secret that members use to authenticate to each other. Reads the key
+ * from the members, or generates one if no member has it. The result is cached, so all members in a run get the same
+ * key.
+ *
+ * The key is stored only on the members. Losing it is harmless, because no data depends on it.
  */
 export function getOrCreateSharedKey(cluster: MongoDbContext): Promise<string> {
   const key = keyCache.get(cluster.spec) ?? readOrGenerateKey(cluster);

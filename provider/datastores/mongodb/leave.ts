@@ -10,8 +10,8 @@ import { systemdUnitOf } from "./vendor";
 import { setVotingStatus, stepDown } from "./votes";
 
 /**
- * Removes a member from its replica set, then stops and disables its server. When a whole shard is removed, its replica
- * set configuration is left unchanged.
+ * Removes a member from its replica set, then stops and disables MongoDB on it. If the member's whole shard is being
+ * removed, the replica set configuration is left unchanged.
  */
 export const leave: ActionHandler = async (cluster, member, { argument }) => {
   const guest = await cluster.guest(member.name);

@@ -4,7 +4,7 @@ import { groupOf } from "./roles";
 import { configuredMembersOf, isRemovedShard, syncedVotersOf, type ReplicaSet } from "./sets";
 import { runningMembers, type ShardingState, type Statuses } from "./status";
 
-/** The replica sets and shards of the cluster, and its members grouped by whether they stay or leave. */
+/** The cluster's replica sets and shards, and its members split into those to keep and those to remove. */
 interface Membership {
   sets: ReplicaSet[];
   /** Undefined until the config servers are running. */
@@ -13,12 +13,12 @@ interface Membership {
   leaving: Statuses;
 }
 
-/** The actions that give a replica set its desired members. */
+/** The plan actions that initiate a replica set, add members to it, or remove lost members from it. */
 type FillAction = "bootstrap" | "initiate" | "remove" | "join";
 
 /**
- * Returns the steps that move aside the old data of members that left and are now being added again. The members of a
- * removed shard are stopped first.
+ * Plans the cleanup of members that were removed earlier and are now being added again. Their old data is obsolete, so
+ * the steps move it aside. Members of a removed shard may still be running, so they are stopped first.
  */
 export function planCleanupOfReturningMembers(membership: Membership): Step<"leave" | "clean">[] {
   const { sets, sharding, staying } = membership;
@@ -39,8 +39,9 @@ export function planCleanupOfReturningMembers(membership: Membership): Step<"lea
 }
 
 /**
- * Returns the leaving members of removed shards that are now being initiated again with fewer members. They must stop
- * and move their data aside first, because a replica set cannot be initiated while another of its members has data.
+ * Returns the surplus members of any shard that was removed and is now being added again with fewer members. The
+ * surplus members must stop and move their data aside first. Otherwise their old data would prevent the shard's replica
+ * set from being initiated again.
  */
 function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
   const isRemoved = (set: ReplicaSet) => set.isShard && sharding !== undefined && !(set.name in sharding.shards);
@@ -52,7 +53,10 @@ function formerMembers({ sets, sharding, leaving }: Membership): Statuses {
 
 /**
  * Returns the steps that add all desired members to their replica sets, config servers first. Each set adds one member
- * at a time, because MongoDB changes only one vote at a time and two initial syncs would double the load on the source.
+ * at a time, for two reasons:
+ *
+ * - MongoDB allows only one voting member to change per reconfiguration.
+ * - Two initial syncs at once would double the load on the sync source.
  */
 export function planReplicaSetJoins({ sets, sharding }: Membership): Step<FillAction>[] {
   const queueOf = (set: ReplicaSet) =>
@@ -61,7 +65,10 @@ export function planReplicaSetJoins({ sets, sharding }: Membership): Step<FillAc
   return [config!, shards!].flatMap((queues) => inBatches(queues, Infinity, []));
 }
 
-/** Returns the rounds of steps that initiate or repair one replica set and add its missing members. */
+/**
+ * Plans the steps that initiate or repair one replica set and add its missing members. Each inner array holds one step,
+ * so that the steps run one after another.
+ */
 function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
   const { isShard, primary, statuses, staying } = set;
   const voters = syncedVotersOf(set);
@@ -93,8 +100,8 @@ function planFillRounds(set: ReplicaSet): Step<FillAction>[][] {
 }
 
 /**
- * Returns the steps that add new shards to the cluster, and that cancel the removal of draining shards that are wanted
- * again. These steps also clear `left` in the members' volume markers.
+ * Returns the steps that add new shards to the cluster. If a shard is draining but the user wants to keep it after all,
+ * its step cancels the removal.
  */
 export const planShardAdditions = ({ sets, sharding }: Membership): Step<"add">[] =>
   sets
@@ -107,8 +114,10 @@ export const planShardAdditions = ({ sets, sharding }: Membership): Step<"add">[
     }));
 
 /**
- * Returns the steps that remove unwanted members. Members of a remaining replica set leave one at a time, the primary
- * last. A whole shard leaves after its data has moved to the other shards.
+ * Returns the steps that remove unwanted members.
+ *
+ * - If a replica set only shrinks, its members are removed one at a time, the primary last.
+ * - If a whole shard is removed, its data first moves to the other shards.
  */
 export function planMemberRemovals(membership: Membership): Step<"drain" | "leave">[] {
   const { sets, sharding, leaving } = membership;

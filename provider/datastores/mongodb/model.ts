@@ -4,7 +4,7 @@ import { groupOf, hasVolume, roleOf } from "./roles";
 import { groupIntoReplicaSets, type ReplicaSet } from "./sets";
 import { isServing, runningMembers, type Status, type Statuses, type RunningStatus, type ServerView } from "./status";
 
-/** The preview model of MongoDB's members. */
+/** The functions that predict the status of MongoDB members during `pulumi preview`, without connecting to them. */
 export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
@@ -19,7 +19,7 @@ export const model: StatusModel<Status> = {
   afterLoss: (others) => afterElections(Object.entries(others)),
 };
 
-/** Returns the status of a healthy member in a cluster with these members. */
+/** Returns the status that the member `name` has when it is healthy. `names` lists all members of the cluster. */
 function healthyStatus(names: string[], name: string): RunningStatus {
   const view = { is: "up" as const, others: [], secured: true, current: true, ...readyHostStatus };
   if (!hasVolume(name)) return { ...view, state: "routes", voters: [] };
@@ -36,7 +36,7 @@ function healthyStatus(names: string[], name: string): RunningStatus {
   };
 }
 
-/** Returns the expected statuses once each replica set has agreed on its primary and on its unreachable members. */
+/** Predicts the members' statuses after each replica set has elected a primary and noticed which members are down. */
 function afterElections(statuses: Statuses): Record<string, Status> {
   const sets = new Map(groupIntoReplicaSets([], statuses).map((set) => [set.name, set]));
   return Object.fromEntries(
@@ -50,7 +50,10 @@ function afterElections(statuses: Statuses): Record<string, Status> {
   );
 }
 
-/** Returns a serving member's expected view of its replica set. A set without a majority has no primary. */
+/**
+ * Predicts what a primary or secondary will report about its replica set, such as its own state and the voting members.
+ * If the set has no majority, no member is predicted to be primary.
+ */
 function expectedReplicaSetView({ primary, statuses }: ReplicaSet, name: string): Partial<ServerView> {
   const serving = runningMembers(statuses).filter(([, status]) => isServing(status));
   // Prefer a member that was really observed over one that is only assumed to be healthy.

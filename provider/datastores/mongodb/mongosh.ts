@@ -19,16 +19,19 @@ export interface CursorReply<Document> extends Reply {
   cursor?: { firstBatch: Document[] };
 }
 
-/** The timeouts for a hung server, in seconds. The probe timeout is below the 60 s limit of `Guest.probe`. */
+/**
+ * How long to wait for MongoDB to answer, in seconds. `probe` applies to read-only commands, and must stay below the 60
+ * s limit of `Guest.probe`. `run` applies to commands that change something.
+ */
 const timeoutSeconds = { probe: 50, run: 150 };
 
 /**
- * The shell prefix for a mongosh command. It sets a temporary home directory, so that mongosh leaves no log or history.
- * It also turns standard input into a pipe, because mongosh opens it by path.
+ * The shell code to put before a mongosh command. It sets a temporary home directory, so that mongosh leaves no log or
+ * history. It also turns standard input into a pipe, because mongosh opens standard input as `/dev/stdin`.
  */
 export const mongoshPrefix = `home=$(mktemp -d); trap 'rm -rf "$home"' EXIT; exec < <(cat 2>&-); HOME=$home`;
 
-/** A shell prefix that gives mongosh a higher CPU priority than the server, so it starts in time on a busy member. */
+/** Shell code that raises mongosh's CPU priority above MongoDB's, so that mongosh starts in time on a busy host. */
 const raisePriority = "renice --priority -10 $$ >/dev/null 2>&1 || true;";
 
 /** The name of the user that the provider creates for itself on the config servers. */
@@ -39,13 +42,14 @@ export const providerUserLogin: Login = { user: providerUserName, source: "admin
 export const administratorLogin = (password: string): Login => ({ user: "admin", password, source: "admin" });
 
 /**
- * Returns the provider's credentials for a member. On mongod it authenticates as the members do to each other, which
- * works before any user exists and regardless of changes to users. Routers do not accept that login.
+ * Returns the credentials with which the provider logs in to a member. On mongod, it uses the internal `__system` user
+ * and the key file, which works even if users are missing or have changed. Routers do not accept `__system`, so there
+ * the provider uses its own user.
  */
 const providerLoginFor = (member: string): Login =>
   hasVolume(member) ? { user: "__system", source: "local" } : providerUserLogin;
 
-/** One line of input for `requestLoopScript`. */
+/** A request to the mongosh process on a member: the credentials and the commands to run. Sent as one JSON line. */
 export interface MongoshRequest {
   login?: Login;
   commands: Command[];
@@ -54,8 +58,8 @@ export interface MongoshRequest {
 }
 
 /**
- * Sends a request to mongosh and returns the raw output. Starting mongosh takes a second, so all probes in a run share
- * one process.
+ * Sends a request to mongosh and returns the raw output. Starting mongosh takes a second, so all read-only requests to
+ * a member share one mongosh process.
  */
 async function runMongosh(guest: Guest, mode: "probe" | "run", request: MongoshRequest): Promise<string> {
   const shell = sh`mongosh --quiet --norc --nodb --eval ${requestLoopScript(guest.name)}`;
@@ -86,12 +90,12 @@ export async function runReadCommands<Replies extends Reply[]>(guest: Guest, ...
   return (await sendRequest(guest, "probe", { login: providerLoginFor(guest.name), commands })) as Replies;
 }
 
-/** Runs a command that changes something, and returns its reply even if the server rejects the command. */
+/** Runs a MongoDB command that changes something. Returns the reply, even if the server rejects the command. */
 export async function tryCommand<Answer extends Reply>(guest: Guest, command: Command): Promise<Answer> {
   return (await sendRequest(guest, "run", { login: providerLoginFor(guest.name), commands: [command] }))[0] as Answer;
 }
 
-/** Runs a command that changes something. Throws if it fails. */
+/** Runs a MongoDB command that changes something. Throws if the command fails. */
 export async function runCommand(guest: Guest, command: Command): Promise<void> {
   requireSuccess(guest, command, await tryCommand(guest, command));
 }

@@ -17,11 +17,17 @@ const connectFunctionSource = (member: string): string => `function connectAs(lo
   return new Mongo("mongodb://" + before + "127.0.0.1:${ports[roleOf(member)]}/?" + options + milliseconds + after);
 }`;
 
-/** Returns a script that logs in and sets mongosh's `db`, with no socket timeout. */
+/**
+ * Returns a mongosh script that logs in to the member's local server and assigns the connection to `db`. The connection
+ * has no socket timeout.
+ */
 export const loginScript = (member: string, login: Login): string =>
   `${connectFunctionSource(member)}\ndb = connectAs(${JSON.stringify(login)}, 0).getDB("admin");`;
 
-/** The body of a function that reads one request per line from standard input, and prints one line of replies each. */
+/**
+ * JavaScript for mongosh that reads requests from standard input, one per line. For each request, it runs the commands
+ * and prints their replies on one line.
+ */
 const requestLoopSource = `const input = fs.openSync("/dev/stdin", "r"), buffer = Buffer.alloc(65536), open = new Map();
 function nextLine() {
   let line = Buffer.alloc(0);
@@ -59,9 +65,10 @@ for (let line = nextLine(); line; line = nextLine()) {
 }`;
 
 /**
- * Returns a mongosh script that answers each request with one line of replies. If the server is unreachable, the last
- * reply holds the error. The code is passed to `Function`, because mongosh transpiles all other code before running it,
- * which takes a second for a script of this size.
+ * Returns a mongosh script that reads requests from standard input and prints one line of replies for each. If the
+ * server is unreachable, the last reply holds the error.
+ *
+ * The script is wrapped in `Function(...)` so that mongosh does not transpile it, which would take a second.
  */
 export function requestLoopScript(member: string): string {
   const body = `return (async () => { ${connectFunctionSource(member)}\n${requestLoopSource} })()`;

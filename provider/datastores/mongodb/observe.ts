@@ -50,7 +50,7 @@ import { softwareOf, systemdUnitOf } from "./vendor";
 /** A shell snippet that prints "data" if the data directory below `$root` is not empty. */
 export const detectDataScript = `[ -z "$(ls -A "$root/${dataDirectory}" 2>/dev/null)" ] || echo data`;
 
-/** The time that a starting server gets to find its primary before its status is reported. */
+/** How long to wait for a starting server to find its primary. After that, the server's status is reported as it is. */
 const settleSeconds = 45;
 
 /** Returns a member's current status, covering its packages, volume, data and server. Changes nothing. */
@@ -124,7 +124,10 @@ export async function queryServerState(guest: Guest): Promise<ServerState> {
   };
 }
 
-/** Queries the server, first waiting up to `settleSeconds` if it is starting or its replica set has no primary. */
+/**
+ * Queries the state of MongoDB on a member. If the server is starting or sees no primary, first waits for that to
+ * change, for up to `settleSeconds`.
+ */
 async function queryServerOnceSettled(guest: Guest): Promise<ServerState> {
   let last!: ServerState;
   const waitOptions = { seconds: settleSeconds, every: 2000, log: guest.log };
@@ -142,7 +145,7 @@ async function queryServerOnceSettled(guest: Guest): Promise<ServerState> {
   return last;
 }
 
-/** Returns a member's view of itself and its replica set, with hosts translated to member names. */
+/** Returns what a running server reports about itself and its replica set. Hosts are translated to member names. */
 async function observeView(
   guest: Guest,
   cluster: MongoDbContext,

@@ -25,7 +25,10 @@ const managedSettings: [RegExp, string][] = [
 export const managedSettingReason = (key: string): string | undefined =>
   managedSettings.find(([pattern]) => pattern.test(key))?.[1];
 
-/** The schema of one role's settings. Keys are dotted mongod.conf names, such as `net.maxIncomingConnections`. */
+/**
+ * The schema of the user's MongoDB settings for one role (config server, shard or router). Keys are dotted mongod.conf
+ * names, such as `net.maxIncomingConnections`.
+ */
 const settings = z
   .record(
     z

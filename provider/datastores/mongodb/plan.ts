@@ -39,42 +39,49 @@ export type Action =
   | "install"
   | "mount"
   | "configure"
-  /** Starts a server with its existing data, and clears `left` in its volume marker. */
+  /** Starts MongoDB with the member's existing data. Clears the volume's flag that marks the member as removed. */
   | "start"
   /** Sets the desired administrator password of a replica set. Runs on the primary. */
   | "secure"
   | "clean"
-  /** Initiates the config server replica set with this member alone, and creates its administrator. */
+  /** Initiates the config server replica set with a single member, and creates the `admin` user. */
   | "bootstrap"
-  /** Initiates a shard's replica set with this member alone, and creates its administrator. */
+  /** Initiates a shard's replica set with a single member, and creates the `admin` user. */
   | "initiate"
   /** Forces a reconfiguration that makes the member chosen by the user the only voter of its replica set. */
   | "recover"
   /** Removes the member named in `argument` from its replica set. Runs on the primary. */
   | "remove"
   /**
-   * Adds a member to its replica set: revokes its vote if it lost its data, starts it empty, adds it as a non-voting
-   * member, and gives it a vote once it has synced. Each change is committed before the next one is made.
+   * Adds a member to its replica set. Each change is committed before the next one is made:
+   *
+   * 1. If the member has lost its data, revokes its vote.
+   * 2. Starts the member without data, and adds it as a non-voting member.
+   * 3. Gives the member a vote once it has synced.
    */
   | "join"
-  /** Adds the shard named in `argument` to the cluster, or cancels its removal. Clears `left` in its volume markers. */
+  /**
+   * Adds the shard named in `argument` to the cluster, or cancels its removal. On the shard's volumes, clears the flag
+   * that marks a member as removed.
+   */
   | "add"
-  /** Stops the balancer, and records in the cluster that a run stopped it. */
+  /** Stops the balancer, and records in the `admin` database that the provider must start it again. */
   | "pause"
-  /** Restart, resize and rebuild each check which member is primary. A primary steps down first, never by force. */
+  /** Restarts a member. A primary steps down first, never by force. The same applies to `resize` and `rebuild`. */
   | "restart"
   | "resize"
   | "rebuild"
   /** Starts the balancer again. */
   | "resume"
   /**
-   * Sets `left` in the volume markers of the shard named in `argument`, moves its chunks and databases to the other
-   * shards, and removes it. If the run ends first, the next run resumes the drain.
+   * Removes the shard named in `argument` from the cluster. First marks the shard's members as removed on their
+   * volumes, then moves its chunks and databases to the other shards. If the run is interrupted, the next run
+   * continues.
    */
   | "drain"
   /**
    * Removes a member from its replica set and stops it. A primary steps down first. If `argument` is "shard", the whole
-   * shard is leaving and the member is only stopped.
+   * shard is being removed, so the member is only stopped.
    */
   | "leave"
   /** Raises the feature compatibility version to the version in `argument`. */
@@ -82,7 +89,7 @@ export type Action =
   | "hold"
   | "verify";
 
-/** The input of the planning phases, built after the safety checks have passed. */
+/** The desired and observed state of the cluster, as the planning functions receive it after the safety checks. */
 interface PlanContext extends BasePlanContext<Status> {
   sets: ReplicaSet[];
   /** Undefined until the config servers are running. */
@@ -92,8 +99,10 @@ interface PlanContext extends BasePlanContext<Status> {
 }
 
 /**
- * Returns the steps from the observed state to the desired cluster. It is a pure function. Members that have data start
- * first. Then the plan sets up the config servers, the shards and the routers, and finally removes unwanted members.
+ * Returns the steps that take the cluster from its observed state to the desired state. Has no side effects.
+ *
+ * The plan first starts the members that have data. Then it sets up the config servers, the shards and the routers.
+ * Finally, it removes unwanted members.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = withRoutersAsMounted(membershipOf(desired, observed, model.afterServerReplaced));
@@ -140,7 +149,10 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   return steps.length > 0 || hasStaleMarkers(context) ? [...steps, { do: "verify", on: desired.members }] : [];
 }
 
-/** Plans the forced recovery of one replica set. Every other set without a majority needs its own `recovery` value. */
+/**
+ * Plans the forced recovery of the replica set that contains `chosen`. If other sets have lost their majority too, the
+ * user must recover each of them with a separate `recovery` value.
+ */
 function planRecovery(chosen: string, context: PlanContext): Step<Action>[] {
   const { desired, observed, sets } = context;
   const isLastRecovery = sets.filter(hasLostMajority).length === 1;
@@ -178,8 +190,8 @@ function withReplicaSets(context: BasePlanContext<Status>): PlanContext {
 }
 
 /**
- * Returns the stopped members of a draining shard that must start again, because the cluster still has their shard.
- * This happens when power is lost before all of the shard's data has moved.
+ * Returns the members that stopped while their shard was being drained, for example after a power failure. They must
+ * start again, because the shard is still part of the cluster and may hold data that has not moved yet.
  */
 const stoppedDrainingMembers = ({ sets, sharding }: PlanContext): string[] =>
   sets
@@ -198,7 +210,8 @@ const stoppedDrainingMembers = ({ sets, sharding }: PlanContext): string[] =>
 const startOrder: Role[] = ["config", "shard", "router"];
 
 /**
- * Starts members by role, because shards wait for the config servers and routers have nothing to serve without shards.
+ * Returns the steps that start these members: config servers first, then shards, then routers. Shards wait for the
+ * config servers, and routers have nothing to serve without shards.
  */
 const startInOrder = (names: string[]): Step<"start">[] =>
   startOrder.flatMap((role) =>
@@ -214,8 +227,8 @@ const downRouters = ({ staying }: PlanContext): string[] =>
   namesWhere(staying, ({ is }, name) => is === "down" && !hasVolume(name));
 
 /**
- * Returns the stopped routers if they can start right after the members with data. They cannot until the config servers
- * are known to have a majority.
+ * Returns the stopped routers that can be started now. A router needs a majority of the config servers. The result is
+ * therefore empty unless every config server is serving, or is about to start with its data.
  */
 const startableRouters = (context: PlanContext): string[] =>
   context.staying.every(
@@ -226,8 +239,8 @@ const startableRouters = (context: PlanContext): string[] =>
     : [];
 
 /**
- * Pauses the balancer, then stops routers, shards and config servers in that order. As a result, no chunk is migrating
- * and no client is writing when the shards stop.
+ * Returns the steps that stop the cluster. They pause the balancer, then stop the routers, the shards and the config
+ * servers in that order. As a result, no chunk is migrating and no client is writing when the shards stop.
  */
 function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold">[] {
   const sets = groupIntoReplicaSets(members, counted);
@@ -245,7 +258,10 @@ function stopInOrder(members: string[], counted: Statuses): Step<"pause" | "hold
   ];
 }
 
-/** Returns placeholders for the steps that may follow once the cluster has been observed again. */
+/**
+ * Returns placeholders for later steps that cannot be planned in detail until the members' state is read again. A
+ * placeholder names an action but no members.
+ */
 function placeholderSteps(context: PlanContext): Step<Action>[] {
   const { staying, leaving, pending, upgrades, sharding } = context;
   const anyStaying = (holds: (status: Status, name: string) => boolean) => namesWhere(staying, holds).length > 0;
@@ -291,8 +307,8 @@ const hasOldFeatureVersion = (
 ): boolean => roleOf(name) === "config" && features !== undefined && version !== undefined && features !== version;
 
 /**
- * Returns the step that raises the feature compatibility version once all members run the new major version. It is a
- * separate, final step, because until then the previous version can still open the data.
+ * Returns the step that raises the feature compatibility version once all members run the new major version. This step
+ * comes last in an upgrade, because afterwards the previous version can no longer open the data.
  */
 function planFeatureVersionCommit({ desired, staying, upgrades }: PlanContext): Step<"commit">[] {
   const running = runningMembers(staying);
@@ -315,11 +331,17 @@ function planFeatureVersionCommit({ desired, staying, upgrades }: PlanContext): 
   ];
 }
 
-/** Returns whether any member has stale markers, which a `verify` step must update. */
+/**
+ * Returns whether a member's stored flags are out of date, so that a `verify` step must update them. The flags record
+ * whether the member has had data, was removed, or is kept stopped.
+ */
 const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   guests.some(([name, { hasHadData, left, held }]) => (hasVolume(name) && !hasHadData) || left || held !== undefined);
 
-/** Returns how many members may be down at once, and why: a replica set of three keeps its majority without one. */
+/**
+ * Returns how many members may be down at once, and the reason to show to the user. The limit is one member per shard,
+ * because a replica set of three keeps its majority with one member down.
+ */
 export const disruptionLimit = (members: string[]): { most: number; because: string } => ({
   most: new Set(members.filter((name) => roleOf(name) === "shard").map(groupOf)).size,
   because: "only one member of each shard may be down at a time",

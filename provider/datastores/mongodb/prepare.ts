@@ -34,7 +34,7 @@ import { runCommand } from "./mongosh";
 import { writeUnit } from "./unit";
 import { serverBinaryOf, softwareOf, vendors } from "./vendor";
 
-/** A function that performs one step on one member. */
+/** A function that performs one step of a plan, such as `install` or `restart`, on one member. */
 export type ActionHandler = (cluster: MongoDbContext, member: Member, step: Step<Action>) => Promise<void>;
 
 export const install: ActionHandler = async (cluster, member) => {
@@ -58,8 +58,8 @@ export const install: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Writes a member's key file, certificates and settings. A running server reloads the certificates immediately, and
- * applies the rest at its next start.
+ * Writes a member's key file, certificates and settings. A running server reloads the certificates immediately. The key
+ * file and the settings take effect at its next start.
  */
 export const configure: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -93,8 +93,8 @@ chown ${owner} ${identityFile}.new; mv ${identityFile}.new ${identityFile}`);
 };
 
 /**
- * Validates the options with the server binary before they are written. With invalid options, the server would fail to
- * start after a reboot.
+ * Throws if mongod or mongos rejects this config file text. The check runs before the file is written, because an
+ * invalid file would keep the server from starting after a reboot.
  */
 async function refuseInvalidOptions(guest: Guest, text: string): Promise<void> {
   const program = serverBinaryOf(guest.name);

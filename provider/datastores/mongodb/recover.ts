@@ -7,8 +7,9 @@ import { compareOptimes } from "./sets";
 import { runCommand } from "./mongosh";
 
 /**
- * Forces a reconfiguration that makes a member the only voter of its replica set. The other members regain their votes
- * as they rejoin. If they kept their votes, two outdated members could elect one of themselves.
+ * Recovers a replica set that has lost its majority, by forcing a reconfiguration that makes `member` the only voter.
+ * The other members regain their votes as they rejoin. If they kept their votes, two members with outdated data could
+ * elect one of themselves as primary.
  */
 export const recover: ActionHandler = async (cluster, member) => {
   const replicationByMember = await queryReplicationOfMembers(cluster, replicaSetMembersOf(cluster, member.name));

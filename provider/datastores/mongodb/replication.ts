@@ -34,15 +34,15 @@ export interface ReplSetStatus extends Reply {
 }
 
 /**
- * The reply to `replSetGetConfig`. Only a primary reports `commitmentStatus`: whether a majority has this configuration
- * and all earlier writes.
+ * The reply to `replSetGetConfig`. Only a primary reports `commitmentStatus`. It is true once a majority of the members
+ * has this configuration and all earlier writes.
  */
 export interface ReplSetConfigReply extends Reply {
   config?: ReplicaSetConfig;
   commitmentStatus?: boolean;
 }
 
-/** A server's replication state, as it reports it. `state` is undefined if the server does not respond. */
+/** The replication state that a server reports about itself. `state` is undefined if the server does not respond. */
 export interface ReplicationInfo {
   state?: ServerView["state"];
   status: ReplSetStatus;
@@ -87,14 +87,20 @@ export function lastAppliedOptime({ status }: ReplicationInfo): ServerView["opti
   return applied && [applied.t, applied.ts.$timestamp.t, applied.ts.$timestamp.i];
 }
 
-/** The maximum lag of a healthy secondary, in seconds. An idle primary writes only once every ten seconds. */
+/**
+ * The maximum lag of a healthy secondary, in seconds. It must exceed ten seconds, because an idle primary writes only
+ * once every ten seconds.
+ */
 export const maxLagSeconds = 15;
 
 /** Returns the number of seconds by which a synced member lags behind its primary. */
 export const secondsBehindPrimary = (replication: ReplicationInfo, primary: ReplicationInfo): number =>
   lastAppliedOptime(primary)![1] - lastAppliedOptime(replication)![1];
 
-/** Returns a secondary's lag in seconds, based on the last primary optime that the secondary itself has received. */
+/**
+ * Returns a secondary's replication lag in seconds, as the secondary itself sees it. The lag is measured against the
+ * primary's optime in the secondary's own `replSetGetStatus` reply.
+ */
 export function selfReportedLagSeconds(replication: ReplicationInfo): number | undefined {
   const primary = replication.status.members?.find(({ state }) => state === memberStateCodes.primary)?.optime;
   const [, second] = lastAppliedOptime(replication) ?? [];
@@ -102,6 +108,6 @@ export function selfReportedLagSeconds(replication: ReplicationInfo): number | u
   return Math.max(0, primary.ts.$timestamp.t - second);
 }
 
-/** Returns the names of all members in this member's replica set, including itself and any leaving members. */
+/** Returns the names of all members in a member's replica set, including members that are being removed. */
 export const replicaSetMembersOf = (cluster: MongoDbContext, member: string): string[] =>
   allMemberNames(cluster).filter((name) => groupOf(name) === groupOf(member));

@@ -10,7 +10,10 @@ import { start, stopServer } from "./start";
 import { softwareOf } from "./vendor";
 import { stepDown } from "./votes";
 
-/** Stops a member after its replica set is healthy and, if it was the primary, another member has taken over. */
+/**
+ * Stops MongoDB on a member without disrupting its replica set. First waits until the set is healthy. If the member is
+ * the primary, it also steps down before it stops.
+ */
 async function stopSafely(cluster: MongoDbContext, member: Member): Promise<void> {
   if (hasVolume(member.name)) {
     await waitForHealthyReplicaSet(cluster, member.name);
@@ -31,7 +34,10 @@ export const restart: ActionHandler = async (cluster, member, step) => {
   if (failure) throw failure;
 };
 
-/** Restarts a server with the desired settings if it is still unresponsive. Does not wait for other members. */
+/**
+ * Restarts an unresponsive server with the desired settings, unless it has started to respond again. Does not wait for
+ * the replica set to be healthy first.
+ */
 const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
   const isRunning = (await readUnitState(guest, softwareOf(cluster.spec.options, member.name).unit)) === "active";
@@ -41,7 +47,7 @@ const restartIfSilent: ActionHandler = async (cluster, member, step) => {
   await start(cluster, member, step);
 };
 
-/** Changes the flavor of a member's server during a restart, or immediately if its database is already down. */
+/** Changes the flavor of a member's Nova server. A running member is stopped safely first, and restarted after. */
 export const resize: ActionHandler = async (cluster, member, step) =>
   step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 

@@ -13,7 +13,7 @@ interface RestartContext extends Pick<PlanContext<Status>, "desired" | "staying"
   sharding?: ShardingState;
 }
 
-/** Returns the step that pauses or resumes the balancer on the first router, or no step if it is not needed. */
+/** Returns a step that pauses or resumes the balancer through the first router, or no step if `isNeeded` is false. */
 export const balancerSteps = <Action extends "pause" | "resume">(
   action: Action,
   members: string[],
@@ -25,8 +25,8 @@ export const balancerSteps = <Action extends "pause" | "resume">(
   }));
 
 /**
- * Plans a rolling restart of the members with a pending restart, resize or rebuild: first the config servers, then the
- * shards (up to `maxParallelShards` at once), then the routers. The balancer is paused in the meantime.
+ * Plans a rolling restart of the members that need a restart, a resize or a rebuild. The config servers go first, then
+ * the shards, then the routers. Up to `maxParallelShards` shards restart at once. The balancer is paused throughout.
  */
 export function planRollingRestart(cluster: RestartContext, maxParallelShards: number): Step<RestartAction>[] {
   const { desired, staying, pending, sets, sharding } = cluster;
@@ -56,7 +56,7 @@ export function planRollingRestart(cluster: RestartContext, maxParallelShards: n
 
 const startSteps = (name: string): Step<"start">[] => [{ do: "start", on: [name] }];
 
-/** Returns the rounds of steps that restart a replica set's members. The primary goes last, after it steps down. */
+/** Plans the rolling restart of one replica set, with one array of steps per member. The primary restarts last. */
 function restartRounds(
   { staying, primary }: ReplicaSet,
   waiting: string[],

@@ -2,9 +2,9 @@
 export type Role = "config" | "shard" | "router";
 
 /**
- * Returns a member's group, which is its name without the final number. Members have names such as `orders-config-1`,
- * `orders-router-1` and `orders-2-1` (the first member of shard 2). The config servers form one replica set, and so
- * does each shard. A replica set is named after its group, here `orders-config` and `orders-2`.
+ * Returns the name of a member's group: its shard, the config servers or the routers. That is the member's name without
+ * the final number, so `orders-config-1` gives `orders-config`, and `orders-2-1` gives `orders-2` (shard 2). For config
+ * servers and shards, the group name is also the replica set name.
  */
 export const groupOf = (member: string): string => member.replace(/-\d+$/, "");
 

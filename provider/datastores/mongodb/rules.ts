@@ -17,7 +17,10 @@ interface Membership extends BaseMembership<Status> {
   replaced: string[];
 }
 
-/** Returns the first refusal that forbids changing any member, if there is one. */
+/**
+ * Runs the safety checks that must pass before any member is changed, such as that no member has a foreign volume.
+ * Returns the error of the first check that fails, or undefined.
+ */
 export function checkSafety(membership: Membership): Refused | undefined {
   const { counted, staying, replaced } = membership;
   const notServing = namesWhere(staying, (status, name) => !replaced.includes(name) && !isServing(status));
@@ -36,7 +39,7 @@ interface RunningCluster extends Pick<PlanContext<Status>, "counted" | "forgotte
   sharding?: ShardingState;
 }
 
-/** Returns the first refusal that forbids changing a running cluster. The most urgent problems are checked first. */
+/** Checks that a running cluster is safe to change. Returns the error for the most urgent problem, or undefined. */
 export function checkRunningCluster(cluster: RunningCluster): Refused | undefined {
   const { sets, sharding } = cluster;
   // A shard that has been removed from the cluster does not need a majority.
@@ -59,7 +62,10 @@ export function checkRunningCluster(cluster: RunningCluster): Refused | undefine
   return undefined;
 }
 
-/** Refuses if a replica set contains an unmanaged host, or if its members report different replica set IDs. */
+/**
+ * Returns an error if a replica set contains a host that this provider does not manage, or if its members report
+ * different replica set IDs.
+ */
 function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningCluster): Refused | undefined {
   const known = [...namesOf(counted), ...forgotten];
   const unmanagedHosts = configuredMembersOf(set).filter((name) => !known.includes(name));
@@ -79,8 +85,8 @@ function checkSingleReplicaSet(set: ReplicaSet, { counted, forgotten }: RunningC
 }
 
 /**
- * Refuses while a replica set has no primary. If it has lost its majority, the planner never forces a primary by
- * itself, because only the user may decide to discard the writes that only the lost members had.
+ * Returns an error if a replica set has no primary. The provider never forces a new primary on its own, because that
+ * discards any writes that only the lost members had. That decision belongs to the user.
  */
 function checkHasPrimary(set: ReplicaSet): Refused | undefined {
   const { name, statuses } = set;
@@ -99,7 +105,10 @@ function checkHasPrimary(set: ReplicaSet): Refused | undefined {
   );
 }
 
-/** Refuses to initiate a replica set that existed before, because an empty set would replace its data. */
+/**
+ * Returns an error if a replica set existed before but now has no primary. Initiating it again would put an empty set
+ * in place of its data.
+ */
 function checkNeverHadData(
   { name, isShard, primary, statuses }: ReplicaSet,
   { sets, sharding }: RunningCluster,
@@ -119,7 +128,10 @@ function checkNeverHadData(
   );
 }
 
-/** Refuses to forget a member that its primary can still reach, because it still votes and may accept writes. */
+/**
+ * Returns an error if the user listed a member in `forget` as permanently lost, but the primary can still reach it.
+ * Such a member still votes and may accept writes.
+ */
 function checkForgottenAreUnreachable(set: ReplicaSet, { forgotten }: RunningCluster): Refused | undefined {
   const away = set.primary?.[1].away ?? [];
   const alive = configuredMembersOf(set).filter((name) => forgotten.includes(name) && !away.includes(name));
@@ -131,7 +143,10 @@ function checkForgottenAreUnreachable(set: ReplicaSet, { forgotten }: RunningClu
   );
 }
 
-/** Refuses to exceed MongoDB's limit of seven voters. Leaving members count, because new members join first. */
+/**
+ * Returns an error if a replica set would exceed MongoDB's limit of seven voting members. Members that are being
+ * removed count too, because new members join before old ones are removed.
+ */
 function checkVoterLimit(set: ReplicaSet): Refused | undefined {
   const all = new Set([...syncedVotersOf(set), ...set.staying]);
   if (all.size <= 7) return undefined;
@@ -143,8 +158,8 @@ function checkVoterLimit(set: ReplicaSet): Refused | undefined {
 }
 
 /**
- * Refuses a major upgrade until the feature compatibility version matches the installed version, because MongoDB cannot
- * open data that is two major versions behind.
+ * Returns an error if a major upgrade is requested while the feature compatibility version is behind the installed
+ * version. MongoDB cannot open data that is two major versions behind.
  */
 function checkFeatureVersionIsCurrent({ counted, upgrades }: RunningCluster): Refused | undefined {
   const outdated = runningMembers(counted).filter(
@@ -164,8 +179,8 @@ function checkFeatureVersionIsCurrent({ counted, upgrades }: RunningCluster): Re
 }
 
 /**
- * Refuses to add or remove members during a major upgrade, because different major versions may validate the
- * configuration differently (see "Replica Set Configuration" in the MongoDB manual).
+ * Returns an error if members would be added or removed during a major upgrade. Different major versions may validate
+ * the replica set configuration differently (see "Replica Set Configuration" in the MongoDB manual).
  */
 function checkNoMemberChangeDuringUpgrade({ counted, sets, upgrades }: RunningCluster): Refused | undefined {
   const versions = new Set(runningMembers(counted).flatMap(([, { version }]) => version ?? []));
@@ -189,7 +204,7 @@ function checkNoMemberChangeDuringUpgrade({ counted, sets, upgrades }: RunningCl
 const leavingShards = ({ sets, sharding }: RunningCluster): ReplicaSet[] =>
   sets.filter(({ name, staying }) => staying.length === 0 && sharding !== undefined && name in sharding.shards);
 
-/** Refuses to remove a shard whose data cannot move, because no other shard remains or the balancer is off. */
+/** Returns an error if a shard is being removed, but no other shard remains or the balancer is off. */
 function checkShardsCanDrain(cluster: RunningCluster): Refused | undefined {
   const names = leavingShards(cluster).map(({ name }) => name);
   if (names.length === 0) return undefined;
@@ -207,7 +222,10 @@ function checkShardsCanDrain(cluster: RunningCluster): Refused | undefined {
   );
 }
 
-/** Refuses to remove a shard if the remaining shards lack space for its data, assuming an even distribution. */
+/**
+ * Returns an error if a shard is being removed and the remaining shards lack space for its data. Assumes that the data
+ * is spread evenly over the remaining shards.
+ */
 function checkSpaceForDrain(cluster: RunningCluster): Refused | undefined {
   const spacesOf = (statuses: Statuses) => runningMembers(statuses).flatMap(([, { space }]) => space ?? []);
   const remainingShards = cluster.sets.filter(({ isShard, staying }) => isShard && staying.length > 0);

@@ -7,9 +7,9 @@ export interface ReplicaSet {
   /** The name of the replica set. For a shard, this is also the shard's name. */
   name: string;
   isShard: boolean;
-  /** The statuses of its members, including leaving ones. */
+  /** The statuses of the set's members, including members that are being removed. */
   statuses: Statuses;
-  /** The names of its desired members. Empty if the whole shard is being removed. */
+  /** The names of the members that the set should have. Empty if the whole shard is being removed. */
   staying: string[];
   /** The primary, whose view of the replica set's membership is authoritative. */
   primary?: [name: string, view: RunningStatus];
@@ -34,7 +34,10 @@ export function groupIntoReplicaSets(desiredMembers: string[], statuses: Statuse
   });
 }
 
-/** Returns the member with the newest data. A stale primary that has not stepped down yet has an older term. */
+/**
+ * Returns the member with the newest data, which is the one with the latest optime. The election term is compared
+ * first, so the current primary wins over a former primary that has not stepped down yet.
+ */
 export const memberWithNewestData = (
   views: [name: string, view: RunningStatus][],
 ): [name: string, view: RunningStatus] | undefined =>
@@ -62,8 +65,8 @@ export const shardingStateOf = (sets: ReplicaSet[]): ShardingState | undefined =
   sets.find(({ isShard }) => !isShard)?.primary?.[1].sharding;
 
 /**
- * Returns whether a run has drained a shard and removed it from the cluster. Its remaining data is obsolete, and
- * MongoDB refuses to add the shard again with that data.
+ * Returns whether the provider has already drained this shard and removed it from the cluster. Any data that is still
+ * on the shard's members is obsolete, and MongoDB refuses to add the shard again with that data.
  */
 export const isRemovedShard = ({ name, isShard, statuses }: ReplicaSet, sharding: ShardingState | undefined): boolean =>
   isShard &&

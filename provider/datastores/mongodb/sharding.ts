@@ -55,7 +55,10 @@ async function setMajorityDefaults(router: Guest): Promise<void> {
 /** The error codes which mean that a long command is still running on the server. */
 const inProgressCodes = ["MaxTimeMSExpired", "ConflictingOperationInProgress", "LockBusy"];
 
-/** Starts or resumes a long command on a router. Returns true if it has finished, or else a progress message. */
+/**
+ * Sends a long-running command to a router, and waits up to a minute for it. Returns true if the command has finished.
+ * Otherwise returns a progress message, and the caller should send the command again.
+ */
 export async function pollLongCommand(router: Guest, command: Command): Promise<true | string> {
   const reply = await tryCommand(router, { ...command, maxTimeMS: 60_000 });
   if (inProgressCodes.includes(reply.codeName ?? "")) return `${Object.entries(command)[0]!.join(" ")} is in progress`;
@@ -68,7 +71,10 @@ const runToCompletion = (router: Guest, goal: string, command: Command): Promise
     pollLongCommand(router, command),
   );
 
-/** Stops the balancer. The marker is written first, because later runs resume the balancer only if they find it. */
+/**
+ * Stops the balancer. First stores a document which records that the provider paused it. If this run is interrupted,
+ * the next run resumes the balancer only if it finds that document.
+ */
 export const pauseBalancer: ActionHandler = async (cluster, { name }) => {
   const router = await cluster.guest(name);
   const updates = [{ q: balancerPauseMarker.document, u: balancerPauseMarker.document, upsert: true }];

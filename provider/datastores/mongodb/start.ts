@@ -55,7 +55,10 @@ export async function startServer(cluster: MongoDbContext, member: Member): Prom
   });
 }
 
-/** Starts a member with its existing data. If its replica set elects no primary in time, the next plan handles that. */
+/**
+ * Starts a member with its existing data, and waits for it to find a primary. A timeout of that wait is not an error,
+ * because the next round of planning deals with a replica set that has no primary.
+ */
 export const start: ActionHandler = async (cluster, member) => {
   if (!hasVolume(member.name)) return startServer(cluster, member);
   const guest = await cluster.guest(member.name);
@@ -85,7 +88,10 @@ export const start: ActionHandler = async (cluster, member) => {
 /** Stops a server. MongoDB first spends 15 seconds in quiesce mode, directing clients to other members. */
 export const stopServer = (guest: Guest): Promise<string> => guest.run(sh`systemctl stop ${systemdUnitOf(guest.name)}`);
 
-/** Stops members and keeps them stopped. Each is marked before it stops, so that a reboot cannot start it again. */
+/**
+ * Stops MongoDB on the step's members and keeps it stopped. A flag is written on each member before the stop, so that a
+ * reboot cannot start MongoDB again.
+ */
 export const stopAndHold: ActionHandler = oncePerStep(async (cluster, members) => {
   const sets = new Set(members.filter(({ name }) => hasVolume(name)).map(({ name }) => groupOf(name)));
   const namesIn = (set: string) => members.map(({ name }) => name).filter((name) => groupOf(name) === set);
@@ -100,8 +106,8 @@ export const stopAndHold: ActionHandler = oncePerStep(async (cluster, members) =
 });
 
 /**
- * Waits until the secondaries have all of the primary's current writes, because any of them may become primary after
- * the next start.
+ * Waits until the secondaries have replicated every write that the primary has now. This matters before a shutdown,
+ * because any secondary may become primary after the next start.
  */
 async function waitForSecondaries(cluster: MongoDbContext, set: string[]): Promise<void> {
   const primary = [...(await queryReplicationOfMembers(cluster, set)).values()].find(

@@ -15,20 +15,29 @@ export interface HostStatus extends PreparedMember {
 export interface ShardingState {
   /** The cluster's shards, by replica set name. `drains` means that the shard is being removed. */
   shards: Record<string, "serves" | "drains">;
-  /** The balancer's state. `paused` means that a run stopped it temporarily, and `off` that a user stopped it. */
+  /**
+   * The balancer's state. `paused` means that the provider stopped it temporarily. `off` means that a user stopped it.
+   */
   balancer: "on" | "paused" | "off";
 }
 
-/** A server's view of itself and its replica set. Managed members are listed by name, and other hosts by address. */
+/**
+ * What a running MongoDB server reports about itself and its replica set. Members of this cluster are listed by name,
+ * and any other hosts by address.
+ */
 export interface ServerView {
   /**
-   * The server's replication state. `new`: it is not in a replica set yet. `syncing`: it does not have all data yet.
-   * `removed`: it is no longer in its set's configuration. `routes`: it is a router, which belongs to no replica set.
+   * The server's replication state. Besides `primary` and `secondary`, it can be:
+   *
+   * - `new`: the server is not in a replica set yet.
+   * - `syncing`: the server does not have all data yet.
+   * - `removed`: the server is no longer in its set's configuration.
+   * - `routes`: the server is a router, which belongs to no replica set.
    */
   state: "primary" | "secondary" | "syncing" | "removed" | "new" | "routes";
   /** MongoDB's replica set ID, which is stored with the data. */
   set?: string;
-  /** The voting members of the replica set. This list or `others` includes the server itself. */
+  /** The voting members of the replica set. The server itself is listed either here or in `others`. */
   voters: string[];
   /** The non-voting members of the replica set. */
   others: string[];
@@ -36,7 +45,7 @@ export interface ServerView {
   away?: string[];
   /** The last applied write: its term, its time in seconds, and its ordinal in that second. */
   optime?: [term: number, second: number, write: number];
-  /** Set on a secondary that knows of no primary, so its data is not advancing. */
+  /** Set on a secondary that sees no primary. Such a secondary receives no new writes. */
   hasNoPrimary?: true;
   /** The shards and the balancer state. Set only on a config server. */
   sharding?: ShardingState;
@@ -64,7 +73,8 @@ export const isServing = (status: Status): boolean =>
   status.is === "up" && ["primary", "secondary", "routes"].includes(status.state);
 
 /**
- * Returns whether a member is starting, or is stopped with data and only needs a start. Members that left are excluded.
+ * Returns whether a member is starting, or is stopped but has data and can simply be started. Returns false for a
+ * member that was removed from the cluster.
  */
 export const isStartingOrStartable = (status: Status): boolean =>
   (status.is === "starting" || (status.is === "down" && status.data)) && !status.left;

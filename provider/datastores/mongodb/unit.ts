@@ -8,11 +8,12 @@ import { hasVolume, roleOf } from "./roles";
 import { serverBinaryOf, softwareOf } from "./vendor";
 
 /**
- * Renders the systemd unit for a member's server. No package ships a unit for routers, and the packaged `mongod` units
- * do not signal readiness. This unit stays `activating` until the server listens, which a router does only after it has
- * reached the config servers.
- * It leaves glibc's restartable sequences enabled, because MongoDB 8 does not start on Linux 6.19 when it uses its own
- * (SERVER-121912).
+ * Renders the systemd unit for a member's mongod or mongos. The packaged units are not enough: there is none for
+ * mongos, and the one for mongod does not signal readiness. This unit stays `activating` until the server listens. A
+ * router listens only after it has reached the config servers.
+ *
+ * The unit does not disable glibc's restartable sequences (rseq). If it did, MongoDB 8 would register its own, and
+ * would then fail to start on Linux 6.19 (SERVER-121912).
  */
 const renderUnit = (member: string, user: string, extraSettings: string[]): string => `[Unit]
 Description=MongoDB
@@ -37,7 +38,7 @@ WantedBy=multi-user.target
 
 const copyOptionsCommand = `/bin/sh -c "mkdir -p /run/datastores; cp ${optionsFile} ${runningOptionsFile}"`;
 
-/** Extra unit settings for a router. It has no volume to guard, so restarting it after a failure is safe. */
+/** Extra systemd settings for a router. A router stores no data, so systemd can safely restart it after a failure. */
 const routerUnitSettings = [
   `ExecCondition=+${startGuardPath}`,
   `ExecStartPre=+${copyOptionsCommand}`,
@@ -53,7 +54,8 @@ refuse() { echo "not started: $1"; exit 1; }
 `;
 
 /**
- * Writes the systemd unit and the guard that prevents unsafe starts. A running server is unaffected until it restarts.
+ * Writes MongoDB's systemd unit, and the script that systemd runs before each start to block unsafe starts. A running
+ * server is unaffected until it restarts.
  */
 export async function writeUnit({ spec }: MongoDbContext, guest: Guest): Promise<void> {
   const { name } = guest;

@@ -49,7 +49,7 @@ export const serverBinaryOf = (member: string): "mongod" | "mongos" => (hasVolum
 
 export const systemdUnitOf = (member: string): string => `${serverBinaryOf(member)}.service`;
 
-/** The packages, systemd unit and system user of a member's server. */
+/** The packages, systemd unit and system user that MongoDB needs on a member. */
 export interface Software extends ServerPackages {
   packages: string[];
   user: string;

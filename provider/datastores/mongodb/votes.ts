@@ -20,7 +20,7 @@ export function votingStatusOf({ members }: ReplicaSetConfig, member: Member): V
   return entry.votes > 0 ? "with a vote" : "without a vote";
 }
 
-/** Returns the next configuration version, with this voting status for the member. All other settings are kept. */
+/** Returns the next version of a replica set configuration, in which only this member's voting status has changed. */
 function withVotingStatus(
   { term: _, ...config }: ReplicaSetConfig,
   member: Member,
@@ -51,9 +51,9 @@ const transientErrorCodes = [
 ];
 
 /**
- * Sets a member's voting status in its replica set, without forcing the reconfiguration. Returns once a majority of the
- * voters has the new configuration and all writes that were acknowledged under the previous one. `viaMember` is a
- * reachable member of the set.
+ * Reconfigures a replica set so that a member has a vote, has no vote, or is removed. The reconfiguration is never
+ * forced. Returns once it is committed: a majority of the voters has the new configuration and all earlier acknowledged
+ * writes. `viaMember` names a reachable member of the set.
  */
 export async function setVotingStatus(
   cluster: MongoDbContext,
