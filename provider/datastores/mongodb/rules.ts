@@ -137,7 +137,7 @@ function checkForgottenAreUnreachable(set: ReplicaSet, { forgotten }: RunningClu
   const alive = configuredMembersOf(set).filter((name) => forgotten.includes(name) && !away.includes(name));
   if (alive.length === 0) return undefined;
   return new Refused(
-    "cannot forget a member that its replica set can still reach",
+    "cannot treat a member listed in `forget` as permanently lost, because its replica set can still reach it",
     `this run cannot reach ${alive.join(", ")}, but the primary ${set.primary![0]} can`,
     "power the member off with `openstack server stop`, then run `pulumi up` again. Alternatively, fix its network and remove it from `forget`",
   );
