@@ -27,7 +27,7 @@ export const recover: ActionHandler = async (cluster, member) => {
     );
     if (!hasAllData(self) || availableVoters.length > voters.length / 2 || hasPrimaryOrNewerMember)
       throw new Refused(
-        "cannot force a recovery, because the replica set has a majority again or the chosen member lacks the newest data",
+        "cannot force a recovery, because the replica set has a majority or the chosen member lacks the newest data",
         summarizeReplication(replicationByMember),
         "run `pulumi refresh` and `pulumi up` again to plan from the current state",
       );
