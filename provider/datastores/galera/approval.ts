@@ -1,7 +1,7 @@
 import { commonApprovalRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** The approval rule of each step: whether a run may perform the step only if the preview listed it. */
+/** Says, for each kind of step, whether `pulumi up` may run it even though the preview did not list it. */
 export const approval: ApprovalRules<Action> = {
   ...commonApprovalRules,
   recover: disruptive,

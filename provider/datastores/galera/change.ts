@@ -8,8 +8,8 @@ import { normalizeOptionLine, baseOptionName, settingLine } from "./settings/spe
 import type { Status } from "./status";
 
 /**
- * Returns the status that a member will have once a change of members, settings or passwords is pending. A change of
- * members affects every member, because each option file lists all of them.
+ * Returns a member's status, updated to show a change of members, settings or passwords that is not applied yet. Adding
+ * or removing a member affects every member, because each option file lists the whole cluster.
  */
 export function withPendingChange(status: Status, { passwords, ...change }: ArgumentChange<Options>): Status {
   const updated = withPendingConfiguration(status, change);
@@ -33,7 +33,7 @@ function withPendingConfiguration(status: Status, { members, options }: Argument
   };
 }
 
-/** Returns the normalized line of each setting, by option name, so that a different spelling is not a change. */
+/** Maps each option name to its normalized option file line, so that two spellings of a setting compare equal. */
 function normalizedSettings({ configuration }: Options): Record<string, string> {
   const { settings, parts } = splitProviderOptions(configuration);
   return Object.fromEntries([

@@ -3,12 +3,12 @@ import { allMemberNames, type RunContext } from "../../member/runContext";
 import type { Options } from "./options";
 import { vendors, type Vendor } from "./vendors/vendor";
 
-/** A connection to a member, together with the vendor whose commands and paths apply there. */
+/** A connection to a member's server, plus the commands and paths of its database vendor (MariaDB or Percona). */
 export interface GaleraGuest extends Guest {
   readonly vendor: Vendor;
 }
 
-/** Pairs a connection with a vendor. */
+/** Adds the database vendor's commands and paths to a connection. */
 export const galeraGuest = ({ name, probe, run, write, log }: Guest, vendor: Vendor): GaleraGuest => ({
   name,
   probe,
@@ -24,7 +24,7 @@ export const guestOf = async (
   name: string,
 ): Promise<GaleraGuest> => galeraGuest(await cluster.guest(name), vendors[cluster.spec.options.vendor]);
 
-/** Connects to all members except the named one, including the leaving ones. */
+/** Connects to all members except the named one. This includes members that are being removed. */
 export function otherGuestsOf(cluster: RunContext<Options>, name: string): Promise<GaleraGuest[]> {
   const others = allMemberNames(cluster).filter((other) => other !== name);
   return Promise.all(others.map((other) => guestOf(cluster, other)));

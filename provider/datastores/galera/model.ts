@@ -19,7 +19,7 @@ import {
 
 const newServerStatus: Status = { is: "down", data: { is: "none" }, ...newHostStatus };
 
-/** The preview model of Galera's members. */
+/** The rules by which a preview predicts the status of Galera members without connecting to them. */
 export const model: StatusModel<Status> = {
   newServer: newServerStatus,
   healthy: (_name, _members, last) => healthyStatus(last),
@@ -33,7 +33,7 @@ export const model: StatusModel<Status> = {
   settle: alignClusterViews,
 };
 
-/** Makes the running members agree on the cluster's size and state UUID. */
+/** Gives all serving members the same cluster size and state UUID in their predicted statuses. */
 function alignClusterViews(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = statuses.map(([name]) => name);
   const observedServing = names.flatMap((name) =>
@@ -67,7 +67,12 @@ function healthyStatus(status: Status | undefined): Status {
   };
 }
 
-/** Positions are stored only while they block a plan, and accounts only while the members disagree on them. */
+/**
+ * Returns the status fields that are left out of Pulumi's state, because every refresh would show them as changed.
+ *
+ * - The write counters are stored only while a member has newer writes than the running cluster.
+ * - `accounts` is stored in that case too, and while the SQL accounts differ between members.
+ */
 function volatileFields(_: Status, allStatuses: Statuses): string[] {
   if (membersAheadOfCluster(statusesWhere(allStatuses, isServing), allStatuses).length > 0) return [];
   const positions = ["committed", "written"];
@@ -75,8 +80,8 @@ function volatileFields(_: Status, allStatuses: Statuses): string[] {
 }
 
 /**
- * Returns the status of a member after its server is replaced and its volume is kept. A database that was running
- * counts as not shut down cleanly. If the volume's content is unknown, returns the status of a new server.
+ * Predicts the status of a member after its server is replaced and its volume is kept. A database that was running is
+ * assumed to have crashed. If the volume's content is unknown, the result is the status of a new server.
  */
 function statusAfterReplacement(status: Status): Status {
   if (!("installed" in status)) return status.is === "foreign" ? status : newServerStatus;

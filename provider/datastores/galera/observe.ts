@@ -40,7 +40,7 @@ import { guestOf, type GaleraGuest } from "./guest";
 
 /** Seconds that members get to re-form the primary component by themselves, for example after a power loss. */
 export const quorumRecoverySeconds = 60;
-/** Seconds without progress allowed while InnoDB replays its log to recover the Galera position. */
+/** The timeout for wsrep recovery (InnoDB's log replay). It counts only the seconds without disk activity. */
 const positionTimeoutSeconds = 900;
 
 /** Observes a member's packages, volume, data and database server, without changing them. */
@@ -95,7 +95,7 @@ const clusterFieldsOf = (view: WsrepStatus): { primary: boolean; state: string; 
   uuid: view.cluster_state_uuid,
 });
 
-/** The options that a server runs with, the options that it should have, and whether its packages are up to date. */
+/** The option file that a server was started with, the desired option file, and whether packages are up to date. */
 interface SoftwareState {
   running: string;
   wanted: string;
@@ -121,8 +121,10 @@ function unresponsiveStatus(
 }
 
 /**
- * Checks whether a running server needs a restart (`current` is false), or only lacks settings that can be applied at
- * runtime (`configured` is false).
+ * Compares a running server with the desired settings and packages.
+ *
+ * - `current` is false if the server needs a restart.
+ * - `configured` is false if its files are outdated, or if it only lacks settings that can be applied at runtime.
  */
 async function checkPendingChanges(
   guest: GaleraGuest,
@@ -137,7 +139,7 @@ async function checkPendingChanges(
 interface ServerState {
   state: string;
   view?: WsrepStatus;
-  /** The reason why `view` is missing. */
+  /** The reason why the server did not report its wsrep status. */
   why: string;
 }
 
@@ -148,8 +150,8 @@ async function observeServer(guest: GaleraGuest): Promise<ServerState> {
 }
 
 /**
- * Returns the server's state once it has settled. A server that is starting, unresponsive or outside the primary
- * component gets time to find the other members. After that time, returns the last observed state.
+ * Waits until the server has joined the primary component or has stopped, and returns its state. The wait also ends if
+ * the server rejects root or is receiving a state transfer. On a timeout, returns the state that was seen last.
  */
 async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
   let lastObserved: ServerState = { state: "", why: "" };
@@ -170,9 +172,11 @@ async function waitForSettledServer(guest: GaleraGuest): Promise<ServerState> {
 }
 
 /**
- * Adds the Galera position to data that was not shut down cleanly. To recover the position, the database replays
- * InnoDB's log, as any start would. It does so in a systemd unit, which survives a dropped connection. The result stays
- * valid until the next start of the server, which deletes it. A passive observation only reads an existing result.
+ * Fills in the state UUID and seqno of data that was not shut down cleanly, by running wsrep recovery.
+ *
+ * The recovery replays InnoDB's log, as any start would. It runs in a systemd unit, so it survives a dropped
+ * connection. Its result is kept in a file until the server next starts. With `passive`, that file is read but no
+ * recovery is run.
  */
 async function withRecoveredPosition(
   guest: GaleraGuest,
@@ -188,10 +192,10 @@ async function withRecoveredPosition(
   return passive ? { ...data, asked: false } : data;
 }
 
-/** The log line `WSREP: Recovered position: 5a3a…-8b:42,0-1-7`. A GTID may precede or follow the position. */
+/** Matches the log line `WSREP: Recovered position: 5a3a…-8b:42,0-1-7`. A GTID may precede or follow UUID:seqno. */
 const recoveredPositionPattern = /Recovered position:.*?\b([0-9a-f]{8}(?:-[0-9a-f]{4}){3}-[0-9a-f]{12}):(-?\d+)/;
 
-/** Reads the state UUID and sequence number that the database recovered. Returns undefined if there are none. */
+/** Reads the state UUID and seqno that wsrep recovery found. Returns undefined if it found none. */
 async function readRecoveredPosition(guest: GaleraGuest): Promise<{ uuid: string; seqno: number } | undefined> {
   const output = await guest.probe(sh`cat ${recoveredPositionFile} 2>/dev/null || true`);
   const [, uuid = "", seqno] = recoveredPositionPattern.exec(output) ?? [];
@@ -199,8 +203,8 @@ async function readRecoveredPosition(guest: GaleraGuest): Promise<{ uuid: string
 }
 
 /**
- * Makes the database write the position of its data to the position file, and waits until it has finished. The file
- * stays empty if the database cannot open the data.
+ * Runs wsrep recovery on a stopped member and waits until it has finished. The recovery writes the data's state UUID
+ * and seqno to `recoveredPositionFile`. That file stays empty if the database cannot open the data.
  */
 export async function recoverPosition(guest: GaleraGuest): Promise<void> {
   await guest.probe(recoverPositionScript(guest.vendor));
@@ -217,8 +221,12 @@ export async function recoverPosition(guest: GaleraGuest): Promise<void> {
 }
 
 /**
- * Observes a member's packages, options and certificates. Detects an interrupted installation, packages that came with
- * the image, a wrong version and certificates from a different CA, so that the plan can fix each of them.
+ * Observes a member's packages, option file and certificates. It detects these problems, so that the plan can fix them:
+ *
+ * - an interrupted installation
+ * - packages that came with the image
+ * - a wrong version
+ * - certificates from a different CA
  */
 async function observeSoftware(
   guest: GaleraGuest,

@@ -5,7 +5,7 @@ import { perconaVersions, validatePerconaSetting } from "./vendors/perconaOption
 import { providerOptionsSetting, validateProviderOptions } from "./settings/providerOptions";
 import { baseOptionName, unquoted } from "./settings/spelling";
 
-/** Settings reserved for this package, each with the reason why a different value would break the cluster. */
+/** Server settings that users may not set, each with the reason why a different value would break the cluster. */
 const reservedSettings: [string, string][] = [
   ...[
     "datadir",
@@ -65,7 +65,7 @@ const allowedWsrepSettings = [
   "trx_fragment_unit",
 ].map((name) => `wsrep_${name}`);
 
-/** Patterns for the remaining wsrep settings, each with the reason why they are reserved. */
+/** Patterns for the wsrep settings that users may not set, each with the reason. */
 const reservedWsrepPatterns: [RegExp, string][] = [
   [/^wsrep_(sst|start_position|data_home|recover)/, "this package controls how a member receives its data"],
   [
@@ -78,8 +78,8 @@ const reservedWsrepPatterns: [RegExp, string][] = [
 ];
 
 /**
- * Returns the reason why a setting is reserved for this package, or undefined if users may set it. Matches names as
- * MariaDB does: dashes equal underscores, prefixes such as `loose_` can be chained, and a name can be abbreviated.
+ * Returns the reason why users may not set a server setting, or undefined if they may. Names are matched as MariaDB
+ * matches them: dashes equal underscores, prefixes such as `loose_` can be chained, and a name can be abbreviated.
  */
 export function reservedSettingReason(key: string): string | undefined {
   const normalizedName = key
@@ -97,9 +97,10 @@ export const isReservedSetting = (key: string): boolean => reservedSettingReason
 
 const matchesNothing = /(?!)/;
 /**
- * Options with values that the server accepts but that break a cluster, each with its allowed values and an
- * explanation. The server reports some bad values only when it initializes data or a member joins, and others never.
- * Verified on real members.
+ * Options for which the server accepts values that break a cluster. Each entry has a pattern for the safe values, and
+ * the text of the error message. The effects were verified on real members.
+ *
+ * The server itself reports such a value late (when it initializes data or a member joins) or never.
  */
 const restrictedValues: Record<string, [RegExp, string]> = {
   innodb_page_size: [
@@ -128,9 +129,10 @@ const restrictedValues: Record<string, [RegExp, string]> = {
  */
 const maxValueBytes = 4000;
 /**
- * Characters that would end a value early, because two tools print values without escaping. This package uses `mariadbd
- * --help --verbose` to apply settings to a running server, and would lose the lines after the first. The state transfer
- * scripts use `my_print_defaults`, and would treat each further line as a separate option.
+ * Characters that an option's value must not contain, because two tools print values without escaping them:
+ *
+ * - `mariadbd --help --verbose`, which this package reads to apply settings at runtime. Later lines would be lost.
+ * - `my_print_defaults`, which the state transfer scripts read. Each later line would become a separate option.
  */
 const valueTerminators = /[\0\r\n]/;
 

@@ -57,30 +57,35 @@ export type Action =
   | "upgrade"
   | "verify";
 
-/** The input of every planning phase, built after the safety checks have passed. */
+/** The facts about the cluster that the planning functions share. It is built after the safety checks have passed. */
 interface PlanContext extends CommonPlanContext<Status> {
   /** Members that are serving in the cluster. */
   running: string[];
   /** Desired members whose server is running but unresponsive. */
   silent: string[];
-  /** The unresponsive members whose options are about to change. */
+  /** The unresponsive members whose option file this plan rewrites. */
   unconfigured: string[];
-  /** The way to start the cluster. Undefined if a cluster may be running, or if the choice cannot be made yet. */
+  /** How to start the stopped cluster. Undefined if it may be running, or if no member can be chosen yet. */
   start?: ClusterStart;
-  /** The member that the cluster starts from, or an empty list. */
+  /** The name of the member that bootstraps the cluster. The list is empty if no bootstrap is planned. */
   seed: string[];
-  /** Desired members that have to join: all except the serving members, the unresponsive members and the seed. */
+  /** Desired members that have to join. Excludes members that are serving, unresponsive or about to bootstrap. */
   joining: string[];
-  /** Members whose guests this plan prepares. */
+  /** Members whose hosts this plan sets up, where needed: packages, volume and configuration. */
   guests: StatusesOf<Status & Prepared>;
 }
 
 /**
  * Returns the steps that lead from the observed state to a running cluster of the desired members. Has no side effects.
  *
- * Observed members that are no longer desired leave. Joins come first, then restarts, then leaves, each one member at a
- * time. Address lists are written before all of these, so a member that restarts midway already knows every future
- * member. A leaving member is prepared only if the cluster starts from it.
+ * The steps come in this order:
+ *
+ * 1. Hosts are set up. This writes the address lists, so a member that restarts midway knows every future member.
+ * 2. New and stopped members join, one at a time.
+ * 3. Outdated members get a rolling restart.
+ * 4. Members that are no longer desired are removed, one at a time.
+ *
+ * The host of a member that is being removed is set up only if its data is needed to start the cluster.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
@@ -128,8 +133,8 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
 }
 
 /**
- * Returns the `verify` step, which ends every plan that changes something. It is also planned on its own, to repair the
- * members' markers and recovery agents.
+ * Returns the `verify` step, which ends every plan that changes something. The step is also planned on its own if a
+ * volume's marker file is outdated, or if automatic recovery is off on a member.
  */
 function finalVerifyStep(steps: Step<Action>[], context: PlanContext): Step<"verify">[] {
   const verify = { do: "verify" as const, on: context.desired.members };
@@ -138,7 +143,7 @@ function finalVerifyStep(steps: Step<Action>[], context: PlanContext): Step<"ver
   return isRecoveryOff ? [{ ...verify, note: "switches automatic recovery on" }] : [];
 }
 
-/** Returns a placeholder step, whose members are known only after the preceding steps have run. */
+/** Returns a step without members. It stands for work whose members are known only after the earlier steps have run. */
 const placeholderStep = (action: Action): Step<Action> => ({ do: action, on: [] });
 
 const planOrderedShutdown = (members: string[], counted: Statuses, observed: Record<string, Status>): Step<"hold">[] =>
@@ -151,8 +156,8 @@ const planOrderedShutdown = (members: string[], counted: Statuses, observed: Rec
   });
 
 /**
- * Returns the batches in which members stop. Members that are not serving stop first, together. The others stop one at
- * a time, so that the last one has every write and is marked safe to bootstrap.
+ * Returns the batches in which members stop. Members that are not serving stop first, together. The serving members
+ * then stop one at a time, so that the last one has every write and is marked safe to bootstrap.
  */
 function shutdownBatches(remaining: string[], observed: Record<string, Status>): string[][] {
   const notServing = remaining.filter((name) => !isServing(observed[name]!));
@@ -163,15 +168,15 @@ function shutdownBatches(remaining: string[], observed: Record<string, Status>):
 const isSilent = ({ is }: Status): boolean => is === "silent";
 
 /**
- * Returns the members that are up or starting while no cluster is running. Returns none if a desired member is
- * unresponsive, because that member may be in a running cluster.
+ * Returns the members that are up or starting although no member is serving. Returns an empty list if a desired member
+ * is unresponsive, because that member may be in a running cluster.
  */
 const membersWithoutQuorum = ({ counted, staying }: Membership<Status>): string[] =>
   [...namesWhere(counted, isServing), ...namesWhere(staying, isSilent)].length > 0
     ? []
     : namesWhere(counted, isUpOrStarting);
 
-/** Extends the common planning context with the serving members and, if there are none, the way to start. */
+/** Adds Galera's facts to the common planning context, such as which members are serving and which must join. */
 function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const running = namesWhere(counted, isServing);
@@ -180,7 +185,7 @@ function buildPlanContext(context: CommonPlanContext<Status>): PlanContext {
   const seed = start ? [start.on] : [];
   const needsPreparation = (status: Status, name: string) =>
     [...desired.members, ...seed].includes(name) ||
-    // The seed can be chosen only after every member with a recoverable position is prepared to report it.
+    // The member to bootstrap from can be chosen only after every host with usable data can report its seqno.
     (running.length === 0 && !start && status.is === "down" && hasRecoverablePosition(status.data));
   return {
     ...context,
@@ -200,21 +205,21 @@ const chooseStart = ({ recovery }: Desired, counted: Statuses): ClusterStart | u
   recovery ? forcedClusterStart(recovery, counted) : chooseClusterStart(counted);
 
 /**
- * Returns the steps that follow the preparation when the members must be observed again before the rest can be planned.
- * Returns no steps if the whole plan can be made now.
+ * Returns the final steps of a partial plan. After these steps, the members are observed again and the rest is planned.
+ * Returns an empty list if the whole plan can be made now.
  */
 function stepsBeforeReplanning({ running, silent, unconfigured, start, counted }: PlanContext): Step<Action>[] {
   // Either no member reports whether a cluster is running, or an unresponsive member is about to get a larger volume.
   // Planning continues once these members respond.
   if ((running.length === 0 && silent.length > 0) || unconfigured.length < silent.length)
     return [...restartUnresponsiveSteps(unconfigured), placeholderStep("verify")];
-  // Servers were replaced, and the position of their data can be recovered only after the database is installed.
+  // Servers were replaced, and the seqno of their data can be recovered only after the database is installed.
   return running.length === 0 && !start ? [placeholderStep(chooseStartAction(counted))] : [];
 }
 
 /**
- * Stops the members that are up outside the primary component, so that they can join again. They have had time to
- * reconnect, and do not count towards any quorum.
+ * Plans to stop the members that are up outside the primary component, so that they can join again. These members have
+ * had time to reconnect, and do not count towards any quorum.
  */
 const stopNonPrimaryMembers = ({ staying }: PlanContext): Step<"stop">[] =>
   parallelSteps(
@@ -236,8 +241,8 @@ const secureAccounts = ({ start, seed, counted, running }: PlanContext): Step<"s
   }));
 
 /**
- * Picks one serving member on which to set up the accounts, preferably one that is not secured yet. The change
- * replicates to the others. Returns an empty list if the accounts need no change.
+ * Picks one serving member on which to set up the SQL accounts. Galera replicates the change to the other members. A
+ * member with wrong accounts is preferred. Returns an empty list if the accounts need no change.
  */
 function chooseMemberToSecure(statuses: Statuses, running: string[]): string[] {
   const unsecured = namesWhere(statuses, (status) => status.is === "up" && !status.secured);
@@ -245,7 +250,10 @@ function chooseMemberToSecure(statuses: Statuses, running: string[]): string[] {
   return [...unsecured.filter((name) => running.includes(name)), ...running].slice(0, 1);
 }
 
-/** Moves aside the data of joining members that is from a different cluster, or that a forced recovery abandoned. */
+/**
+ * Plans to move a member's data directory aside before the member joins. This applies to data from a different cluster,
+ * and to data that the operator gave up by forcing a recovery from another member.
+ */
 function cleanJoiningMembers({ observed, counted, running, seed, start, joining }: PlanContext): Step<"clean">[] {
   const clusterUuid = stateUuidOf(observed[running[0] ?? seed[0]!]!);
   const origin = counted.filter(([name]) => [...running, ...seed].includes(name));
@@ -265,7 +273,7 @@ function cleanJoiningMembers({ observed, counted, running, seed, start, joining 
   ];
 }
 
-/** Checks whether a member left earlier and still has data with a different state UUID than the cluster's. */
+/** Checks whether a member that was removed earlier still has data whose state UUID differs from the cluster's. */
 const leftWithDifferentUuid = (clusterUuid: string | undefined, status: Status): boolean =>
   status.is === "down" &&
   status.left &&
@@ -288,8 +296,8 @@ const upgradeTablesUnlessRebuilding = (context: PlanContext, name: string): Step
   isAwaitingRebuild(context, name) ? [] : upgradeTables(context, name);
 
 /**
- * Upgrades a member's system tables if it is getting a new major version, or if they do not match its installed
- * version. Percona's server does this by itself when it starts.
+ * Plans `mariadb-upgrade` for a member that gets a new major version, or whose system tables are from another version.
+ * Percona needs no such step, because its server upgrades the tables when it starts.
  */
 function upgradeTables({ desired, observed, upgrades }: PlanContext, name: string): Step<"upgrade">[] {
   if (desired.vendor === "percona") return [];
@@ -326,12 +334,15 @@ function restartMembers(context: PlanContext): Step<Action>[] {
 
 /**
  * Checks whether a member must restart to stop trusting a removed CA. Galera can load more CAs at runtime, but drops
- * one only when it restarts. A member that was never verified does not need this restart.
+ * one only when it restarts. A member that never held the data of a working cluster does not need this restart.
  */
 const trustsRemovedAuthority = (authorities: string[], status: Prepared): boolean =>
   status.hasHadData && (status.remembers === true || trustsUndesiredAuthority(authorities, status));
 
-/** Returns the names sorted by bytes written. The member that clients write to is last, so they fail over once. */
+/**
+ * Returns the member names, sorted by the bytes that their clients wrote. Restarting the busiest member last means that
+ * its clients fail over only once.
+ */
 const sortByBytesWritten = (statuses: Statuses): string[] =>
   statuses
     .map(([name, status]) => ({ name, written: (status.is === "up" && status.written) || 0 }))
@@ -347,7 +358,10 @@ const removeLeavingMembers = ({ desired, counted, seed }: PlanContext): Step<"le
     ),
   );
 
-/** Checks whether any member's volume marker differs from that of a verified, running cluster. */
+/**
+ * Checks whether the marker file on any member's volume is outdated. In a healthy cluster, each file records only that
+ * the volume holds data. It does not record a removal, a shutdown or a forced recovery.
+ */
 const hasStaleMarkers = ({ guests }: PlanContext): boolean =>
   guests.some(
     ([, { hasHadData, left, chosenOver, held }]) => !hasHadData || left || chosenOver !== undefined || held === true,

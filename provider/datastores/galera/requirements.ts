@@ -5,15 +5,15 @@ import { maxOpenFiles } from "./join/transfer";
 import { vendors } from "./vendors/vendor";
 
 /**
- * Disk space in MiB for Debian's packages, apt's archives and indexes, and the unused data directory that the package
- * creates.
+ * The disk space, in MiB, that installing the database needs. It covers the Debian packages, apt's archives and
+ * indexes, and the unused data directory that the server package creates.
  */
 const diskSpaceMib = 700;
 
-/** The TCP port on which the members' recovery agents report to each other. */
+/** The TCP port of the recovery agent, the service on each member that restarts the cluster after a full outage. */
 export const recoveryAgentPort = 4570;
 
-/** Server packages that conflict with the cluster's server: apt would remove them to install it. */
+/** Database server packages that must not be on the host, because apt would remove them to install Galera's. */
 const conflictingPackages = [
   "mariadb-server*",
   "mysql-server*",

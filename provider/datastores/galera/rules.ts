@@ -32,7 +32,7 @@ interface Membership extends MembershipOf<Status> {
   /** Members whose server is about to be replaced. */
   replaced: string[];
   recovery?: Recovery;
-  /** The members in `counted` that are serving in a cluster. */
+  /** The members that are serving in a cluster, including any that are being removed. */
   running: Statuses;
 }
 
@@ -45,17 +45,22 @@ export function checkSafety(observed: Omit<Membership, "running">): Refused | un
   return firstRefusal([...commonRules, ...rules, ...replacementRules], membership);
 }
 
-/** Returns the members whose data matters. While no cluster is running, a leaving member may have the newest data. */
+/**
+ * Returns the members whose data the safety rules must consider. In a running cluster, these are the desired members.
+ * In a stopped cluster, members that are being removed count too, because one may have the newest data.
+ */
 const membersWithRelevantData = ({ running, counted, staying }: Membership): Statuses =>
   running.length > 0 ? staying : counted;
 
-/** Filters out the members whose data a forced recovery abandoned. Their data no longer blocks a plan. */
+/** Filters out the members whose data the operator gave up in a forced recovery. That data blocks no plan. */
 const withoutAbandonedMembers = (statuses: Statuses, running: Statuses): Statuses =>
   statuses.filter(([name, status]) => !isDataAbandoned(running, name, status));
 
 /**
- * Refuses while a member that once had data has none. If all members are down, `recovery` overrides this, because only
- * the operator can know that a volume is lost. A running cluster loses nothing by waiting for the volume.
+ * Refuses if a member that once had data now has none.
+ *
+ * If all members are down, the `recovery` argument overrides this rule, because only the operator can know that a
+ * volume is lost. A running cluster has no override, because it loses nothing by waiting for the volume.
  */
 const checkNoDataVanished: Rule = (membership) => {
   const { counted, running, recovery } = membership;
@@ -86,8 +91,8 @@ const checkNoPrimaryComponent: Rule = ({ counted: statuses }) =>
   );
 
 /**
- * Refuses to forget a member while no cluster is running. This cannot be overridden, because a member that the operator
- * has given up on may still be running.
+ * Refuses to drop an unreachable member that is listed in the `forget` argument while no cluster is running. This
+ * cannot be overridden, because the unreachable member may still be running.
  */
 const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
   forgotten.length > 0 &&
@@ -98,8 +103,7 @@ const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
   );
 
 /**
- * Refuses a member with a different cluster state UUID. While a cluster is running, neither this rule nor the ones
- * below can be overridden, because choosing other data would stop a cluster that is accepting writes.
+ * Refuses if a member's cluster state UUID differs from the running cluster's, because joining would erase its data.
  */
 const checkSingleStateUuid: Rule = ({ counted: statuses, running }) =>
   stateUuidsOf(
@@ -111,7 +115,7 @@ const checkSingleStateUuid: Rule = ({ counted: statuses, running }) =>
     `the members belong to two clusters, so decide which one to keep. On each member of the other cluster, ${moveDataAsideInstructions}`,
   );
 
-/** Refuses a member that has newer writes than the running cluster, because joining would erase them. */
+/** Refuses to join a member that has newer writes than the running cluster, because joining would erase them. */
 export function checkNoMemberIsAhead({
   sights: statuses,
   running,
@@ -165,7 +169,7 @@ export function checkDonorVersion(
 const checkSingleCluster: Rule = ({ counted, staying, running, forgotten }) => {
   const sizes = new Set(running.flatMap(([, status]) => (status.is === "up" ? [status.size] : [])));
   const [size = 0] = sizes;
-  // An unreachable member can be forgotten only after the cluster has stopped counting it.
+  // A member in `forget` can be dropped only after the cluster has stopped counting it.
   const mayBeCounted = (status: Status, name: string) =>
     forgotten.length > 0 ? isUpOrStarting(status) : namesOf(staying).includes(name) || isRunningOrStartsAtBoot(status);
   const maxSize = statusesWhere(counted, mayBeCounted).length;
@@ -209,6 +213,7 @@ const commonRules: Rule[] = [
   checkNoDataVanished,
 ];
 const stoppedClusterRules: Rule[] = [checkNoPrimaryComponent, checkNoMemberIsForgotten];
+// The `recovery` argument overrides none of these rules, because the cluster is accepting writes.
 const runningClusterRules: Rule[] = [
   checkSingleStateUuid,
   ({ counted, running }) => checkNoMemberIsAhead({ sights: counted, running }),

@@ -4,7 +4,7 @@ import { dataPath } from "./settings/configuration";
 import type { RunContext } from "../../member/runContext";
 import type { GaleraGuest } from "./guest";
 
-/** A member's view of the cluster: its `wsrep_*` status variables, without the prefix. */
+/** A member's view of the cluster: its `wsrep_*` status variables, named without the `wsrep_` prefix. */
 export interface WsrepStatus {
   cluster_status: string;
   cluster_size: string;
@@ -18,11 +18,11 @@ export interface WsrepStatus {
   replicated_bytes: string;
   /** Bytes that this member has received from other members since it started. */
   received_bytes: string;
-  /** Sequence number of the oldest write in this member's cache, from which it can serve an incremental transfer. */
+  /** The seqno of the oldest write in this member's gcache. It cannot send older writes in an IST. */
   local_cached_downto: string;
 }
 
-/** Returns the command line of the SQL client for root. It uses UTF-8, so names work in any locale of the guest. */
+/** Returns the command that runs the SQL client as root. It uses UTF-8, so that names work in any host locale. */
 export function rootClientCommand(guest: GaleraGuest): string {
   const { client, sessionStart } = guest.vendor;
   return sh`${client} --batch --skip-column-names --default-character-set=utf8mb4 --init-command=${sessionStart}`;
@@ -35,7 +35,7 @@ export const quoteSqlString = (text: string): string => `'${text.replaceAll("\\"
 export const execute = (guest: GaleraGuest, statements: string): Promise<string> =>
   guest.run(`${rootClientCommand(guest)} --connect-timeout=5`, statements);
 
-/** Runs a statement from the CLI as root, and returns the result formatted as a table. */
+/** Runs, as root, a statement that the user passed to this package's CLI. Returns the result as a table. */
 export const runCliStatement = async (
   _: RunContext<unknown>,
   guest: GaleraGuest,
@@ -81,7 +81,7 @@ export const wsrepStatusOf = async (guest: GaleraGuest): Promise<WsrepStatus | u
  */
 export const databaseUnitState = (guest: GaleraGuest): Promise<string> => readUnitState(guest, guest.vendor.unit);
 
-/** Checks whether the database's unit has become active since its latest start began. */
+/** Checks whether the latest start of the database's systemd unit has completed. */
 export async function hasDatabaseStarted(guest: GaleraGuest): Promise<boolean> {
   const { ActiveEnterTimestampMonotonic: activeSince = 0, InactiveExitTimestampMonotonic: startBeganAt = 0 } =
     parseKeyValues(
@@ -92,6 +92,6 @@ export async function hasDatabaseStarted(guest: GaleraGuest): Promise<boolean> {
   return Number(activeSince) > Number(startBeganAt);
 }
 
-/** Checks whether a member is receiving a state transfer. If so, it has found the cluster, but may need hours. */
+/** Checks whether a member is receiving a full state transfer (SST), which can take hours. */
 export const isReceivingStateTransfer = async (guest: GaleraGuest): Promise<boolean> =>
   (await guest.probe(`[ ! -e ${dataPath}/sst_in_progress ] || echo yes`)) !== "";

@@ -9,40 +9,44 @@ import {
 } from "../../member/status";
 
 /**
- * The content of a member's data directory while its server is down.
+ * The state of a member's data directory while its server is down. `is` has one of these values:
  *
+ * - `none`: there is no data.
  * - `whole`: the data is consistent.
- * - `torn`: the server lost power during a DDL statement. Galera clears its saved position while such a statement
- *   runs. InnoDB completes or rolls back the statement, and then reports the position.
- * - `partial`: a state transfer did not finish, or was not flushed to disk before a power loss. In the second case the
- *   state UUID is known.
+ * - `torn`: the server lost power during a DDL statement, so grastate.dat has no state UUID. InnoDB can recover it.
+ * - `partial`: a state transfer is incomplete. It was interrupted, or it was not flushed to disk before a power loss.
  *
- * `seqno` is -1 if the position is unknown. `asked` is false if a passive observation skipped recovering the position.
+ * Partial data has a known state UUID only in the second case. `seqno` is -1 if it is unknown. `asked` is false if the
+ * seqno is unknown because wsrep recovery was skipped.
  */
 export type DataDirectoryState =
   | { is: "none" }
   | { is: "whole" | "torn" | "partial"; uuid: string; seqno: number; safeToBootstrap: boolean; asked?: false };
 
+/** The state of a reachable member's host: its packages, volume and configuration. */
 export interface Prepared extends PreparedMember {
-  /** The member uses the defaults of an older major version, which other members were running when it was added. */
+  /** Set if the member keeps an older major version's default settings, to match the members that it joined. */
   olderDefaults?: true;
   /** The major version of the member's system tables, as recorded by `mariadb-upgrade`. */
   tables?: string;
   /**
-   * The data that a forced recovery abandoned, by member name. It is stored in the volume marker of the member that the
-   * cluster was started from.
+   * The data that the operator gave up by forcing a recovery from this member. Maps the name of each affected member to
+   * a fingerprint of its data. It is stored in the marker file on this member's volume.
    */
   chosenOver?: Record<string, string>;
   held?: true;
-  /** The member's recovery agent is missing, outdated or paused, or does not have the desired member list. */
+  /** Set if automatic recovery is off: its agent is missing, outdated or paused, or has the wrong member list. */
   recoveryOff?: true;
 }
 
 /**
- * The observed state of a Galera member. `lockedOut` means that the server no longer accepts root.
+ * The observed state of a Galera member. `silent` means that the server runs but does not respond to root.
  *
- * For a member that is up, `current` means that no restart is pending. `written` is the number of bytes that it has
- * replicated for its own clients since it started. `accounts` identifies the set of accounts that exist on it.
+ * - `lockedOut`: the server no longer accepts root.
+ * - `current`: no restart is pending.
+ * - `committed`: the seqno of the last committed write.
+ * - `written`: the bytes that the member has replicated for its own clients since it started.
+ * - `accounts`: a value that identifies the set of SQL accounts on the member.
  */
 export type Status =
   | UnknownStatus
@@ -64,7 +68,9 @@ export type Status =
 
 export type Statuses = StatusesOf<Status>;
 
-/** Checks whether a wsrep state counts as serving. This includes a donor, while it sends data to a joiner or backup. */
+/**
+ * Checks whether a member in this wsrep state serves clients: it is in the primary component, and Synced or a donor.
+ */
 export const isServingState = (primary: boolean, state = ""): boolean =>
   primary && ["Synced", "Donor/Desynced"].includes(state);
 
@@ -84,7 +90,7 @@ export const isPrepared = ({ installed, mounted, configured }: Prepared): boolea
 export const canBootstrapFrom = (data: DataDirectoryState): data is Exclude<DataDirectoryState, { is: "none" }> =>
   data.is === "whole" || data.is === "torn";
 
-/** Checks whether the position of this data is known, or can be recovered by the database. */
+/** Checks whether a data directory's seqno is known, or can be found by wsrep recovery. */
 export const hasRecoverablePosition = (data: DataDirectoryState): data is Exclude<DataDirectoryState, { is: "none" }> =>
   data.is !== "none" && (data.is !== "partial" || isKnownUuid(data.uuid));
 
@@ -101,8 +107,8 @@ export const stateUuidsOf = (statuses: Statuses) =>
   new Set(statuses.map(([, status]) => stateUuidOf(status)).filter(Boolean));
 
 /**
- * Checks whether the serving members have the same version but different accounts. This happens after a dump is
- * restored, because that fills the account tables of only one member.
+ * Checks whether the serving members run the same version but have different SQL accounts. This happens after a dump is
+ * restored, because the restore fills the account tables of only one member.
  */
 export function haveDivergentAccounts(statuses: Statuses): boolean {
   const withAccounts = statuses.flatMap(([, status]) =>
@@ -117,9 +123,11 @@ export function haveDivergentAccounts(statuses: Statuses): boolean {
 const lastCommittedOf = (status: Status): number | undefined => (status.is === "up" ? status.committed : undefined);
 
 /**
- * Returns the members outside the running cluster that have its state UUID and newer writes than any serving member. A
- * member that is still receiving data from the cluster is excluded: it can appear to be ahead only because it was
- * observed a moment later, after a client wrote more.
+ * Returns the members that are outside the running cluster but have newer writes. Such a member has the cluster's state
+ * UUID and a higher seqno than every serving member.
+ *
+ * A member that is catching up inside the cluster is never returned. Its seqno can look higher only because it was read
+ * a moment later.
  */
 export function membersAheadOfCluster(running: Statuses, statuses: Statuses): Statuses {
   if (running.length === 0) return [];

@@ -6,8 +6,10 @@ import { guestOf } from "../guest";
 
 /**
  * Returns the value of `wsrep_sst_donor` for a joining member. Members with the fewest client writes come first,
- * because a donor may fall behind. `eligible` lists the running members that may be donors. If all of them may, a
- * trailing comma lets Galera fall back to any member when the listed ones are unavailable.
+ * because a donor may fall behind.
+ *
+ * `eligible` lists the running members that may be donors. If every running member is eligible, the value ends with a
+ * comma, which lets Galera fall back to a donor that is not listed.
  */
 export async function chooseDonors(
   cluster: GaleraContext,

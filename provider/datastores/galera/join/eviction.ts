@@ -11,8 +11,9 @@ export const recordEvictionScript = sh`touch ${markerFile}; sync -f ${dataPath}`
 export const printIfEvictedScript = sh`[ ! -e ${markerFile} ] || echo differs`;
 
 /**
- * Returns the script that records an eviction. The member's unit runs it before stopping the server, because only a
- * running server reports that it was evicted. The script has a timeout, because a hung server never responds.
+ * Returns a script that records whether the cluster evicted this member as inconsistent. systemd runs the script before
+ * it stops the server, because only a running server reports an eviction. The query has a timeout, because a hung
+ * server never responds.
  */
 export const evictionStopHook = (guest: GaleraGuest): { path: string; text: string } => ({
   path: scriptPath,
@@ -23,9 +24,9 @@ ${recordEvictionScript}
 });
 
 /**
- * Lines for the member's systemd unit that keep an evicted member from starting by itself. A start would trigger a full
- * state transfer and overwrite what may be the only copy of some rows. `pulumi up` moves the data aside first, and then
- * starts the member.
+ * Lines for the database's systemd unit that keep a member from starting after the cluster evicted it as inconsistent.
+ * A start would trigger a full state transfer and overwrite what may be the only copy of some rows. `pulumi up` moves
+ * the data aside first, and then starts the member.
  */
 export const evictionGuardLines = [
   `ExecCondition=+/bin/sh -c '[ ! -e ${markerFile} ] || { echo "not started: the others excluded it, and its rows may be the only copy: the next pulumi up keeps them and starts it"; exit 1; }'`,

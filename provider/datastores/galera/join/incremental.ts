@@ -7,13 +7,13 @@ import { isKnownUuid, type Status } from "../status";
 import { execute, query, wsrepStatusOf, type WsrepStatus } from "../sql";
 import { guestOf, otherGuestsOf, type GaleraGuest } from "../guest";
 
-/**
- * The expected downtime, in seconds, of a member whose server is rebuilt: the time to rebuild it and install packages.
- */
+/** The expected downtime, in seconds, for rebuilding a member's server and installing its packages. */
 const rebuildSeconds = 900;
 /**
- * The first version whose upgrade copies every system-versioned table before the member joins, and the number of bytes
- * that a busy machine copies per second.
+ * Two constants for estimating how long a major upgrade takes:
+ *
+ * - From this MariaDB version on, the upgrade copies every system-versioned table.
+ * - A busy machine copies this many bytes per second.
  */
 const [firstVersionThatCopiesTables, copyBytesPerSecond] = ["11.5", 10 * 2 ** 20];
 
@@ -25,31 +25,30 @@ async function cacheSizeBytes(guest: GaleraGuest): Promise<number> {
 }
 
 /**
- * The oldest part of the cache, as a fraction and as a maximum number of writes. Galera does not use it for incremental
- * transfers, because it may be purged before it is sent (`group_find_ist_donor` in gcs_group.cpp).
+ * The size of the oldest part of the gcache, which Galera does not use for incremental transfers (IST). The size is a
+ * fraction of the cached writes, up to a maximum number. These writes may be purged before they are sent
+ * (`group_find_ist_donor` in gcs_group.cpp).
  */
 const [reservedFraction, maxReservedWrites] = [1 / 128, 2 ** 20];
 
-/** Returns the oldest position that still allows an incremental transfer, given the running members' wsrep status. */
+/** Returns the lowest seqno from which a joiner can get an incremental transfer (IST) from these members. */
 function oldestUsablePosition(views: (WsrepStatus | undefined)[]): number {
   const lowest = Math.min(...views.map((view) => Number(view?.local_cached_downto ?? Infinity)));
   const last = Math.max(...views.map((view) => Number(view?.last_committed ?? 0)));
   return lowest + Math.min(Math.max(0, Math.floor((last - lowest) * reservedFraction)), maxReservedWrites);
 }
 
-/** The capacity of the other members' caches to hold the writes that a stopped member misses. */
+/** How many writes the running members can keep in their gcache for a member that is stopped. */
 interface CacheCapacity {
   /** The number of recent writes that are cached now. */
   writes: number;
-  /**
-   * The seconds of writes that fit in the cache at the current write rate, based on its size rather than its contents.
-   */
+  /** The seconds of writes that a full gcache holds at the current write rate. */
   seconds: number;
   /** The current write rate, in bytes per second. */
   bytesPerSecond: number;
 }
 
-/** Measures how many missed writes the other members can cache for a member. Returns undefined if none responds. */
+/** Measures the gcache capacity of all members except the named one. Returns undefined if none of them responds. */
 async function measureCacheCapacity(cluster: GaleraContext, name: string): Promise<CacheCapacity | undefined> {
   const guests = await otherGuestsOf(cluster, name);
   const startTime = Date.now();
@@ -72,8 +71,8 @@ const totalWriteBytes = (view: WsrepStatus | undefined): number =>
   Number(view?.replicated_bytes ?? 0) + Number(view?.received_bytes ?? 0);
 
 /**
- * Logs how long a member can be down and still catch up from the other members' caches. After that it needs a full
- * state transfer. A failed measurement is logged and does not fail the step.
+ * Logs how long a member can be down and still catch up from the gcache of the other members. After that time it needs
+ * a full state transfer. A failed measurement is only logged.
  */
 export async function logWriteCacheCapacity(cluster: GaleraContext, { name }: Member): Promise<void> {
   const { log } = await guestOf(cluster, name);
@@ -120,8 +119,8 @@ async function estimateTableCopySeconds(guest: GaleraGuest, to: string): Promise
 }
 
 /**
- * Refuses to stop a member for a major upgrade if the other members may not be able to cache the writes that it will
- * miss. It would then need a full state transfer from another major version, which the vendor does not support.
+ * Refuses to stop a member for a major upgrade if the gcache of the other members may be too small for the writes that
+ * it will miss. The member would then need a full state transfer across major versions, which is not supported.
  */
 export async function refuseIfWriteCacheTooSmall(cluster: GaleraContext, { name }: Member): Promise<void> {
   const copySeconds = await estimateTableCopySeconds(await guestOf(cluster, name), cluster.spec.options.version!);
@@ -144,11 +143,11 @@ export async function refuseIfWriteCacheTooSmall(cluster: GaleraContext, { name 
   );
 }
 
-/** Returns the oldest position from which these members can still serve an incremental transfer. */
+/** Queries these members for the lowest seqno from which they can still send an incremental transfer (IST). */
 const fetchOldestUsablePosition = async (cluster: GaleraContext, members: string[]): Promise<number> =>
   oldestUsablePosition(await Promise.all(members.map(async (name) => wsrepStatusOf(await guestOf(cluster, name)))));
 
-/** Checks whether a stopped member can catch up incrementally from caches that start at the given position. */
+/** Checks whether a stopped member can catch up by IST from a gcache that starts at the seqno `from`. */
 const canCatchUpIncrementally = (status: Status, from: number): boolean =>
   status.is === "down" &&
   status.data.is === "whole" &&
@@ -157,9 +156,10 @@ const canCatchUpIncrementally = (status: Status, from: number): boolean =>
   status.data.seqno >= from;
 
 /**
- * Returns the running members that can be the donor for a joining member, whose status is `status`. All of them can if
- * an incremental transfer is enough, or if all have the joiner's major version. Otherwise only the members with that
- * version can.
+ * Returns the running members that can be the donor for a joining member. `status` is the status of the joiner.
+ *
+ * Any member can send an incremental transfer (IST). A full state transfer (SST) needs a donor with the joiner's major
+ * version. Refuses if the joiner needs an SST and there is no such donor.
  */
 export async function findEligibleDonors(
   cluster: GaleraContext,
@@ -187,8 +187,8 @@ export async function findEligibleDonors(
 }
 
 /**
- * Refuses a major upgrade of a stopped member if the other members' caches lack the writes that it missed. This is
- * checked before its server is changed.
+ * Refuses a major upgrade of a stopped member if the writes that it missed are no longer in any other member's gcache.
+ * This check runs before the member's server is changed.
  */
 export async function refuseIfMissedWritesNotCached(
   cluster: GaleraContext,

@@ -11,14 +11,17 @@ const maxCopyMiB = 128;
 const printIfEmptyScript = `if [ -z "$(ls -A ${data} 2>/dev/null)" ] && ! ${hasHadDataCondition}; then echo yes; fi`;
 
 /**
- * A shell command that appends the file with the tables' version to the backup. Without that file, Debian would upgrade
- * the tables at startup.
+ * A shell command that appends the `*_upgrade_info` file to the backup stream. Without that file, Debian would upgrade
+ * the system tables at startup.
  */
 const streamVersionFile = `find ${data} -maxdepth 1 -name '*_upgrade_info' -printf '%f ' | xargs -r mbstream -c -C ${data}`;
 
 /**
- * A shell script that prints a backup of a running server. It prints nothing if the data is large, or if the cluster
- * has already been verified. It also prints nothing if the binary log is on, because the backup lacks its GTID state.
+ * A shell script that prints a base64-encoded backup of a running server. It prints nothing in these cases:
+ *
+ * - The cluster is not new.
+ * - The data is larger than `maxCopyMiB`.
+ * - The binary log or `wsrep_gtid_mode` is on, because the backup lacks the GTID state.
  */
 const backupScript = `! ${hasHadDataCondition} || exit 0
 size=$(du -sm --apparent-size --exclude='ib_logfile*' --exclude='ibtmp*' --exclude='galera.cache' --exclude='gcache.page.*' ${data} | cut -f 1)
@@ -28,8 +31,9 @@ folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
 { mariadb-backup --backup --galera-info --stream=xbstream --user=root --target-dir="$folder" && ${streamVersionFile}; } 2>"$folder/log" | gzip -1 | base64 -w 0 || { tail -n 3 "$folder/log" >&2; exit 1; }`;
 
 /**
- * A shell script that restores such a backup, along with its Galera position. It prepares the data in a temporary
- * directory and renames that atomically, so the data is either complete or absent, and never replaces existing data.
+ * A shell script that restores a backup from standard input, and writes its seqno to grastate.dat. The script prepares
+ * the data in a temporary directory and renames that directory atomically. So the data is either complete or absent,
+ * and existing data is never replaced.
  */
 const restoreScript = `new=${data}.new; trap 'rm -rf "$new"' EXIT; rm -rf "$new"; mkdir -m 700 "$new"
 base64 -d | gunzip | mbstream -x -C "$new"

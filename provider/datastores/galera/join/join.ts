@@ -77,8 +77,10 @@ async function prepareData(cluster: GaleraContext, member: Member, others: strin
 }
 
 /**
- * Returns the member's status, or refuses if it has newer writes than the running members, because joining would erase
- * them. After a server is replaced, the data on its volume can be inspected only now that MariaDB is installed.
+ * Observes a joining member and returns its status. Refuses if the member has newer writes than the running members,
+ * because joining would erase them.
+ *
+ * The planner has the same check, but cannot read the seqno on a replaced server before MariaDB is installed.
  */
 async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, others: string[]): Promise<Status> {
   const statuses = await Promise.all(
@@ -94,16 +96,17 @@ async function refuseIfMemberIsAhead(cluster: GaleraContext, member: Member, oth
   return new Map(statuses).get(member.name)!;
 }
 
-/**
- * A shell command, run at a volume's root, that prints `cut` if a power loss left the last state transfer incomplete.
- */
+/** A shell command that prints `cut` if a power loss left the last state transfer incomplete. */
 const printIfTransferInterrupted = `${transferCompleteCondition} || echo cut`;
 
 /**
- * Prepares a member's volume for a join. Moves aside the data of an evicted member, which the join would erase, and an
- * incomplete state transfer that MariaDB cannot open. Clears the `left` and `held` markers, which would block the join.
+ * Prepares a member's volume for a join, in one of these ways:
  *
- * Moving data aside also clears `hasHadData`. Returns true if that marker must be set again after the join.
+ * - If the cluster evicted the member as inconsistent, moves its data aside, because the join would erase it.
+ * - If an incomplete state transfer left data that MariaDB cannot open, moves that data aside.
+ * - Otherwise, clears the flags in the volume's marker file that keep the server from starting (`left` and `held`).
+ *
+ * Moving data aside clears the `hasHadData` flag. Returns true if the caller must set that flag again after the join.
  */
 async function prepareVolumeForJoin(cluster: GaleraContext, member: Member, isDown: boolean): Promise<boolean> {
   const guest = await guestOf(cluster, member.name);
@@ -134,9 +137,8 @@ const discardIncompleteTransferScript = (unit: string): string =>
   `case "$(systemctl is-active ${unit} || true)" in inactive|failed) ${transferIsComplete} || rm -f ${data}/grastate.dat;; esac`;
 
 /**
- * Returns shell commands that start the server with extra options, which apply until the next start. They first remove
- * the flag that a killed bootstrap leaves in /run until the next boot, because it would make this start bootstrap a new
- * cluster.
+ * Returns shell commands that start the server with extra options, for this start only. The commands first clear any
+ * bootstrap flag that a killed bootstrap left in /run. That flag would make the server bootstrap a new cluster.
  */
 function startScript(guest: GaleraGuest, options: string): string {
   const { unit } = guest.vendor;
@@ -155,8 +157,8 @@ function startScript(guest: GaleraGuest, options: string): string {
 }
 
 /**
- * Returns the addresses of the running members. The list in the options file is not enough: it omits members that are
- * leaving, which may be the only ones running.
+ * Returns the comma-separated addresses of the running members. The list in the option file is not enough: it omits
+ * members that are being removed, and those may be the only ones running.
  */
 const addressesOf = ({ spec, leaving }: GaleraContext, running: string[]): string =>
   [...spec.members, ...leaving]

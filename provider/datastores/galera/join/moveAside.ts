@@ -6,9 +6,7 @@ import type { GaleraContext } from "../actions/gates";
 import { recoverPosition } from "../observe";
 import type { GaleraGuest } from "../guest";
 
-/**
- * Returns a timestamped directory name for data that is taken out of use. It stays on the volume and is never deleted.
- */
+/** Returns a timestamped path to which an unwanted data directory is moved. It is on the same volume. */
 const asideDirectoryFor = (cause: "left" | "given-up" | "differs" | "cut"): string =>
   `${data}.${cause}-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
 
@@ -19,9 +17,12 @@ const causeDescriptions = {
 };
 
 /**
- * Moves a member's data aside and marks its volume as new. This is done when the member has left the cluster, when an
- * operator chose another member's data in a recovery, or when the cluster evicted the member as inconsistent. No data
- * is lost if this is interrupted.
+ * Renames a member's data directory and marks its volume as empty, so that the member can join without data. The old
+ * data is never deleted, and an interruption loses nothing. `cause` is one of:
+ *
+ * - `left`: the member was removed from the cluster earlier.
+ * - `given-up`: the operator forced a recovery from another member's data.
+ * - `differs`: the cluster evicted the member as inconsistent.
  */
 export async function moveDataAside(
   guest: GaleraGuest,
@@ -37,8 +38,8 @@ export async function moveDataAside(
 }
 
 /**
- * Checks whether a member has data that MariaDB cannot open. Every start first recovers the data's Galera position, so
- * a member with such data fails before it can request a state transfer.
+ * Checks whether a member has data that MariaDB cannot open. Such a member cannot repair itself: every start runs wsrep
+ * recovery first, which fails before a state transfer can be requested.
  */
 export async function hasUnreadableData(guest: GaleraGuest): Promise<boolean> {
   if ((await guest.probe(sh`[ ! -e ${data}/ibdata1 ] || echo yes`)) === "") return false;
@@ -47,9 +48,10 @@ export async function hasUnreadableData(guest: GaleraGuest): Promise<boolean> {
 }
 
 /**
- * Moves aside an incomplete state transfer that MariaDB cannot open. The volume's `hasHadData` marker is cleared first,
- * because the server refuses to start on an empty volume that has it. The marker is set again once the member has
- * received its data.
+ * Moves aside the data of an incomplete state transfer, which MariaDB cannot open.
+ *
+ * It first clears the volume's `hasHadData` flag, because that flag keeps the server from starting without data. The
+ * caller sets the flag again after the member has received its data.
  */
 export async function moveUnreadableDataAside(
   guest: GaleraGuest,

@@ -10,9 +10,11 @@ export const transferCompleteCondition = transferSyncedCondition(`$root/${stateT
 export const maxOpenFiles = 1_048_576;
 
 /**
- * Raises the open file limit of a running server and its future child processes to the limit that its unit sets at the
- * next start. The backup tool keeps one file open for each table and partition, and units written by earlier releases
- * allow only 32,768.
+ * Raises the open file limit of a running server, without a restart. Processes that the server starts later inherit the
+ * limit.
+ *
+ * A donor's backup tool keeps one file open for each table and partition. The systemd units that earlier releases of
+ * this package wrote allow only 32,768 open files.
  */
 export const raiseOpenFileLimit = (guest: GaleraGuest): Promise<string> =>
   guest.run(

@@ -16,7 +16,7 @@ export const agentFolder = "/usr/local/lib/datastores/recovery";
 const scriptPath = `${agentFolder}/member`;
 const pythonModules = ["origin.py", "report.py", "protocol.py", "peers.py", "lease.py", "agent.py"];
 
-/** A file of the recovery agent on a member. */
+/** A file that is installed on a member as part of the recovery agent. */
 interface AgentFile {
   path: string;
   text: string;
@@ -45,7 +45,10 @@ ExecCondition=+${scriptPath} may-start
 ExecStartPost=-+${scriptPath} started
 `;
 
-/** The agent's files, in the order in which they are written: a unit comes after the programs that it calls. */
+/**
+ * Returns the files of the recovery agent, the service that restarts the cluster after all members were down. The files
+ * are listed in the order in which they are written: programs first, then the systemd units that call them.
+ */
 export function agentFiles(guest: GaleraGuest, { name }: Pick<Member, "name">): AgentFile[] {
   const { unit } = guest.vendor;
   const values = {
@@ -67,8 +70,10 @@ export function agentFiles(guest: GaleraGuest, { name }: Pick<Member, "name">): 
 }
 
 /**
- * Returns the agent's membership file. It lists the members that must all report before a recovery, and the identity
- * that the marker on this member's volume must have.
+ * Returns the content of the recovery agent's members.json, which has two fields:
+ *
+ * - `members`: the agent waits for a report from each of these before it restarts the cluster.
+ * - `volume`: the project, stack, cluster and member that this member's data volume must belong to.
  */
 export function membershipJson({ owner, members }: ClusterSpec<unknown>, self: Pick<Member, "name">): string {
   const { project, stack, cluster } = owner;
@@ -89,15 +94,15 @@ const membershipMatchesCondition = (spec: ClusterSpec<unknown>, member: Member):
   filesMatchCondition([{ path: membershipFile, text: membershipJson(spec, member) }]);
 
 /**
- * Returns a script that prints `recovery=off` unless the agent is up to date, is running, has the desired member list
- * and is not paused.
+ * Returns a script that prints `recovery=off` if automatic recovery is off on a member. Recovery is on if the agent is
+ * up to date, is running, has the desired member list and is not paused.
  */
 export const printRecoveryStatusScript = (guest: GaleraGuest, spec: ClusterSpec<unknown>, member: Member): string =>
   `${agentInstalledCondition(guest, member)} && ${membershipMatchesCondition(spec, member)} && [ ! -e ${pauseFile} ] || echo recovery=off`;
 
 /**
- * Switches automatic recovery off before the member list changes. It stays off if the change is reverted, because
- * members that have joined meanwhile may hold the newest data until they have left.
+ * Switches automatic recovery off if the list of members is about to change. Reverting the change does not switch it on
+ * again, because a member that joined in the meantime may hold the newest data until it is removed.
  */
 export async function disableRecoveryIfMembersChange(
   guest: GaleraGuest,
@@ -109,7 +114,7 @@ export async function disableRecoveryIfMembersChange(
   );
 }
 
-/** Switches automatic recovery on, once the cluster has exactly the desired members. The database is not restarted. */
+/** Switches automatic recovery on without restarting the database. Call it once membership changes are complete. */
 export async function enableRecovery(guest: GaleraGuest, spec: ClusterSpec<unknown>, member: Member): Promise<void> {
   if ((await guest.probe(printRecoveryStatusScript(guest, spec, member))).trim() !== "recovery=off") return;
   if ((await guest.probe(`${agentInstalledCondition(guest, member)} || echo missing`)) !== "")
@@ -119,7 +124,7 @@ export async function enableRecovery(guest: GaleraGuest, spec: ClusterSpec<unkno
   await guest.run(sh`rm -f ${pauseFile}; sync -f ${agentSettingsFolder}`);
 }
 
-/** Installs the agent. It is stopped first and started last, so a running agent always matches its files. */
+/** Installs the recovery agent. The agent is stopped while its files are written, so it never runs outdated code. */
 async function installAgent(guest: GaleraGuest, member: Member): Promise<void> {
   await guest.run(sh`systemctl stop ${agentUnit} 2>/dev/null || true; mkdir -p ${agentFolder}`);
   for (const { path, text, mode } of agentFiles(guest, member)) await guest.write(path, text, { mode });

@@ -17,18 +17,22 @@ import { markSafeToBootstrapScript, clearBootstrapFlagsScript, restoreStateUuidS
 import { outdatedTablesGuard } from "../upgrade/tables";
 import type { GaleraGuest } from "../guest";
 
-/** The member list that the last run verified. The file is missing while a membership change is unfinished. */
+/**
+ * The file that lists the cluster's members for the recovery agent. It is absent while members are added or removed.
+ */
 export const membershipFile = `${agentSettingsFolder}/members.json`;
 const stopBeganFile = "/run/datastores/stop-began";
 /**
- * Seconds before the agent kills a server that was asked to stop while starting. MariaDB ignores SIGTERM while it waits
- * for a primary component, and has not opened its data at that point.
+ * Seconds before the recovery agent kills a starting server that ignores a request to stop. MariaDB ignores SIGTERM
+ * while it waits for a primary component. The kill is safe, because the server has not opened its data yet.
  */
 const killAfterSeconds = 2;
 
 /**
- * Returns a script that prints the facts that report.py evaluates. It reads the promise, then the unit's state, then
- * the data. A stopped server with an open promise cannot start, so the data that is read afterwards cannot change.
+ * Returns a script that prints a member's state for the recovery agent (see report.py).
+ *
+ * The order of the reads matters: first the agent's vote (`bootstrapVoteFile`), then the unit's state, then the data. A
+ * stopped server cannot start while the vote file exists, so the data cannot change after it is read.
  */
 function observeScript(guest: GaleraGuest): string {
   const { unit, daemon, optionsFile, upgradesItself } = guest.vendor;
@@ -65,7 +69,9 @@ show position ${recoveredPositionFile}
 root=${mountPoint}${inspectDataScript}`;
 }
 
-/** Returns a script that stops the server without waiting. The agent calls it until the server has stopped. */
+/**
+ * Returns a script that asks the server to stop, without waiting. The recovery agent repeats it until it has stopped.
+ */
 const stopScript = (unit: string): string => `touch ${stoppedForRecoveryFile}; rm -f ${recoveredPositionFile}
 read -r now _ </proc/uptime; now=\${now%.*}
 if [ "$(systemctl show -P ActiveState ${unit})" != deactivating ] || [ ! -s ${stopBeganFile} ]; then
@@ -80,8 +86,8 @@ const writePromiseScript = `echo "$2 $3" >${promiseFile}.new; sync ${promiseFile
 mv ${promiseFile}.new ${promiseFile}; sync -f ${mountPoint}`;
 
 /**
- * Returns a script that bootstraps the cluster. It closes the promise first, so that the agent cannot bootstrap twice
- * in one round, even after a crash.
+ * Returns a script with which the recovery agent bootstraps the cluster. The script first closes the agent's vote for
+ * the current election round, so that the agent cannot bootstrap twice in one round, even after a crash.
  */
 const bootstrapScript = (unit: string): string => `${closePromiseScript}
 ${restoreStateUuidScript}
@@ -104,8 +110,8 @@ echo "not started: this member promised round $round of a recovery to $candidate
 exit 1`;
 
 /**
- * Returns the script through which the recovery agent observes and controls its member. The database's unit calls it
- * too.
+ * Returns the shell script through which the recovery agent inspects, stops and starts its member's database. The
+ * database's systemd unit also calls the script, before and after each start.
  */
 export function agentScript(guest: GaleraGuest): string {
   const vendor = guest.vendor;

@@ -11,7 +11,7 @@ import { isKnownUuid, type DataDirectoryState } from "../status";
 import { transferCompleteCondition } from "../join/transfer";
 import type { Vendor } from "../vendors/vendor";
 
-/** A shell script that prints the state of the data below `$root`, read from Galera's and InnoDB's files. */
+/** A shell script that prints the state of the data directory on the volume at `$root`, as `key=value` lines. */
 export const inspectDataScript = `
 data=$root/${dataDirectory}
 [ ! -e "$data/ibdata1" ] || echo tablespace=yes
@@ -22,12 +22,12 @@ ${transferCompleteCondition} || echo cut=yes
 [ ! -s "$data/grastate.dat" ] || sed -n 's/^\\(uuid\\|seqno\\|safe_to_bootstrap\\): */\\1=/p' "$data/grastate.dat"`;
 
 export const positionRecoveryUnit = "datastores-position";
-/** A shell condition that is true while the position is being recovered. The oneshot unit is `activating` then. */
+/** A shell condition that is true while wsrep recovery runs. Its oneshot unit is `activating` during that time. */
 export const isReplayingLogCondition = `[[ $(systemctl is-active ${positionRecoveryUnit} || true) = activ* ]]`;
 
 /**
- * Returns a script that starts a unit in which the database recovers its position and writes it to the position file.
- * If a run and the recovery agent both request this, they share one unit.
+ * Returns a script that starts wsrep recovery in a systemd unit. The unit writes the data's state UUID and seqno to
+ * `recoveredPositionFile`. If the unit is already running, for example for the recovery agent, it is not started again.
  */
 export function recoverPositionScript({ optionsFile, recover: recoverCommand }: Vendor): string {
   const [unit, resultFile] = [positionRecoveryUnit, recoveredPositionFile];
@@ -40,10 +40,10 @@ ${isReplayingLogCondition} || ${startCommand} || ${isReplayingLogCondition}`;
 
 const unknownUuid = "00000000-0000-0000-0000-000000000000";
 
-/** The values read from a data directory's files, by name. */
+/** The `key=value` output of `inspectDataScript`, which describes a data directory. */
 export type DataDirectoryFacts = Record<string, string | undefined>;
 
-/** Classifies a data directory as empty, whole, torn or partial from the values read from its files. */
+/** Derives a data directory's state from its files: whether the data is complete, and its state UUID and seqno. */
 export function classifyDataDirectory(files: DataDirectoryFacts, hasHadData: boolean): DataDirectoryState {
   const { uuid = "", tablespace, transfer, fresh } = files;
   // The directory was initialized for a bootstrap that was interrupted or failed, so no client has written to it.

@@ -13,9 +13,12 @@ import {
 } from "../status";
 
 /**
- * Checks whether a forced recovery can start from a member, which needs complete data with a known state UUID. The
- * operator cannot judge incomplete data, and a start without the UUID would generate a new one. An unprepared member
- * may still recover its UUID.
+ * Checks whether the operator may force the cluster to start from this member's data.
+ *
+ * - The data must be complete, because the operator cannot judge incomplete data.
+ * - Its state UUID must be known, because a start without it would generate a new one.
+ *
+ * A missing UUID is accepted while the host is not set up yet, because wsrep recovery may still find it.
  */
 const isRecoveryCandidate = (status: Status): boolean =>
   status.is === "down" && canBootstrapFrom(status.data) && (isKnownUuid(status.data.uuid) || !isPrepared(status));
@@ -24,8 +27,8 @@ const seqnoOf = (status: Status): number =>
   status.is === "down" && status.data.is !== "none" ? status.data.seqno : -1;
 
 /**
- * Returns the sentences that explain how to force a recovery, including the `recovery` argument for the current state.
- * If some members are not down, asks to stop them first. Returns an empty string if no member is eligible.
+ * Returns the end of an error message, which tells the operator what to set the `recovery` argument to. If some members
+ * are not down, the text asks to stop them first. The text is empty if no member has usable data.
  */
 function forcedRecoveryInstructions(statuses: Statuses): string {
   const notDown = namesWhere(statuses, ({ is }) => is !== "down");
@@ -46,8 +49,10 @@ export const overridableRefusal = (rule: string, statuses: Statuses, wayForward:
   new Refused(rule, describeMembers(statuses), `${wayForward}${forcedRecoveryInstructions(statuses)}`);
 
 /**
- * The operator's choice for a forced recovery. `on` is the member to start from. `over` identifies the data that is
- * abandoned on each of the other members.
+ * The operator's choice of data from which to restart a stopped cluster.
+ *
+ * - `on` is the member to bootstrap from.
+ * - `over` maps each member whose diverging data is given up to a fingerprint of that data.
  */
 export interface ForcedRecovery {
   on: string;
@@ -55,8 +60,8 @@ export interface ForcedRecovery {
 }
 
 /**
- * Validates the `recovery` argument against the observed state and returns the choice. Returns undefined while replaced
- * servers must still be prepared before they can report their positions.
+ * Validates the `recovery` argument against the members' current state, and returns the member to bootstrap from.
+ * Returns undefined if a replaced server must be set up before its seqno can be read.
  */
 export function resolveForcedRecovery(
   { from, evidence: givenEvidence }: Recovery,
@@ -70,7 +75,7 @@ export function resolveForcedRecovery(
       describeMembers(statuses),
       `set it to one of ${statuses.map(([name]) => name).join(", ")}, or remove \`recovery\``,
     );
-  // A passive observation does not recover positions, and they are part of the evidence.
+  // `recovery.evidence` is a hash that includes the seqnos, so it cannot be checked until they are recovered.
   if (statuses.some(([, status]) => status.is === "down" && status.data.is !== "none" && status.data.asked === false))
     throw new Refused(
       "cannot force a recovery until the members' positions have been read",
@@ -107,28 +112,32 @@ export function resolveForcedRecovery(
 }
 
 /**
- * Checks whether a member may have data that the chosen member lacks. This is the case with a different state UUID,
- * newer writes, an unknown position, or data that has disappeared. It is also the case if `safe_to_bootstrap` is set:
- * the flag is no proof, but the member may have accepted writes while it ran alone.
+ * Checks whether a member may have data that is missing on the member chosen for bootstrap. Any of these is a sign:
+ *
+ * - Its state UUID is different.
+ * - Its seqno is higher or unknown.
+ * - Its data has disappeared.
+ * - `safe_to_bootstrap` is set, so the member may have accepted writes while it ran alone.
  */
-function mayHaveDivergingData(resolveForcedRecovery: Status, status: Status): boolean {
+function mayHaveDivergingData(chosen: Status, status: Status): boolean {
   if (status.is !== "down") return false;
   const { data, hasHadData } = status;
   if (data.is === "none") return hasHadData;
   if (!hasRecoverablePosition(data)) return false;
   const isContainedInChosen =
-    resolveForcedRecovery.is === "down" &&
-    resolveForcedRecovery.data.is !== "none" &&
-    data.uuid === resolveForcedRecovery.data.uuid &&
+    chosen.is === "down" &&
+    chosen.data.is !== "none" &&
+    data.uuid === chosen.data.uuid &&
     data.seqno >= 0 &&
-    data.seqno <= resolveForcedRecovery.data.seqno &&
+    data.seqno <= chosen.data.seqno &&
     !data.safeToBootstrap;
   return !isContainedInChosen;
 }
 
 /**
- * Checks whether a forced recovery abandoned exactly the data that this member has now. The recovery is recorded in the
- * marker of the member that it started from, which is among `origin`, so an interrupted run can resume.
+ * Checks whether the operator gave up this member's current data by forcing a recovery from another member. The choice
+ * is recorded on the volume of that other member, so an interrupted run can resume. `origin` lists the members whose
+ * records are searched.
  */
 export const isDataAbandoned = (origin: Statuses, name: string, status: Status): boolean =>
   status.is === "down" &&

@@ -2,9 +2,10 @@ import { createHash } from "node:crypto";
 import type { Status, Statuses } from "../status";
 
 /**
- * Returns a string that identifies a stopped member's data by its condition, state UUID and sequence number. It leaves
- * out everything that a run changes on the way to a recovery: the markers, `safe_to_bootstrap`, and whether the
- * position came from grastate.dat or from InnoDB.
+ * Returns a string that identifies a stopped member's data: its state UUID, its seqno and whether it is complete.
+ *
+ * The string must stay the same while a recovery is being prepared. So it does not depend on `safe_to_bootstrap`, or on
+ * whether the seqno came from grastate.dat or from InnoDB.
  */
 export function dataFingerprint(status: Status): string {
   if (status.is !== "down") return status.is;
@@ -13,7 +14,10 @@ export function dataFingerprint(status: Status): string {
   return `${data.is === "partial" ? "partial " : ""}${data.uuid}:${data.seqno}`;
 }
 
-/** Returns the value for `recovery.evidence`: 12 hex digits that identify all members' data, in any member order. */
+/**
+ * Returns a 12-digit hash of the state of all members' data, regardless of member order. To force a recovery, the
+ * operator passes this hash as `recovery.evidence`. A mismatch shows that the data changed after the decision.
+ */
 export function evidenceHash(statuses: Statuses): string {
   const table = statuses
     .map(([name, status]) => [name, dataFingerprint(status)] as const)

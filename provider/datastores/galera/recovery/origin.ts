@@ -13,8 +13,8 @@ import {
 } from "../status";
 
 /**
- * The action that starts a stopped cluster, and the member to start from. In a forced recovery, `over` identifies the
- * data that is abandoned on the other members.
+ * How a stopped cluster is started: `do` is the action, and `on` is the member to bootstrap from. `over` is set only if
+ * the operator forced this choice, and identifies the data that is given up on other members.
  */
 export type ClusterStart = { do: "bootstrap" | "recover" } & (ForcedRecovery | { on: string; over?: undefined });
 
@@ -22,25 +22,31 @@ export type ClusterStart = { do: "bootstrap" | "recover" } & (ForcedRecovery | {
 type MemberWithData = { name: string } & Prepared & Exclude<DataDirectoryState, { is: "none" }>;
 
 /**
- * Returns `recover` if the cluster was ever verified, or `bootstrap` to create it or resume an interrupted creation.
+ * Returns `recover` if the cluster was once fully created, or `bootstrap` if it is new or its creation was interrupted.
  */
 export const chooseStartAction = (statuses: Statuses): "bootstrap" | "recover" =>
   statuses.some(([, status]) => "hasHadData" in status && status.hasHadData) ? "recover" : "bootstrap";
 
-/** Returns the start that the operator chose in `recovery`. Throws if the evidence no longer matches. */
+/**
+ * Returns how to start the cluster from the member that the operator named in the `recovery` argument. Throws if the
+ * members' data has changed since the operator made that choice.
+ */
 export function forcedClusterStart(recovery: Recovery, statuses: Statuses): ClusterStart | undefined {
   const choice = resolveForcedRecovery(recovery, statuses);
   return choice && { do: chooseStartAction(statuses), ...choice };
 }
 
 /**
- * Chooses the member from which a stopped cluster starts. If no member has data, this is the first member. Otherwise it
- * is the member with the newest data, and all evidence must agree on that. `safe_to_bootstrap` alone proves nothing,
- * because Galera also sets it when there is no state UUID.
+ * Chooses the member from which to bootstrap a stopped cluster: the one with the newest data, or the first member if
+ * none has data. `safe_to_bootstrap` alone does not decide, because Galera also sets it when there is no state UUID.
  *
- * Returns undefined if replaced servers must be prepared first, or if positions have not been recovered yet. Refuses if
- * the state UUIDs differ, positions conflict or are unknown, or the newest data is on a member that left. The operator
- * can override these refusals, because they need knowledge of the data.
+ * Returns undefined if a seqno cannot be read yet, for example because a replaced server is not set up.
+ *
+ * Refuses in these cases, which the operator can override with the `recovery` argument:
+ *
+ * - The state UUIDs differ, or several members are marked safe to bootstrap.
+ * - A seqno is unknown.
+ * - The newest data is incomplete, or is on a member that was removed.
  */
 export function chooseClusterStart(statuses: Statuses): ClusterStart | undefined {
   const membersWithData = statuses.flatMap(([name, status]): MemberWithData[] =>
@@ -51,7 +57,7 @@ export function chooseClusterStart(statuses: Statuses): ClusterStart | undefined
   if (candidates.length === 0) throw noCompleteDataRefusal(membersWithData, statuses);
 
   const unpositioned = membersWithUnknownPosition(membersWithData, candidates);
-  // A refresh during maintenance does not recover positions. The run that ends the maintenance does, and decides then.
+  // A refresh of a cluster that was stopped on purpose skips wsrep recovery. The run that starts the cluster decides.
   if (unpositioned.some((member) => !isPrepared(member) || member.asked === false)) return undefined;
   const refusal = checkNoConflict(candidates, statuses) ?? checkPositionsKnown(unpositioned, statuses);
   if (refusal) throw refusal;
@@ -76,9 +82,10 @@ function noCompleteDataRefusal(membersWithData: MemberWithData[], statuses: Stat
 }
 
 /**
- * Returns the members whose position matters but is unknown. If any members were verified, only their positions matter,
- * because clients connect only to verified members. A single copy of whole data needs no position, because there is
- * nothing to compare it with.
+ * Returns the members whose seqno is needed to find the newest data, but is unknown.
+ *
+ * - If some members have completed their setup (`hasHadData`), only they count. Clients never used the other members.
+ * - A single copy of consistent data needs no seqno, because there is nothing to compare it with.
  */
 function membersWithUnknownPosition(membersWithData: MemberWithData[], candidates: MemberWithData[]): MemberWithData[] {
   const needsComparison = membersWithData.length > 1 || candidates[0]!.is === "torn";
@@ -91,7 +98,7 @@ function membersWithUnknownPosition(membersWithData: MemberWithData[], candidate
   return [...compared, ...partial].filter(({ seqno }) => seqno < 0);
 }
 
-/** Refuses if the members have data from different clusters, or if several were marked as the last to stop. */
+/** Refuses if the members have different state UUIDs, or if several members have `safe_to_bootstrap` set. */
 function checkNoConflict(candidates: MemberWithData[], statuses: Statuses): Refused | undefined {
   if (new Set(candidates.map(({ uuid }) => uuid).filter(isKnownUuid)).size > 1)
     return overridableRefusal(
@@ -119,8 +126,11 @@ function checkPositionsKnown(unpositioned: MemberWithData[], statuses: Statuses)
 }
 
 /**
- * Checks whether a member is a better one to start from than `best`. The higher sequence number wins. On a tie, whole
- * data wins, because torn data forces a full state transfer to every other member. Then `safe_to_bootstrap` decides.
+ * Checks whether `member` is a better member to bootstrap from than `best`. The criteria, in order:
+ *
+ * 1. The higher seqno.
+ * 2. A valid grastate.dat, because a bootstrap without one forces a full state transfer to every other member.
+ * 3. `safe_to_bootstrap`.
  */
 function isBetterCandidate(member: MemberWithData, best: MemberWithData): boolean {
   if (member.seqno !== best.seqno) return member.seqno > best.seqno;

@@ -8,7 +8,10 @@ export const agentSettingsFolder = "/etc/datastores/galera";
 /** The file that pauses automatic recovery. While any member has it, no recovery agent stops or starts a server. */
 export const pauseFile = `${agentSettingsFolder}/paused`;
 
-/** Switches automatic recovery off for the whole cluster, until the `verify` step of a later run removes the marker. */
+/**
+ * Pauses automatic recovery for the whole cluster by creating a flag file on one member. The `verify` step of a later
+ * run deletes the file.
+ */
 export async function pauseRecovery(cluster: Pick<GaleraContext, "guest" | "spec">, { name }: Member): Promise<void> {
   const guest = await guestOf(cluster, name);
   await guest.run(sh`mkdir -p ${agentSettingsFolder}; touch ${pauseFile}; sync -f ${pauseFile}`);

@@ -6,21 +6,26 @@ import { dataPath } from "../settings/configuration";
 import { guestOf } from "../guest";
 
 /**
- * The file with the recovery agent's open promise, as `ROUND CANDIDATE`: its vote for the member that will bootstrap in
- * that recovery round. The database's unit does not start while the file exists.
+ * The file with the recovery agent's current vote, called a promise. After a full outage, the agents elect the member
+ * that bootstraps the cluster. The file holds `ROUND CANDIDATE`: the election round and the chosen member. The database
+ * cannot start while the file exists.
  */
 export const promiseFile = `${mountPoint}/.promise`;
-/** The last promise that was closed. It keeps the agent from promising the same round twice. */
+/** The file with the recovery agent's previous vote. It keeps the agent from voting twice in one election round. */
 export const lastPromiseFile = `${mountPoint}/.last-promise`;
-/** A file that exists while the server is stopped for a recovery, as opposed to stopped by an operator. */
+/**
+ * A file that exists while the recovery agent has stopped the server. It tells this apart from a stop by an operator.
+ */
 export const stoppedForRecoveryFile = "/run/datastores/parked";
 /** Galera's saved view of the last primary component, from which `pc.recovery` restores that component. */
 export const savedViewFile = `${dataPath}/gvwstate.dat`;
 export const bootstrapUnit = "datastores-bootstrap";
 
 /**
- * A shell script that closes the member's open promise, if any. It deletes the saved view first. Otherwise the member
- * could restore the previous primary component alongside the one that the candidate has bootstrapped.
+ * A shell script that closes the recovery agent's vote on which member bootstraps, so that the database can start.
+ *
+ * The script deletes gvwstate.dat first. Otherwise the member could restore the old primary component next to the newly
+ * bootstrapped one.
  */
 export const closePromiseScript = sh`if [ -e ${promiseFile} ]; then
   mkdir -p /run/datastores; touch ${stoppedForRecoveryFile}
@@ -31,9 +36,11 @@ fi`;
 const failIfBootstrappingScript = sh`! systemctl is-active --quiet ${bootstrapUnit} || { echo "cannot bootstrap the cluster, because a bootstrap is already under way on this member. Run pulumi up again" >&2; exit 1; }`;
 
 /**
- * Closes the promises of all members before a run bootstraps the cluster. This includes the candidate's promise, so its
- * agent can no longer bootstrap. A new round needs an action on every member, and an agent revokes a run's expired
- * lease before it acts. So if the agents have continued without the run, the run's own bootstrap is refused.
+ * Cancels any automatic recovery that is under way, so that `pulumi up` can bootstrap the cluster itself. It closes the
+ * vote of every member's recovery agent, so the member that the agents elected can no longer bootstrap.
+ *
+ * The agents cannot bootstrap alongside `pulumi up` later, either. A new election needs every agent to act, and an
+ * agent first revokes the expired lease (lock) of `pulumi up`. Without that lease, `pulumi up` cannot bootstrap.
  */
 export async function takeOverRecovery(cluster: GaleraContext): Promise<void> {
   for (const name of allMemberNames(cluster))

@@ -35,8 +35,8 @@ const showStatusCommand = (guest: GaleraGuest): string =>
   `${rootClientCommand(guest)} --connect-timeout=2 -e "SHOW GLOBAL STATUS LIKE 'wsrep_%'; SHOW GLOBAL VARIABLES WHERE Variable_name IN ('version', 'wsrep_provider_options')" 2>&1`;
 
 /**
- * Returns a shell script that takes two samples a second apart. Totals since startup say nothing about the present, and
- * a queue that drains within a second is not a problem.
+ * Returns a shell script that prints the wsrep status twice, a second apart. Two samples are needed because the
+ * counters are totals since startup, and because a queue that drains within a second is not a problem.
  */
 const sampleTwiceScript = (guest: GaleraGuest): string => `${showStatusCommand(guest)} || exit 0
 sleep 1; echo ---; ${showStatusCommand(guest)} || true`;
@@ -45,10 +45,10 @@ sleep 1; echo ---; ${showStatusCommand(guest)} || true`;
 const clientCommand = (guest: GaleraGuest, statement: string): string => `${guest.vendor.client} -e "${statement}"`;
 const showProcessList = "SHOW FULL PROCESSLIST";
 
-/** The fraction of time paused by flow control from which clients notice delayed writes. */
+/** Clients notice delayed writes once flow control pauses the cluster for this fraction of the time. */
 const noticeablePauseFraction = 0.1;
 
-/** Returns a member's current status report, based on what the member itself reports. */
+/** Queries a member and returns its role, replication lag, version and any problem, for the `status` command. */
 export async function report(cluster: RunContext<Options>, { name }: Member): Promise<MemberReport> {
   const { spec, passwords } = cluster;
   const guest = await guestOf(cluster, name);
@@ -78,7 +78,7 @@ export async function report(cluster: RunContext<Options>, { name }: Member): Pr
   };
 }
 
-/** Adds a slow write to the report. It is appended to any existing problem, because it may be the cause. */
+/** Adds a long-running replicated write to the report. It is appended to any existing problem, which it may explain. */
 function withSlowWrite(report: MemberReport, guest: GaleraGuest, slowWrite: SlowWrite | undefined): MemberReport {
   if (!slowWrite) return report;
   const description = describeSlowWrite(guest.name, slowWrite);
@@ -90,7 +90,7 @@ function withSlowWrite(report: MemberReport, guest: GaleraGuest, slowWrite: Slow
   };
 }
 
-/** Adds a problem with the managed accounts to the report, unless the report already has a problem. */
+/** Reports a problem if the SQL accounts that this package manages are wrong. An existing problem takes precedence. */
 async function withAccountProblem(
   report: MemberReport,
   guest: GaleraGuest,
@@ -106,7 +106,7 @@ async function withAccountProblem(
   };
 }
 
-/** Adds the unreplicated tables, which would be lost with this member, unless the report already has a problem. */
+/** Reports a problem if the member has rows in unreplicated tables. An existing problem takes precedence. */
 async function withUnreplicatedTables(report: MemberReport, guest: GaleraGuest): Promise<MemberReport> {
   if (report.wrong || report.role !== "in cluster") return report;
   const tables = await findUnreplicatedTables(guest).catch(() => []);
@@ -124,7 +124,7 @@ async function withUnreplicatedTables(report: MemberReport, guest: GaleraGuest):
   };
 }
 
-/** Builds the report for a responding server from two samples. */
+/** Builds the report for a responding server from two samples of its wsrep status, taken a second apart. */
 function reportFromSamples(guest: GaleraGuest, first: ServerStatus, second: ServerStatus): MemberReport {
   const { role, wrong } = roleFromStatus(guest, second);
   const waiting = Math.min(Number(first.local_recv_queue), Number(second.local_recv_queue));
@@ -151,7 +151,7 @@ function reportFromSamples(guest: GaleraGuest, first: ServerStatus, second: Serv
   };
 }
 
-/** Describes a member that slows down the cluster. `pausedPercent` is the part of the sample in which writes paused. */
+/** Describes a member that slows down the cluster. `pausedPercent` is the share of time paused by flow control. */
 function describeSlowMember(
   guest: GaleraGuest,
   waiting: number,

@@ -4,18 +4,18 @@ import type { GaleraGuest } from "../guest";
 /** A replicated write that a member is still applying, and that blocks all later writes. */
 export interface SlowWrite {
   seconds: number;
-  /** The number of rows that it has changed so far. */
+  /** The number of rows that the write has changed so far. */
   rows: number;
-  /** The statement without its values. */
+  /** The start of the SQL statement, without any values, because they may be secret. */
   statement: string;
 }
 
-/** The duration, in seconds, from which a write is reported. Shorter writes are normal. */
+/** A write is reported as slow once it has run for this many seconds. */
 const slowWriteSeconds = 10;
 
 /**
- * Returns the replicated write that a member has been applying the longest, if it has taken at least `minSeconds`. The
- * usual cause is a table without a primary key, where every changed row needs a full table scan.
+ * Returns the longest-running replicated write on a member, if it has taken at least `minSeconds`. The usual cause of a
+ * slow write is a table without a primary key, where every changed row needs a full table scan.
  */
 export async function findSlowWrite(guest: GaleraGuest, minSeconds = slowWriteSeconds): Promise<SlowWrite | undefined> {
   const rows = await query(

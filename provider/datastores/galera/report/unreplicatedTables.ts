@@ -2,8 +2,8 @@ import { rootClientCommand } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
- * The persistent storage engines that Galera does not replicate. `wsrep_mode` can turn on replication for the first
- * two.
+ * The persistent storage engines that Galera does not replicate. `wsrep_mode` can turn on replication for MyISAM and
+ * Aria.
  */
 const unreplicatedEngines = ["MyISAM", "Aria", "ARCHIVE", "CSV", "ROCKSDB"];
 
