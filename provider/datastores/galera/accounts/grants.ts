@@ -3,18 +3,17 @@ import { rootClientCommand } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
- * Returns the statements that create the accounts managed by this package. The administrator is for clients, and
- * requires TLS. `mysql` is for state transfers, and authenticates as its operating-system user, so no password is
- * stored on disk.
- *
- * A single statement creates the administrator or changes its passwords. Replication can be interrupted between two
- * statements, which would leave the account without a working password or without privileges.
+ * Returns the statements that create the two MariaDB accounts that this package manages:
+ * - `root@'%'` is the administrator account for clients. It requires TLS.
+ * - `mysql@localhost` runs state transfers. It logs in through the Unix socket, so no password is stored on disk.
  */
 export function managedAccountStatements(passwords: Passwords): string[] {
   const authMethods = passwords
     .map((password) => `mysql_native_password USING '${nativePasswordHash(password)}'`)
     .join(" OR ");
   return [
+    // One statement sets both the passwords and the privileges. Replication can be interrupted between two statements,
+    // which would leave the account without a working password or without privileges.
     `GRANT ALL PRIVILEGES ON *.* TO root@'%' IDENTIFIED VIA ${authMethods} REQUIRE SSL WITH GRANT OPTION`,
     "GRANT RELOAD, PROCESS, LOCK TABLES, BINLOG MONITOR, REPLICA MONITOR, CONNECTION ADMIN ON *.* TO mysql@localhost IDENTIFIED VIA unix_socket",
     // `GRANT` does not unlock an account. Only the stack changes the administrator's password, so it must not expire,
@@ -37,8 +36,8 @@ export const localRootStatements = (guest: GaleraGuest): string[] =>
       ];
 
 /**
- * A statement that grants root@localhost the PROXY privilege, which it has in a default Debian installation. An account
- * that lacks this privilege cannot grant it, but the server can at startup.
+ * A statement that grants root@localhost the PROXY privilege, as in a default Debian installation. It must run from
+ * `init_file` at startup, because an account that lacks this privilege cannot grant it.
  */
 export const grantProxyToRoot = "GRANT PROXY ON ''@'%' TO root@localhost WITH GRANT OPTION";
 
@@ -52,16 +51,16 @@ export const runStatementsScript = (guest: GaleraGuest): string =>
 const formatStatements = (statements: string[]): string => statements.map((statement) => `  ${statement};\n`).join("");
 
 /**
- * Runs account statements in one call. Returns the error messages of the `optional` statements that failed.
- *
- * With a password validation plugin, MariaDB rejects password hashes (`strict_password_validation`). Only the member
- * that receives the statements checks this, so the check is turned off there while they run.
+ * Runs account statements, such as `GRANT`, on a MariaDB member. Throws if one of `statements` fails. If one of the
+ * `optional` statements fails, its error message is returned instead.
  */
 export async function runAccountStatements(
   guest: GaleraGuest,
   statements: string[],
   optional: string[] = [],
 ): Promise<string[]> {
+  // With a password validation plugin, MariaDB rejects password hashes (`strict_password_validation`). Only the member
+  // that receives the statements makes this check, so it is turned off there while they run.
   const output = await guest.run(
     runStatementsScript(guest),
     `DELIMITER //

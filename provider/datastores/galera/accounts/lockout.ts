@@ -13,11 +13,13 @@ import {
 } from "../status";
 
 /**
- * Plans the steps that regain access after a restored dump has replaced all accounts.
+ * Plans the steps that restore root's access after a loaded dump has replaced all accounts. `locked` names the members
+ * that reject root's login. The first case that applies decides:
+ * - A member still serves clients and accepts root: recreate the accounts there. They replicate to the other members.
+ * - All members are running but reject root: restart one of them with a reset of root's access.
+ * - A member is down, for example because that restart was interrupted: start that member with the same reset.
  *
- * Account statements are replicated, so one member that still accepts logins is enough. A member is restarted only as a
- * last resort: the first locked one, while the others keep running. If a member is down, for example because that
- * restart was interrupted, it is started instead. Any remaining work is planned afterwards.
+ * Any remaining work is planned after these steps have run.
  */
 export function planLockoutRecovery(statuses: Statuses, locked: string[], unit: string): Step<"secure" | "restart">[] {
   const [runningMember] = namesWhere(statuses, isServing);

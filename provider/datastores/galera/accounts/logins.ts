@@ -9,43 +9,47 @@ import type { GaleraGuest } from "../guest";
 
 export type Passwords = RunContext<unknown>["passwords"];
 
-/** The observed state of a member's accounts: the ones that clients and state transfers need, and any others. */
+/** The observed state of the database accounts on one member. */
 export interface AccountStatus {
   /**
-   * True if the administrator can log in over TLS with the current password, as the stack outputs promise, the server
-   * stores exactly the desired passwords, and the state transfer account has the privileges that a donor needs.
+   * True if the accounts that this package manages are set up correctly:
+   * - The administrator can log in over TLS with the current password.
+   * - The server stores exactly the desired passwords for the administrator.
+   * - The state transfer account has the privileges that a donor needs.
    */
   secured: boolean;
   /** The error that root@localhost gets when it is not allowed to read the accounts. */
   keptOut?: string;
   /**
-   * A hash of the names of all accounts. It can differ between members: MariaDB replicates account statements but not
-   * the account tables, so a restored dump fills those tables on one member only.
+   * A hash of the names of all accounts. It can differ between members after a dump is restored. MariaDB does not
+   * replicate direct writes to the account tables, so the dump's accounts exist on one member only.
    */
   accounts?: string;
 }
 
 /**
- * The privileges that `mysql@localhost` needs to copy a donor's data, as bits of `access`: RELOAD, PROCESS, LOCK
- * TABLES, BINLOG MONITOR and CONNECTION ADMIN. Without CONNECTION ADMIN, the account would have to run `init_connect`
- * like any client. If it lacked the privileges for that, every full state transfer would fail.
+ * The privileges that `mysql@localhost` needs for a state transfer, as a bit mask for `mysql.global_priv`: RELOAD,
+ * PROCESS, LOCK TABLES, BINLOG MONITOR and CONNECTION ADMIN.
+ *
+ * CONNECTION ADMIN exempts the account from `init_connect`. Otherwise, an `init_connect` statement that the account may
+ * not run would make every full state transfer fail.
  */
 const donorPrivileges = 2 ** 6 + 2 ** 8 + 2 ** 17 + 2 ** 20 + 2 ** 32;
 
-/**
- * A query for all users that the server allows to log in, and all roles except `PUBLIC`, which cannot be created with a
- * statement.
- */
+/** A query that lists all users and roles. It omits the role `PUBLIC`, which no statement can create. */
 const allAccountsQuery =
   "SELECT DISTINCT GRANTEE AS who FROM information_schema.USER_PRIVILEGES UNION SELECT User FROM mysql.global_priv WHERE JSON_VALUE(Priv, '$.is_role') = 1 AND User <> 'PUBLIC'";
 
 /**
- * The file that lists accounts which exist on only some members and could not be created on the others. These accounts
- * are ignored when members are compared.
+ * The file that lists the accounts that could not be copied to all members. These accounts are ignored when the
+ * members' accounts are compared.
  */
 export const ignoredAccountsFile = `${certificateDirectory}/accounts-apart`;
 
-/** The queries that inspect the accounts. Outside the cluster, a member can read its tables only with dirty reads. */
+/**
+ * The queries that inspect the accounts. They enable dirty reads, because a member that is disconnected from the
+ * cluster rejects other reads.
+ */
 const accountQueries = `SET SESSION wsrep_dirty_reads = ON;
 SELECT 'administrator', Priv FROM mysql.global_priv WHERE User = 'root' AND Host = '%';
 SELECT 'copies', 1 FROM mysql.global_priv WHERE User = 'mysql' AND Host = 'localhost' AND JSON_VALUE(Priv, '$.plugin') = 'unix_socket' AND IFNULL(JSON_VALUE(Priv, '$.account_locked'), 0) = 0 AND CAST(JSON_VALUE(Priv, '$.access') AS UNSIGNED) & ${donorPrivileges} = ${donorPrivileges};
@@ -102,22 +106,22 @@ interface AuthMethod {
 }
 
 /**
- * Returns a user's authentication methods: a password hash, or the name of another plugin, for each. When a user has
- * several methods, an empty entry in `auth_or` stands for the primary one. That entry remains after the other methods
- * are removed.
+ * Parses a user's authentication methods from its JSON in `mysql.global_priv`. Returns the hash for each password, and
+ * the plugin name for each other method.
  */
 function parseAuthMethods(privilegesJson: string): string[] {
   if (privilegesJson.trim() === "") return [];
   const { auth_or: others = [], ...primary }: AuthMethod & { auth_or?: AuthMethod[] } = JSON.parse(privilegesJson);
   return [primary, ...others].flatMap(({ plugin, authentication_string: hash }) => {
+    // An empty entry in `auth_or` is a placeholder for the primary method. It remains after the others are removed.
     if (plugin === undefined) return [];
     return [plugin === "mysql_native_password" ? String(hash) : plugin];
   });
 }
 
 /**
- * Returns the hash that MariaDB stores for a password. Statements contain the hash instead of the password, because
- * they are replicated and written to disk.
+ * Returns the hash that MariaDB stores for a password. Account statements are replicated and written to disk, so they
+ * contain this hash instead of the password.
  */
 export function nativePasswordHash(password: string): string {
   const sha1 = (data: string | Buffer) => createHash("sha1").update(data).digest();
@@ -125,9 +129,9 @@ export function nativePasswordHash(password: string): string {
 }
 
 /**
- * Checks whether an error says that the administrator can no longer log in or has lost its privileges. This happens
- * when a full dump is restored, which replaces all accounts. The check uses error numbers, because the messages can be
- * in any language (`lc_messages`).
+ * Checks whether an SQL error means that root can no longer log in or has lost its privileges. Restoring a full dump
+ * can cause this, because it replaces all accounts. The check matches error numbers, because `lc_messages` can
+ * translate the messages.
  */
 export const isLockoutError = (errorText: string): boolean =>
   /ERROR (1044|1045|1130|1142|1227|1524|1698|4151)\b/.test(errorText);

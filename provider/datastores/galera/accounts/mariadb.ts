@@ -9,8 +9,8 @@ import { queryWsrepStatus } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
- * Accounts from old installations that prevent the administrator from logging in locally, because MariaDB picks the
- * account with the most specific host.
+ * Accounts that old installations created, and that must be dropped. MariaDB picks the account with the most specific
+ * host, so for a local TCP login it would pick these instead of `root@'%'`.
  */
 const conflictingAccounts = ["'root'@'127.0.0.1'", "'root'@'::1'"];
 
@@ -18,9 +18,11 @@ const conflictingAccounts = ["'root'@'127.0.0.1'", "'root'@'::1'"];
 const replicationSeconds = 60;
 
 /**
- * Creates or repairs the managed accounts on one member, which replicates them to the others. This also restores root's
- * access on locked members. A member that still rejects root has dropped out of the cluster and needs a restart.
- * Finally, copies the accounts that exist on only some members, as after a restored dump, to all members.
+ * Creates or repairs the administrator and state transfer accounts on one member, which replicates them to the others.
+ *
+ * It also repairs what a restored dump may have broken:
+ * - It restores root's access on members that reject root. A member that still rejects root needs a restart.
+ * - It copies accounts that exist on only some members to all members.
  */
 export async function secureAccounts(guest: GaleraGuest, others: GaleraGuest[], passwords: Passwords): Promise<void> {
   const locked = await filterGuests(others, isRootLockedOut);

@@ -33,9 +33,8 @@ const acceptsPassword = async (guest: GaleraGuest, password: string): Promise<bo
   )) === "1\n";
 
 /**
- * Creates or repairs the administrator account on one member, which replicates it to the others. The server stores two
- * passwords: a new one becomes the primary, and the previous primary stays valid as the secondary. So no desired
- * password stops working during the change.
+ * Creates or repairs the administrator account on one member, which replicates it to the others. MySQL's dual passwords
+ * keep the previous password valid while the new one is set, so clients can log in throughout a rotation.
  */
 export async function secureAccounts(guest: GaleraGuest, [current, previous]: Passwords): Promise<void> {
   const setPasswordStatement = (password: string) =>

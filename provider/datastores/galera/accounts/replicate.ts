@@ -4,9 +4,9 @@ import { rootClientCommand, quoteSqlString } from "../sql";
 import type { GaleraGuest } from "../guest";
 
 /**
- * Copies the accounts that exist on only some members to all members. Galera replicates account statements but not the
- * account tables, so each account is recreated with statements on a member that has it. Accounts that cannot be
- * recreated are logged and not retried.
+ * Finds accounts that exist on only some members, and creates them on all members. Galera replicates account
+ * statements, but not the account tables. So each account's `CREATE` and `GRANT` statements are run again on a member
+ * that has the account. Accounts that cannot be created are logged and not retried.
  */
 export async function replicateMissingAccounts(guests: GaleraGuest[]): Promise<void> {
   const lists = await Promise.all(guests.map((guest) => listAccounts(guest)));

@@ -9,8 +9,8 @@ import { normalStartScript } from "../actions/start";
 import type { GaleraGuest } from "../guest";
 
 /**
- * Checks whether root@localhost can log in. Returns false if the server is stopped. If root is locked out, first tries
- * to restore its access on all members through the administrator account, which may still work.
+ * Tries to restore root@localhost's access without a restart, by logging in as `root@'%'`, which may still work.
+ * Returns true if root@localhost can log in afterwards. Returns false if it cannot, or if the server is stopped.
  */
 export async function tryRestoreRootLogin(guest: GaleraGuest, passwords: Passwords): Promise<boolean> {
   if (await isStopped(guest)) return false;
@@ -23,9 +23,9 @@ export async function tryRestoreRootLogin(guest: GaleraGuest, passwords: Passwor
   return !(await isRootLockedOut(guest));
 }
 
-/** The SQL file that the server runs at startup, before it joins the cluster. */
+/** The SQL file that resets root's access. The server runs it at startup, before it joins the cluster. */
 const initFile = `${certificateDirectory}/accounts.sql`;
-/** Returns the path of the options file that sets `init_file` to that SQL file. */
+/** Returns the path of the temporary options file that sets `init_file`, to reset root's access at startup. */
 const initOptionsFile = (guest: GaleraGuest): string => guest.vendor.optionsFile.replace(".cnf", "-accounts.cnf");
 
 /** Returns the paths of the files that restore root's access at startup. */
@@ -33,11 +33,9 @@ export const rootResetFiles = (guest: GaleraGuest): string[] => [initOptionsFile
 
 /**
  * Restores root's access by restarting the server with `init_file`. This is MariaDB's documented way to reset a lost
- * password, and authentication stays enabled throughout. If the server is down, for example after an interrupted run,
- * it is started without calling `restart`.
+ * password, and authentication stays enabled throughout. A server that is already stopped is only started.
  *
- * An interrupted run leaves the files behind. They change nothing at later starts, and the next account change removes
- * them.
+ * An interrupted run leaves the temporary files behind. They are harmless, and the next account change removes them.
  */
 export async function restartWithRootReset(guest: GaleraGuest, restart: () => Promise<void>): Promise<void> {
   await guest.write(initFile, `${[...localRootStatements(guest), grantProxyToRoot].join(";\n")};\n`);

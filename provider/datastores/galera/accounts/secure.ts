@@ -9,7 +9,10 @@ export const observeAccounts = (guest: GaleraGuest, passwords: Passwords): Promi
     ? percona.observePerconaAccounts(guest, passwords)
     : observeMariadbAccounts(guest, passwords);
 
-/** Creates or repairs the managed accounts on one member, which replicates them to the `others` in its cluster. */
+/**
+ * Creates or repairs the accounts that this package manages, such as the administrator. The statements run on one
+ * member, which replicates them to the `others`.
+ */
 export const secureAccounts = (guest: GaleraGuest, others: GaleraGuest[], passwords: Passwords): Promise<void> =>
   guest.vendor.name === "percona"
     ? percona.secureAccounts(guest, passwords)

@@ -14,15 +14,15 @@ import { guestOf, type GaleraGuest } from "../guest";
 export type GaleraContext = RunContext<Options>;
 
 /**
- * Seconds without progress allowed for an operation that may take hours, such as a state transfer. The wait fails
- * immediately if the server fails to start.
+ * The seconds that a long operation, such as a state transfer, may go without progress before the wait fails. If the
+ * server fails to start, the wait fails at once.
  */
 const stallTimeoutSeconds = 1800;
-/** Seconds without progress allowed for an operation that transfers no data. */
+/** The seconds that a start without a state transfer may go without progress before the wait fails. */
 export const startTimeoutSeconds = 300;
 /** Seconds allowed for a server to stop, which includes flushing a large buffer pool. systemd has the same limit. */
 export const stopTimeoutSeconds = 930;
-/** Seconds allowed for a starting server to abort its start. */
+/** Seconds to wait after a stop request before killing a server that has not finished starting. */
 export const abortStartTimeoutSeconds = 30;
 
 /** Seconds allowed for a started server to begin responding. */
@@ -36,8 +36,8 @@ export const diskActivityWaitOptions = (guest: GaleraGuest): WaitOptions => ({
 });
 
 /**
- * Returns the traffic on a member's volume as progress, until the member serves clients. After that, the traffic comes
- * from clients and never ends, so it does not count.
+ * Measures the I/O on a member's volume, as a sign that its start is making progress. Returns no measurements once the
+ * member serves clients, because client I/O never ends and would extend the wait forever.
  */
 const trafficUntilServing = async (guest: GaleraGuest): Promise<Progress> => {
   const view = await wsrepStatusOf(guest);
@@ -58,11 +58,11 @@ interface SyncWaitOptions {
   /** Seconds without progress after which the wait fails. */
   seconds?: number;
   /**
-   * Whether the cluster must consist of exactly the given members. By default it may include any known member, because
-   * a joiner counts as soon as its state transfer begins, which may have been in an earlier run.
+   * If true, the cluster must consist of exactly the given members. By default, it may also include other known
+   * members. Galera counts a joiner as soon as its state transfer begins, and an earlier run may have begun one.
    */
   exactly?: boolean;
-  /** Whether the member `starting` is being started. If so, the wait fails when its start fails. Default: true. */
+  /** True if the wait follows the start of a member, and must fail when that start fails. Default: true. */
   started?: boolean;
 }
 
@@ -100,8 +100,8 @@ export async function waitUntilSynced(
 }
 
 /**
- * Waits until the cluster consists of exactly these members, none of which is being started. Progress is logged through
- * `logGuest`.
+ * Waits until the cluster consists of exactly these members, and all are Synced. It does not watch for a failed start.
+ * Progress messages go to the log of `logGuest`.
  */
 export const waitForExactMembers = (cluster: GaleraContext, members: string[], logGuest: GaleraGuest): Promise<void> =>
   waitUntilSynced(cluster, members, logGuest, { seconds: startTimeoutSeconds, exactly: true, started: false });
@@ -109,8 +109,8 @@ export const waitForExactMembers = (cluster: GaleraContext, members: string[], l
 type MemberView = readonly [name: string, view: WsrepStatus | undefined];
 
 /**
- * Returns a check to call on every poll of a wait. The check throws once the server has been active for too long
- * without responding to root.
+ * Creates a check that detects an unresponsive server. Call it on every poll of a wait. It throws once the server's
+ * systemd unit has been active for too long without the server answering root's queries.
  */
 function createResponseCheck(starting: GaleraGuest): (views: MemberView[]) => Promise<void> {
   let silentSince: number | undefined;
@@ -126,8 +126,8 @@ function createResponseCheck(starting: GaleraGuest): (views: MemberView[]) => Pr
 }
 
 /**
- * Describes why the members are not yet one Synced cluster that includes all of them and has at most `maxSize` members.
- * Returns undefined if they are.
+ * Describes why the members do not yet form one Synced cluster, or returns undefined if they do. The cluster must
+ * include all of these members, and have at most `maxSize` members in total.
  */
 function describeDisagreement(views: MemberView[], maxSize: number): string | undefined {
   const isOutOfSync = (view: WsrepStatus): boolean =>
@@ -145,7 +145,10 @@ function describeDisagreement(views: MemberView[], maxSize: number): string | un
 const describeView = (view: WsrepStatus | undefined): string =>
   view ? `${view.local_state_comment}, ${view.cluster_status}, size ${view.cluster_size}` : "not responding yet";
 
-/** Returns the writes that are blocking members. A failed query, as when the write has just ended, is ignored. */
+/**
+ * Returns the long-running write that each member is busy with, if any. Query errors are ignored, because the write may
+ * have just ended.
+ */
 async function findBusyWrites(cluster: GaleraContext, views: MemberView[]): Promise<[string, SlowWrite][]> {
   const writes = await Promise.all(
     views.map(async ([name, view]) => view && findSlowWrite(await guestOf(cluster, name)).catch(() => undefined)),
@@ -220,14 +223,15 @@ async function fullVolumeAdvice(guest: GaleraGuest): Promise<string> {
 }
 
 /**
- * Waits until the data that a member received is flushed to disk. This ends the unit's start, possibly long after the
- * member became Synced. Clients are writing by then, so only a new minimum of unflushed data counts as progress.
+ * Waits until a member has flushed the data from its state transfer to disk. Its systemd unit stays `activating` until
+ * then, which can be long after the member became Synced.
  */
 export async function waitUntilFlushed(guest: GaleraGuest): Promise<void> {
   let initialMib: number | undefined;
   const progress = async (): Promise<Progress> => {
     const remainingMib = await unflushedMib(guest);
     initialMib ??= remainingMib;
+    // Clients are already writing, so only a new minimum of unflushed data counts as progress.
     return { "MiB less to flush": initialMib - remainingMib };
   };
   await eventually(

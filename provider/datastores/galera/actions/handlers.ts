@@ -20,14 +20,20 @@ import { stop } from "./stop";
 import { repairAndSyncSystemTables, upgradeSystemTables } from "../upgrade/tables";
 import { guestOf, otherGuestsOf, type GaleraGuest } from "../guest";
 
-/** Creates the managed accounts on one member, which replicates them to the others. Clients can then log in. */
+/**
+ * Creates the administrator and the other accounts that this package manages, so that clients can log in. It runs on
+ * one member, which replicates the accounts to the others.
+ */
 const secure: ActionHandler = async (cluster, { name }) => {
   const guest = await guestOf(cluster, name);
   await secureAccounts(guest, await otherServingGuests(cluster, name), cluster.passwords);
   await guest.run(sh`rm -f ${dataPath}/${unsecuredMarkerFile}; sync -f ${dataPath}`);
 };
 
-/** Returns the other members that are in the primary component, or that may be but reject root's login. */
+/**
+ * Returns the other members that are in the primary component. Members that reject root's login are included too,
+ * because their status cannot be read.
+ */
 async function otherServingGuests(cluster: GaleraContext, name: string): Promise<GaleraGuest[]> {
   const guests = await otherGuestsOf(cluster, name);
   const statuses = await Promise.all(guests.map(queryWsrepStatus));
@@ -47,8 +53,8 @@ const clean: ActionHandler = async (cluster, member, step) => {
 const upgrade: ActionHandler = async (cluster, { name }) => upgradeSystemTables(await guestOf(cluster, name));
 
 /**
- * Waits until all members agree on the cluster, then marks the member as verified. From then on, it refuses to start
- * from an emptied volume, and the members restart the cluster by themselves after a full outage.
+ * Waits until all members form one Synced cluster, then records on the member's volume that it has held data. From then
+ * on, the member refuses to start if its data is missing. Also enables automatic recovery from a full outage.
  */
 const verify: ActionHandler = async (cluster, member) => {
   const guest = await guestOf(cluster, member.name);

@@ -7,10 +7,8 @@ import { stop } from "./stop";
 import { guestOf } from "../guest";
 
 /**
- * Stops a member and keeps it stopped until the cluster is started again. Before the stop, waits until every member
- * that is not held yet is in the cluster. After the stop, waits until the cluster no longer counts this member. The
- * volume is marked first, so that a reboot in between does not start the server. A member that is already down is only
- * marked.
+ * Stops one member as part of a planned shutdown of the cluster, and keeps it stopped until the cluster is started
+ * again. If the member is running, this waits for a stable cluster both before and after the stop.
  */
 export const hold: ActionHandler = async (cluster, member) => {
   const guest = await guestOf(cluster, member.name);
@@ -18,13 +16,14 @@ export const hold: ActionHandler = async (cluster, member) => {
   const isMemberServing = serving.includes(member.name);
   if (isMemberServing) await waitForExactMembers(cluster, await membersNotYetHeld(cluster, serving), guest);
   await installUnitGuards(guest);
+  // The volume is marked before the stop, so that a reboot in between does not start the server again.
   await markStopped(guest, cluster.spec.owner, member);
   await stop(cluster, member);
   const others = serving.filter((name) => name !== member.name);
   if (isMemberServing && others.length > 0) await waitForExactMembers(cluster, others, guest);
 };
 
-/** Returns the desired members that should still be in the cluster: all except those that are held and stopped. */
+/** Returns the members that should still be in the cluster, because the planned shutdown has not stopped them yet. */
 async function membersNotYetHeld(cluster: GaleraContext, serving: string[]): Promise<string[]> {
   const held = await Promise.all(
     memberNamesOf(cluster.spec).map(async (name) => isMarkedStopped(await guestOf(cluster, name))),

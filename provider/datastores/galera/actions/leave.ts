@@ -8,10 +8,10 @@ import { guestOf } from "../guest";
 
 /**
  * Removes a member from the cluster. The member shuts down gracefully, so the others reduce the cluster size and keep
- * their quorum. Its unit is disabled, and its volume is marked as `left` once the others agree.
+ * their quorum. Its systemd unit is disabled, and its volume records that the member has left.
  *
- * All remaining members must be in the cluster both before and after the stop. Otherwise, the leaving member might have
- * the only copy of the newest rows. A member that is already down is only prevented from starting.
+ * All remaining members must be in the cluster both before and after the stop. Otherwise, the removed member might have
+ * the only copy of the newest rows.
  */
 export const leave: ActionHandler = async (cluster, member) => {
   const guest = await guestOf(cluster, member.name);

@@ -71,14 +71,7 @@ import { guestOf, type GaleraGuest } from "../guest";
 /** A function that performs a step on one member. */
 export type ActionHandler = (cluster: GaleraContext, member: Member, step?: Step<Action>) => Promise<void>;
 
-/**
- * Installs the database. The unit's guards are installed before the package, which would otherwise start the server.
- * They come after everything that protects the package from automatic upgrades, so their presence proves that an
- * interrupted installation skipped none of that.
- *
- * Debian's socket units are masked, because they would occupy port 3306. Repairing a package may restart a running
- * server, so the step then waits until the cluster is Synced again.
- */
+/** Installs the database packages on a member, together with the systemd checks that prevent unsafe starts. */
 export const install: ActionHandler = async (cluster, member) => {
   const guest = await guestOf(cluster, member.name);
   await refuseOtherVendor(guest);
@@ -86,9 +79,12 @@ export const install: ActionHandler = async (cluster, member) => {
     (await databaseUnitState(guest)) === "active" ? await findServingMembers(cluster, allMemberNames(cluster)) : [];
   const vendor = guest.vendor;
   const serverPackages = serverPackagesOf(guest);
+  // Debian's socket units would occupy port 3306.
   await guest.run(sh`systemctl mask --quiet ${vendor.masked}`);
   await excludeFromUnattendedUpgrades(guest, serverPackages.families);
   await excludeFromNeedrestart(guest, serverPackages.unit);
+  // The guards must precede the package, which would otherwise start the server. They must follow the two exclusions
+  // above, so that after an interruption their presence proves that both exclusions are in place.
   await installUnitGuards(guest);
   await addVendorRepository(cluster, member);
   await installDatabasePackages(cluster, member, {
@@ -97,12 +93,13 @@ export const install: ActionHandler = async (cluster, member) => {
     prefer: (target, version) => pinPackageVersion(target, vendor.related, `1:${version}.*`),
     offers: async (source) => [(await source.probe(printCandidateVersionScript(vendor.server))).trim()].filter(Boolean),
   });
+  // Repairing a package may have restarted a running server.
   if (servingBefore.length > 0) await waitUntilSynced(cluster, servingBefore, guest, { seconds: startTimeoutSeconds });
 };
 
 /**
- * Refuses a member that was configured for a different vendor, because apt would remove its server. The preview checks
- * this too, but after a failed run the state does not record which vendor was installed.
+ * Throws if the member was configured for the other vendor, because apt would remove that vendor's server. The preview
+ * makes the same check, but Pulumi's state may lack the installed vendor after a failed run.
  */
 async function refuseOtherVendor(guest: GaleraGuest): Promise<void> {
   const otherVendor = Object.values(vendors).find(({ name }) => name !== guest.vendor.name)!;
@@ -128,9 +125,7 @@ async function addVendorRepository(cluster: GaleraContext, member: Member): Prom
   await addAptSource(guest, repository(await versionToInstall(cluster, member, { name: server }), suite));
 }
 
-/**
- * Installs the guards that prevent unsafe starts of the database's unit. The scripts that they call are written first.
- */
+/** Adds checks to the database's systemd unit that prevent unsafe starts, and installs the scripts that they call. */
 export async function installUnitGuards(guest: GaleraGuest): Promise<void> {
   const vendor = guest.vendor;
   const { before, after, programs } = systemdUnitAdditions(vendor);
@@ -156,9 +151,8 @@ export const configure: ActionHandler = async (cluster, member, step) =>
   void (await applyConfiguration(cluster, member, step));
 
 /**
- * Writes a member's certificates and options. Returns whether they were also applied to the running server, which is
- * not the case if it is down or unresponsive. The option file is written last, so an up-to-date file proves that
- * everything else was done.
+ * Writes a member's certificates and options, and applies them to its running server. Returns false if the server is
+ * down or unresponsive, in which case they are only written.
  */
 export async function applyConfiguration(
   cluster: GaleraContext,
@@ -193,6 +187,7 @@ export async function applyConfiguration(
   await alignVersionDefaults(cluster, member, (await wsrepStatusOf(guest)) !== undefined);
   await throwIfOptionsAreInvalid(cluster, guest, before, options);
   const wasApplied = await applyToRunningServer(guest, member, { before, options, ...trust });
+  // The options file is written after everything above, so an up-to-date file proves that all of that was done.
   await writeOptions(guest, optionsFile, options);
   await markCertificatesLoaded(guest, certificateDirectory);
   return wasApplied;
@@ -200,8 +195,9 @@ export async function applyConfiguration(
 
 /** The configuration change to apply to a running server. */
 interface ConfigurationChange {
-  /** The content of the member's current option file. `options` is the new content. */
+  /** The current content of the member's options file. */
   before: string;
+  /** The new content of the member's options file. */
   options: string;
   authority: Authority;
   /** Whether the member's own certificate was reissued. */
@@ -232,8 +228,8 @@ async function applyToRunningServer(
 }
 
 /**
- * Records the removed CAs that the running server still trusts. Galera drops a CA only when it restarts, which is a
- * separate step.
+ * Records the CAs that are being removed from the CA bundle. The running server keeps trusting them until a later step
+ * restarts it.
  */
 async function recordDroppedAuthorities(
   guest: GaleraGuest,
@@ -268,8 +264,8 @@ const writeOptions = (guest: GaleraGuest, file: string, text: string): Promise<b
   guest.write(file, text, { mode: "640", owner: "root:mysql" });
 
 /**
- * Applies the settings that a running server can change at runtime. The resulting options are recorded first, because a
- * setting may block all further connections. The record then shows which setting has to be reverted.
+ * Applies the settings that a running server can change without a restart. The new options are saved to a file first,
+ * because a setting may block all further connections. That file then shows which setting has to be reverted.
  */
 async function applyRuntimeSettings(guest: GaleraGuest, running: string, options: string): Promise<void> {
   const restartOnlySettings = await settingsNeedingRestart(guest, changedSettings(running, options));
@@ -284,9 +280,10 @@ async function applyRuntimeSettings(guest: GaleraGuest, running: string, options
 }
 
 /**
- * Checks whether a returning member's major version lacks an option that the other members run with. This must be
- * checked before the start: a server exits on an unknown option, but by then its data counts as opened by the new
- * version. The check loads the other member's plugins, because their options would otherwise be unknown too.
+ * Checks whether a new or rebuilt member has a different major version than `peer`, and rejects an option as unknown.
+ *
+ * Call this before starting the member. A server exits on an unknown option, but by then its data counts as upgraded,
+ * and the version can no longer be reverted.
  */
 async function versionLacksOption(
   cluster: GaleraContext,
@@ -300,6 +297,7 @@ async function versionLacksOption(
     ),
   );
   if (versions[0] === versions[1]) return false;
+  // The peer's plugins are loaded too, because their options would otherwise be reported as unknown.
   const rejection = await validateOptionsOnServer(
     guest,
     await withInstalledPlugins(await guestOf(cluster, peer), options),
@@ -308,9 +306,12 @@ async function versionLacksOption(
 }
 
 /**
- * Has the server validate the options before they are written, and throws if it would not start with them. The error is
- * only logged if the member's current options cause the same one, or if a new member is joining a running cluster. The
- * server may recognize more options once it has its data, which lists its plugins.
+ * Asks the server to validate new options, and throws if it would not start with them.
+ *
+ * In two cases, the error is only logged:
+ * - The member's current options (`before`) cause the same error.
+ * - A new member is joining a running cluster. The option may belong to a plugin that is listed in the data it will
+ * get.
  */
 export async function throwIfOptionsAreInvalid(
   cluster: GaleraContext,

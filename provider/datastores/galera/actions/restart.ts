@@ -32,8 +32,8 @@ import { recordTableVersionScript } from "../upgrade/tables";
 import { guestOf, type GaleraGuest } from "../guest";
 
 /**
- * Restarts a member. If root is locked out, first tries to restore its access through another account, which needs no
- * restart. If that fails, the restart restores root's access.
+ * Restarts a member. If the step exists because root is locked out, it first tries to restore root's access through
+ * another account. The member is then restarted, with a reset of root's access, only if that fails.
  */
 export const restart: ActionHandler = async (cluster, member, step) => {
   if (step?.argument !== "locked") return stopAndStart(cluster, member, step);
@@ -42,16 +42,16 @@ export const restart: ActionHandler = async (cluster, member, step) => {
     await restartWithRootReset(guest, () => stopAndStart(cluster, member, step));
 };
 
-/** Changes the flavor of a member's server during a restart, or directly if its database is not running. */
+/** Changes the flavor of a member's server. A running database is stopped first, and started again afterwards. */
 export const resize: ActionHandler = async (cluster, member, step) =>
   step?.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 
 /**
  * Stops a member and starts it again, which applies its pending options. First waits until all members are in the
- * cluster and none is receiving a state transfer. The member catches up on the missed writes when it rejoins.
+ * cluster and none is receiving a state transfer.
  *
- * Members that restart in parallel rejoin one at a time, so that each has a donor to itself. After one fails to rejoin,
- * the rest stay down.
+ * Members that restart in parallel rejoin one at a time, so that no two share a donor. If one fails to rejoin, the
+ * remaining ones stay down.
  */
 const stopAndStart: ActionHandler = async (cluster, member, step = { do: "restart", on: [member.name] }) => {
   const guest = await guestOf(cluster, member.name);
@@ -92,9 +92,10 @@ async function rejoinCluster(
 }
 
 /**
- * Checks whether a previously unresponsive member no longer needs a restart: it is down, or it responds and has applied
- * its settings at runtime. A server near the limit that made it unresponsive responds intermittently. If it did not
- * apply the settings, it is restarted even if it responds again a moment later.
+ * Checks whether the planned restart of an unresponsive member can be skipped. It can be skipped if the member is down,
+ * or if it responds again and its settings can be applied at runtime.
+ *
+ * A response alone is not enough, because a server that is close to a limit responds intermittently.
  */
 async function needsNoRestart(cluster: GaleraContext, member: Member): Promise<boolean> {
   const guest = await guestOf(cluster, member.name);
@@ -118,8 +119,10 @@ async function waitForAllMembers(cluster: GaleraContext, logGuest: GaleraGuest):
 }
 
 /**
- * Waits until the serving members form one cluster, and returns them. This is enough to restart an unresponsive member:
- * its old options may be the cause, and the restart leaves the other members no worse off.
+ * Waits until the members that are serving clients form one cluster, and returns their names.
+ *
+ * This weaker condition is enough before restarting an unresponsive member. The restart may be what repairs that
+ * member, and it cannot make the cluster less available.
  */
 async function waitForServingMembers(cluster: GaleraContext, logGuest: GaleraGuest): Promise<string[]> {
   const present = await findServingMembers(cluster, allMemberNames(cluster));
@@ -129,8 +132,8 @@ async function waitForServingMembers(cluster: GaleraContext, logGuest: GaleraGue
 }
 
 /**
- * Changes the flavor of a stopped member's server. The unit is disabled first, so that the reboot does not start the
- * database: a single member has to bootstrap the cluster instead.
+ * Changes the flavor of a stopped member's server. The systemd unit is disabled first, so that the reboot does not
+ * start the database. A single-member cluster needs a bootstrap instead of a normal start.
  */
 async function resizeStoppedServer(cluster: GaleraContext, member: Member): Promise<void> {
   const guest = await guestOf(cluster, member.name);
@@ -139,8 +142,8 @@ async function resizeStoppedServer(cluster: GaleraContext, member: Member): Prom
 }
 
 /**
- * Starts a member as at boot, while no other member is serving. It either finds the cluster of the unresponsive
- * members, or stays non-Primary, which shows that they have none.
+ * Starts a member without bootstrapping, while no other member is known to be serving. If the unresponsive members
+ * still form a cluster, this member joins it. Otherwise it stays non-Primary, which is not treated as an error.
  */
 async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member): Promise<void> {
   // A resize reboots the server, so the earlier connection to the guest is no longer valid.
@@ -154,8 +157,8 @@ async function startWithoutServingPeers(cluster: GaleraContext, { name }: Member
 }
 
 /**
- * Stops a member as a restart does, and rebuilds its server from the image. Before a major upgrade, records on the
- * volume the version that last opened the data and the version of the system tables.
+ * Stops a member and rebuilds its server from the image. Before a major upgrade, it records two versions on the data
+ * volume: the server version that last opened the data, and the version of the system tables.
  */
 export const rebuild: ActionHandler = async (cluster, member, step = { do: "rebuild", on: [member.name] }) => {
   const guest = await guestOf(cluster, member.name);

@@ -22,7 +22,7 @@ const folderSettings = new Set("aria_log_dir_path innodb_tmpdir slave_load_tmpdi
 
 /** The locations below which a missing folder is created: the system's log folder and the data volume. */
 const managedLocations = ["/var/log", mountPoint];
-/** The locations that Debian's unit makes unwritable for MariaDB, whatever their permissions. */
+/** The folders that Debian's systemd unit prevents MariaDB from writing to, regardless of their permissions. */
 const unwritableLocations = ["/boot", "/etc", "/home", "/root", "/run/user", "/usr"];
 
 const isBelow = (parents: string[], path: string): boolean => parents.some((place) => path.startsWith(`${place}/`));
@@ -31,8 +31,8 @@ const isBelow = (parents: string[], path: string): boolean => parents.some((plac
 const zoneinfoFolder = "/usr/share/zoneinfo";
 
 /**
- * Settings whose folder must exist for the server to start. If the folder of any other setting is missing, the server
- * only disables that log.
+ * The settings whose folder must exist for the server to start. The other path settings, such as `slow_query_log_file`,
+ * only lose their effect if the folder is missing.
  */
 const settingsRequiringFolder = new Set("aria_log_dir_path log_bin log_bin_index tmpdir".split(" "));
 
@@ -71,9 +71,11 @@ fi`);
 }
 
 /**
- * Makes sure that a member knows a named time zone, and returns a description of the problem if that fails. Each member
- * has its own time zone tables, which are loaded from the system's files if the server is running. A stopped member
- * whose tables lack the zone would not start again, unless it has no data and will receive it from a donor.
+ * Makes sure that a member's time zone tables contain a named time zone. Returns a description of the problem, or
+ * undefined on success.
+ *
+ * A running server loads the tables from the system's zoneinfo files. A stopped member cannot load them, and would not
+ * start without the zone. `willReceiveData` is true if a member without data will get the tables from a donor.
  */
 async function ensureTimeZone(guest: GaleraGuest, zone: string, willReceiveData: boolean): Promise<string | undefined> {
   const file = posix.join(zoneinfoFolder, zone);
@@ -122,8 +124,8 @@ async function findTimeZoneInData(guest: GaleraGuest, zone: string): Promise<str
 }
 
 /**
- * Checks whether a server knows a time zone. Returns true if the server does not respond, because it gets the setting
- * at its next start at the latest.
+ * Checks whether a server knows a time zone. Returns true if the query fails, so that an unresponsive server does not
+ * block the change. That server gets the setting at its next start.
  */
 const knowsTimeZone = (guest: GaleraGuest, zone: string): Promise<boolean> =>
   query(guest, `SELECT CONVERT_TZ('2000-01-01', '+00:00', '${zone.replace(/['\\]/g, "")}') IS NOT NULL`).then(
@@ -131,7 +133,10 @@ const knowsTimeZone = (guest: GaleraGuest, zone: string): Promise<boolean> =>
     () => true,
   );
 
-/** Throws if the member has data and an option changes that takes effect only when data is initialized. */
+/**
+ * Throws if the member already has data, and an option such as `innodb_page_size` would change. Such options are fixed
+ * when the data directory is initialized.
+ */
 async function refuseImmutableChange(guest: GaleraGuest, before: string, options: string): Promise<void> {
   const change = checkImmutableOptions(
     (name) => settingValueIn(before, name),
@@ -142,11 +147,12 @@ async function refuseImmutableChange(guest: GaleraGuest, before: string, options
 }
 
 /**
- * Creates the folders and loads the time zone that the settings need, because a server fails to start without them.
- * Throws an error that names each setting whose needs cannot be met.
+ * Creates the folders and loads the time zone that the settings need, because a server may fail to start without them.
+ * Throws an error that names each setting for which this fails.
  *
- * Two problems are only logged: a problem with a setting that the member already has, and a missing log folder on a new
- * disk (`before` is empty) if the serving members already use that setting. `peerOptions` is their option file.
+ * In two cases, the problem is only logged:
+ * - The setting is already in the member's current options (`before`).
+ * - The setting is already in another member's options (`peerOptions`), and the server can start without its folder.
  */
 export async function ensureSettingPrerequisites(
   guest: GaleraGuest,

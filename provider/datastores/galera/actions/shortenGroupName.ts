@@ -4,9 +4,8 @@ import { galeraGroupName } from "../settings/groupName";
 import { execute, query } from "../sql";
 
 /**
- * Shortens the group name of a single running member if it is too long for other members to join. The data and its
- * state UUID are kept, but client connections are closed. One statement sets both the name and the address, so that a
- * dropped connection cannot leave only one of them changed.
+ * Shortens `wsrep_cluster_name` if it is too long for other members to join. This applies only while exactly one member
+ * is running. The data and its state UUID are kept, but client connections are closed.
  */
 export async function shortenGroupName(context: GaleraContext, running: string[]): Promise<void> {
   const { cluster } = context.spec.owner;
@@ -18,6 +17,7 @@ export async function shortenGroupName(context: GaleraContext, running: string[]
   guest.log(
     `renaming the Galera group to ${galeraGroupName(cluster)}, because members cannot join a group whose name has ${group.length} bytes. Clients must reconnect`,
   );
+  // One statement sets both variables, so that a dropped connection cannot leave only one of them changed.
   await execute(
     guest,
     `SET GLOBAL wsrep_cluster_name = '${galeraGroupName(cluster)}', GLOBAL wsrep_cluster_address = 'gcomm://';`,

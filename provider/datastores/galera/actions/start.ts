@@ -42,9 +42,11 @@ const requireDataScript = sh`
 [ -s ${dataPath}/ibdata1 ] || { echo "no data in ${dataPath}" >&2; exit 1; }`;
 
 /**
- * A shell script that repairs grastate.dat after a crash during DDL, using the state UUID that InnoDB reported. Without
- * it, the bootstrap would generate a new UUID. It also deletes Galera's write-set cache: such data may be one statement
- * ahead of its position, so no member may join from it by incremental transfer.
+ * A shell script that restores the state UUID in grastate.dat after a crash during DDL. It takes the UUID from the
+ * position that InnoDB recovered. Otherwise, the bootstrap would generate a new UUID.
+ *
+ * The script also deletes the gcache, so that no member joins by incremental transfer (IST). After such a crash, the
+ * data may contain one statement more than its seqno says.
  */
 export const restoreStateUuidScript = `if [ ! -e ${dataPath}/${unsecuredMarkerFile} ] && ${noStateUuidCondition}; then
   history=$(grep -oE '[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}:[0-9]+' ${recoveredPositionFile} | tail -n 1 | cut -d : -f 1) || { echo "nobody tells to which history these data belong" >&2; exit 1; }
@@ -57,7 +59,8 @@ fi`;
 export const markSafeToBootstrapScript = `[ ! -s ${dataPath}/grastate.dat ] || sed -i 's/^safe_to_bootstrap: 0/safe_to_bootstrap: 1/' ${dataPath}/grastate.dat`;
 
 /**
- * Shell commands that clear the flags left by a killed bootstrap. Until a reboot, they make a start bootstrap again.
+ * Shell commands that clear the "new cluster" flags that a killed bootstrap leaves behind. While the flags are set, a
+ * normal start would bootstrap another cluster.
  */
 export const clearBootstrapFlagsScript =
   "rm -f /run/mariadb-wsrep-new-cluster; systemctl unset-environment _WSREP_NEW_CLUSTER";
@@ -71,7 +74,7 @@ const bootstrapScript = (
 ): string => sh`systemctl reset-failed ${guest.vendor.unit} ${bootstrapUnit} 2>/dev/null || true
 timeout ${startTimeoutSeconds} systemd-run --quiet --collect --wait --unit=${bootstrapUnit} galera_new_cluster || true`;
 
-/** Returns a script that starts a member as at boot. The member joins an existing cluster and never bootstraps one. */
+/** Returns a script that starts a member normally, so that it joins an existing cluster and never bootstraps one. */
 export function normalStartScript(guest: GaleraGuest): string {
   const { unit } = guest.vendor;
   return `${allowStartScript}\n${closePromiseScript}\nsystemctl reset-failed ${unit} 2>/dev/null || true; systemctl start --no-block ${unit}`;
@@ -90,8 +93,10 @@ export const startSingleMemberCluster = (cluster: GaleraContext, member: Member)
   startCluster(cluster, member, () => ":");
 
 /**
- * Bootstraps the cluster on one member, provided that no member is up. `prepareDataScript` returns the shell commands
- * that create or check its data. `abandonedJson` lists the data that a forced recovery abandons, by member name.
+ * Bootstraps the cluster on one member. Throws if any member is already running.
+ *
+ * `prepareDataScript` returns the shell commands that create or check the member's data. `abandonedJson` is set if the
+ * operator forced a recovery from this member. It is a JSON object whose keys are the members whose data is given up.
  */
 async function startCluster(
   cluster: GaleraContext,
@@ -135,9 +140,10 @@ async function refuseIfAnyMemberIsUp(cluster: GaleraContext): Promise<void> {
 }
 
 /**
- * Records a forced recovery in the volume markers before it takes effect, so that an interrupted run can still find the
- * data to move aside. Until that data is moved, its members do not start at boot, because joining the cluster would
- * erase it.
+ * Records on the members' volumes that the operator forced a recovery from one member, giving up the data of others. It
+ * runs before the bootstrap, so that the run after an interruption still knows which data to move aside.
+ *
+ * Those other members do not start at boot until their data is moved, because joining the cluster would erase it.
  */
 async function recordForcedRecovery(cluster: GaleraContext, member: Member, abandonedJson: string): Promise<void> {
   const { spec, leaving } = cluster;

@@ -7,12 +7,11 @@ import type { ActionHandler } from "./prepare";
 import { hasDatabaseStarted, databaseUnitState, wsrepStatusOf } from "../sql";
 import { guestOf, type GaleraGuest } from "../guest";
 
-/**
- * Stops a server, even one that is in a restart loop. First records whether the other members evicted it, because only
- * a running server reports that. The unit records this too, unless an older release of this package wrote it.
- */
+/** Stops a member's database server, even if it is in a restart loop. */
 export const stop: ActionHandler = async (cluster, { name }) => {
   const guest = await guestOf(cluster, name);
+  // Only a running server reports that it was evicted as inconsistent, so record that now. The systemd unit's stop hook
+  // does the same, but units from older releases of this package lack the hook.
   if ((await wsrepStatusOf(guest))?.local_state_comment === "Inconsistent") await guest.run(recordEvictionScript);
   await guest.run(`systemctl stop --no-block ${guest.vendor.unit}`);
   try {
@@ -31,9 +30,8 @@ const waitUntilStopped = (guest: GaleraGuest, seconds: number): Promise<void> =>
   });
 
 /**
- * Kills a server that was asked to stop while it was starting. MariaDB 10.11 may then join the cluster and hang in
- * init_slave, waiting for a thread that has exited. Killing it is safe: it never served a client, and the other members
- * have every write that it applied.
+ * Kills the server if it has not finished starting. MariaDB 10.11 can hang in `init_slave` when it is asked to stop
+ * during its start. The kill is safe: the server has not served any client, and the other members have all its writes.
  */
 async function killUnlessStarted(guest: GaleraGuest): Promise<void> {
   if (await hasDatabaseStarted(guest)) return;

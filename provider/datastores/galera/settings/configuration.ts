@@ -20,7 +20,8 @@ export function serverPackagesOf(guest: GaleraGuest): ServerPackages {
 }
 
 /**
- * Returns a member's packages as apt arguments, pinned so that apt fails if the desired major version is unavailable.
+ * Returns the packages to install, as apt arguments. The server's packages are pinned to the major version, so that apt
+ * fails if that version is unavailable.
  */
 export function packagesForVersion({ packages, families }: Vendor, version: string | undefined): string[] {
   const isServerPackage = (name: string) => name.startsWith(families[0]!);
@@ -28,22 +29,26 @@ export function packagesForVersion({ packages, families }: Vendor, version: stri
 }
 
 /**
- * The data directory. It is a subdirectory of the volume, so that a state transfer, which empties it, spares the
- * marker.
+ * The name of the database's data directory on the volume. A state transfer empties this directory, so it must not be
+ * the volume's root, which holds this package's own metadata file.
  */
 export const dataDirectory = "mysql";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
-/** A marker file in the data directory of a new cluster that clients cannot log in to yet. */
+/** A file in the data directory that exists until the administrator account of a new cluster has been created. */
 export const unsecuredMarkerFile = "unsecured";
 /**
- * A marker file in the data directory of a member that was evicted as inconsistent. Its data may hold the only copy of
- * some rows.
+ * A file in the data directory that records that Galera evicted the member as inconsistent. The member's data may hold
+ * the only copy of some rows.
  */
 export const evictedMarkerFile = "differs-from-others";
-/** A file that is recreated by every state transfer and by nothing else, relative to the volume's root. */
+/**
+ * A file that only a state transfer recreates, so it reveals whether one took place. The path is relative to the
+ * volume's root.
+ */
 export const stateTransferIndicatorFile = `${dataDirectory}/ibdata1`;
-/** The file in which `mariadb-upgrade` records the version of the system tables, followed by its name before 11.0. */
+/** The file in which `mariadb-upgrade` records the version of the system tables. */
 export const upgradeInfoFile = "mariadb_upgrade_info";
+/** The name of `mariadb_upgrade_info` before MariaDB 11.0. */
 export const legacyUpgradeInfoFile = "mysql_upgrade_info";
 /** A shell condition that holds if the member has no cluster state UUID, and so will request a full state transfer. */
 export const noStateUuidCondition = `! grep -q '^uuid: *[0-9a-f-]*[1-9a-f]' ${dataPath}/grastate.dat 2>/dev/null`;
@@ -61,7 +66,8 @@ export const recoveredPositionFile = "/run/datastores/position";
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /**
- * Returns a hash of the arguments, other than settings, that restart a member. The hash does not reveal their values.
+ * Returns a hash of `restartTrigger`, `upgradeTrigger` and `gcacheSize`. The hash goes into the options file, so that a
+ * change to any of them restarts the member without revealing their values.
  */
 function restartHash({ restartTrigger, upgradeTrigger, gcacheSize }: Options): string | undefined {
   const reasons = [
@@ -73,11 +79,10 @@ function restartHash({ restartTrigger, upgradeTrigger, gcacheSize }: Options): s
 }
 
 /**
- * Renders a member's options file, which also identifies the CA of its certificates. It contains no secrets.
- * `currentText` is the file that the member has now.
+ * Renders a member's options file. The file includes a hash of the trusted CAs, and contains no secrets.
  *
- * Earlier releases wrote some lines differently for the same arguments: a group name that is too long, and settings
- * copied verbatim. Such lines are preserved, because upgrading this package must not change any file by itself.
+ * `currentText` is the member's existing file. Earlier releases of this package wrote the group name and some settings
+ * differently. Such lines are kept as they are, so that upgrading the package does not change the file.
  */
 export function renderOptionsFile(
   spec: ClusterSpec<Options>,

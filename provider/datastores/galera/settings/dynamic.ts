@@ -4,9 +4,10 @@ import { baseOptionName } from "./spelling";
 import type { Vendor } from "../vendors/vendor";
 
 /**
- * The options that MariaDB can change at runtime with `SET GLOBAL`, for new connections. Debian's 10.11 and 11.8 both
- * report them as writable (information_schema.SYSTEM_VARIABLES, READ_ONLY), and accepted each when it was set to its
- * current value. A preview relies on this list alone. An update also asks the server before it applies a setting.
+ * The options that MariaDB can change at runtime with `SET GLOBAL`. Each was tested on Debian's 10.11 and 11.8: both
+ * report it as writable, and accept setting it to its current value.
+ *
+ * A preview relies on this list alone. An update also asks the server before it applies a setting.
  */
 const dynamicInMariadb = new Set(
   `

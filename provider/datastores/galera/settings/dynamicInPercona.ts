@@ -1,7 +1,7 @@
 /**
- * The options that Percona XtraDB Cluster 8.0 and 8.4 can change at runtime. The list has the options that MySQL 8.0.33
- * and 8.4.2 accepted when each was set to its current value, plus the Percona Server and replication options that are
- * documented as dynamic (psmysql-docs, pxc-docs: lists of variables).
+ * The options that Percona XtraDB Cluster 8.0 and 8.4 can change at runtime. The list has two sources:
+ * - Options that MySQL 8.0.33 and 8.4.2 accepted when each was set to its current value.
+ * - Percona Server and replication options that Percona documents as dynamic (psmysql-docs and pxc-docs).
  */
 export const dynamicInPercona = new Set(
   `

@@ -5,10 +5,10 @@ import { baseOptionName, unquoted } from "./spelling";
 import type { GaleraGuest } from "../guest";
 
 /**
- * The options that are fixed when the data is initialized, with their defaults. With another page size the server
- * cannot open the data. With another `lower_case_table_names` it cannot find tables whose names have capitals.
+ * The options that cannot change after the data directory is initialized, with their defaults. With another page size,
+ * the server cannot open the data. With another `lower_case_table_names`, it cannot find tables with capital letters.
  *
- * All InnoDB and Aria options were tested on 10.11 and 11.8. The number of undo tablespaces and the checksums can
+ * All other InnoDB and Aria options were tested on 10.11 and 11.8. The undo tablespace count and the checksums can
  * change later. Aria's block size must always be the default, because `mariadb-backup` cannot copy its files otherwise.
  */
 const immutableDefaults: Record<string, string> = { innodb_page_size: "16K", lower_case_table_names: "0" };
@@ -16,13 +16,13 @@ const immutableDefaults: Record<string, string> = { innodb_page_size: "16K", low
 const spellings = Object.keys(immutableDefaults)
   .map((name) => name.replaceAll("_", "[-_]"))
   .join("|");
-/** A pattern that matches these options, in any spelling, in the output of `my_print_defaults`. */
+/** A pattern that matches the options in `immutableDefaults`, in any spelling, in the output of `my_print_defaults`. */
 const immutableOptionPattern = `^--(loose[-_])*(${spellings})=`;
 
 /**
- * Returns shell commands that initialize a new cluster's data in a directory. They take the immutable options from the
- * server's option files. For MariaDB they also load the time zone tables, without which the server cannot start with a
- * named time zone.
+ * Returns shell commands that initialize a new cluster's data directory. Options such as `innodb_page_size` are taken
+ * from the server's option files. On MariaDB, the commands also load the time zone tables, because a server cannot
+ * start with a named time zone otherwise.
  */
 export const initializeDataScript = (guest: GaleraGuest, folder: string): string =>
   guest.vendor.name === "percona" ? initializePerconaScript(folder) : initializeMariadbScript(folder);
@@ -34,10 +34,7 @@ if [ -d /usr/share/zoneinfo ] && mariadb-tzinfo-to-sql --skip-write-binlog /usr/
 mariadb-install-db --no-defaults $lasting --user=mysql --datadir=${folder} --skip-test-db --auth-root-authentication-method=socket --auth-root-socket-user=root --extra-file="$more" >/dev/null
 rm -f "$more"`;
 
-/**
- * Returns the initialization commands for Percona XtraDB Cluster. root@localhost needs no password from the first
- * start.
- */
+/** Returns shell commands that initialize a Percona data directory, with passwordless socket login for root. */
 const initializePerconaScript = (folder: string): string => sh`
 lasting=$(my_print_defaults mysqld | grep -iE ${immutableOptionPattern} || true)
 root=$(mktemp /run/datastores/root.XXXXXX)
@@ -76,7 +73,10 @@ const lookupIn =
   (name) =>
     Object.entries(configuration).findLast(([key]) => baseOptionName(key) === name)?.[1];
 
-/** Returns an error message if the new configuration changes an option that is fixed by the cluster's existing data. */
+/**
+ * Returns an error message if the new `configuration` changes an option that cannot change once the cluster has data,
+ * such as `innodb_page_size`.
+ */
 export const checkConfigurationChange = (
   previous: Pick<Options, "configuration">,
   desired: Pick<Options, "configuration">,

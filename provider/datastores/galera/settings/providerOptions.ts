@@ -50,7 +50,7 @@ const allowedOptions = new Map([
   ...defineOptions(false, buffer, { "socket.recv_buf_size": "auto", "socket.send_buf_size": "auto" }),
 ]);
 
-/** The reasons why users cannot set the other provider options, by name prefix. */
+/** The reasons why users cannot set certain Galera provider options, by pattern of the option name. */
 const forbiddenReasons: [RegExp, string][] = [
   [/^gcache\.size$/, "`gcacheSize` sets it"],
   [/^socket\.(ssl|dynamic)/, "replication uses the cluster's own certificates"],
@@ -131,8 +131,8 @@ function findInvalidOptions(text: string): string[] {
 type Setting = [name: string, value: string | number | boolean];
 
 /**
- * Adds `sync_binlog = 1` if the binary log is on and the user has not set `sync_binlog`. At startup, MariaDB rolls back
- * transactions that are missing from the binary log, so with the default a power loss would lose acknowledged commits.
+ * Adds `sync_binlog = 1` if the binary log is on and the user has not set `sync_binlog`. Otherwise, a power loss could
+ * lose acknowledged commits: at startup, MariaDB rolls back transactions that are missing from the binary log.
  */
 function withSyncedBinlog(settings: Setting[]): Setting[] {
   const log = settings.findLast(([key]) => baseOptionName(key) === "log_bin");

@@ -1,8 +1,8 @@
 import { baseOptionName, normalizeOptionName } from "./spelling";
 
 /**
- * The removed options that keep each major version from starting, found by comparing `--help --verbose` between
- * versions. Removed options that MariaDB merely ignores, such as `innodb_defragment`, are not listed.
+ * For each major version of MariaDB, the removed options that prevent the server from starting. They were found by
+ * comparing `--help --verbose` between versions. Removed options that MariaDB merely ignores are not listed.
  */
 const removedOptions: Record<string, string[]> = {
   "11.4": ["innodb_change_buffer_max_size", "old_alter_table"],

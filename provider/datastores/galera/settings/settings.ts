@@ -52,7 +52,7 @@ export async function settingsNeedingRestart(guest: GaleraGuest, settings: strin
   return settings.filter((key) => !types.has(key));
 }
 
-/** Returns the types of the given settings that the server can change at runtime. */
+/** Returns the variable type of each given setting. Settings that cannot be changed at runtime are omitted. */
 async function dynamicSettingTypes(guest: GaleraGuest, settings: string[]): Promise<Map<string, string>> {
   const live = settings.filter((key) => key !== restartTriggerKey && !needsRestart(key, guest.vendor.name));
   const parts = live.filter(isProviderOption).map((key): [string, string] => [key, providerOptionsSetting]);
@@ -62,7 +62,7 @@ async function dynamicSettingTypes(guest: GaleraGuest, settings: string[]): Prom
   return new Map([...parts, ...types.map(([name, type]): [string, string] => [variables.get(name) ?? name, type])]);
 }
 
-/** Returns the types of the given variables that MariaDB can change at runtime. */
+/** Asks MariaDB for the type of each given variable. Read-only variables are omitted. */
 async function typesInMariadb(guest: GaleraGuest, variables: string[]): Promise<[string, string][]> {
   const listed = variables.map(quoteSqlString).join(", ");
   const rows = await query(
@@ -99,8 +99,8 @@ const variableName = (key: string): string =>
   isProviderOption(key) ? providerOptionVariable(key) : systemVariableName(key);
 
 /**
- * Returns the options that a server runs with after the dynamic settings in `options` are applied. The `staticSettings`
- * keep their values from `running` until the next restart.
+ * Returns the options that a server runs with after a change is applied without a restart. Dynamic settings take their
+ * new values from `options`. The `staticSettings` keep their old values from `running`.
  */
 export function optionsAfterLiveChanges(running: string, options: string, staticSettings: string[]): string {
   const [before, after] = [parseSettings(running), parseSettings(options)];
@@ -126,11 +126,10 @@ interface RequestedSetting {
 const maxAttempts = 3;
 
 /**
- * Applies the dynamic settings in `desired` to a running server, and resets the ones that were removed since
- * `previous`. Each gets the value that the server reports for its next start: a size becomes a number, and a removed
- * setting returns to Debian's or MariaDB's default.
+ * Applies the dynamic settings in `desired` to a running server. Each setting gets the value that it would have after a
+ * restart, so a setting that was removed since `previous` returns to its default.
  *
- * All settings are attempted even if one fails. Then this logs the values that the server adjusted, and throws if it
+ * All settings are attempted, even if one fails. Logs the values that the server adjusted, and throws if the server
  * rejected any.
  */
 export async function applyDynamicSettings(guest: GaleraGuest, previous: string, desired: string): Promise<void> {
@@ -165,7 +164,10 @@ export async function applyDynamicSettings(guest: GaleraGuest, previous: string,
   if (result.errors.size > 0) throw new Error([...result.errors.values()].join("; "));
 }
 
-/** Returns a setting's sort order. A file or directory must be set before the switch that starts writing to it. */
+/**
+ * Returns the position at which a setting is applied. Paths come first and booleans last, so that a log's file is set
+ * before the log is turned on.
+ */
 function applyOrder({ key, type }: RequestedSetting): number {
   if (/_(file|path|dir)$|tmpdir$/.test(key)) return 0;
   return type === "BOOLEAN" ? 2 : 1;
@@ -210,7 +212,10 @@ function setStatement({ key, type, value }: RequestedSetting): string {
   return `SET GLOBAL ${variableName(key)} = ${sqlLiteral(type, value)};`;
 }
 
-/** Checks whether a server has the requested value. A list may have extra items, because `ANSI` expands to others. */
+/**
+ * Checks whether a setting's actual value matches the requested one. A list value may have extra items, because the
+ * server expands items such as `sql_mode=ANSI`.
+ */
 function hasRequestedValue({ type, value }: RequestedSetting, actual: string | undefined): boolean {
   if (actual === undefined || value === noDefaultValueText) return true;
   if (type === "BOOLEAN") return /^(1|ON|TRUE)$/i.test(actual) === /^(1|ON|TRUE)$/i.test(value);
@@ -247,9 +252,10 @@ async function valuesAtNextStart(
 }
 
 /**
- * Returns the values that a server would start with, for the given variables that it knows. `server` is the shell
- * command that runs the server, and `input` is its standard input. Booleans are returned as ON and OFF, which `SET`
- * accepts.
+ * Returns the values that the given variables would have if the server started now. Unknown variables are omitted, and
+ * booleans are returned as ON or OFF.
+ *
+ * `server` is the shell command that runs the server program, and `input` is that command's standard input.
  */
 export async function queryStartupValues(
   guest: GaleraGuest,
@@ -282,8 +288,8 @@ export async function queryStartupValues(
 }
 
 /**
- * Adds the manually installed plugins to the options. A server that is run without its tables would not know these
- * plugins or their settings.
+ * Adds a `plugin_load_add` line to the options for each plugin in `mysql.plugin`. A server that only validates options
+ * does not read that table, so it would not recognize the settings of these plugins.
  */
 export async function withInstalledPlugins(guest: GaleraGuest, options: string): Promise<string> {
   const rows = await query(guest, "SELECT DISTINCT dl FROM mysql.plugin").catch(() => "");
@@ -298,10 +304,12 @@ export async function withInstalledPlugins(guest: GaleraGuest, options: string):
 }
 
 /**
- * Returns a shell script whose last command runs the server, so that flags can be appended. The server reads the
- * options on standard input as the service would: in place of its options file, together with the image's own files.
- * The real options file is not changed. If a server is running, a temporary data directory is used, because a second
- * server would report the open tables as corrupt.
+ * Returns a shell script that runs the server program with trial options, which it reads from standard input. The
+ * caller appends flags such as `--help --verbose`.
+ *
+ * The trial options replace this package's options file for that one process, and the image's own option files still
+ * apply. If a server is already running, the script uses a temporary data directory, because a second server would
+ * report the open tables as corrupt.
  */
 export function serverWithOptionsScript(guest: GaleraGuest): string {
   const { daemon, optionsFile } = guest.vendor;

@@ -48,9 +48,8 @@ const optionsWithoutTrue = new Set(
 );
 
 /**
- * The lines that turn on options whose value is a file name, so that no file is named `true` or `ON`. The binary log
- * gets the name that MariaDB would choose under Debian's unit. It is set explicitly, because MariaDB otherwise warns at
- * every start.
+ * The lines that enable `log_bin` and `log_error` when the user sets them to `true` or `ON`. MariaDB would take that
+ * word as a file name. The binary log's default name is given explicitly, to avoid a warning at every start.
  */
 const fileOptionOnLines = new Map([
   ["log_bin", 'log_bin = "mysqld-bin"'],
@@ -58,7 +57,8 @@ const fileOptionOnLines = new Map([
 ]);
 
 /**
- * The prefixes that MariaDB accepts before an option name, in any number. Only `loose` leaves the meaning unchanged.
+ * Matches one prefix that MariaDB accepts before an option name. Prefixes can be combined. All except `loose` change
+ * the option's meaning.
  */
 const prefixes = /^(?:(loose)_|(skip|disable|enable|maximum|autoset)_)/;
 
@@ -84,8 +84,8 @@ export const verbatimOptionLine = (option: string, value: string | number | bool
   `${option} = ${escapeMariadbValue(value)}`;
 
 /**
- * Returns an options file line that has the effect that the user intends. The value is translated only if MariaDB would
- * not understand it as given.
+ * Formats a user's setting as a line of an options file. A value that MariaDB would misread is translated: for example,
+ * `sync_binlog: true` becomes 1.
  */
 export function settingLine(option: string, value: string | number | boolean): string {
   const name = baseOptionName(option);

@@ -9,8 +9,8 @@ import {
 import { baseOptionName, normalizeOptionName } from "./spelling";
 
 /**
- * Returns the settings that the desired server version may not know. The server accepts any prefix of an option's name,
- * and ignores unknown options that start with `loose_`.
+ * Returns the settings whose names the desired server version may not recognize. Abbreviated names and names that start
+ * with `loose_` are not reported, because the server accepts both.
  */
 export const unknownSettings = (settings: string[], desired: Software): UnknownSetting[] =>
   checkSettingNames(

@@ -2,9 +2,10 @@ import { serverWithOptionsScript, withInstalledPlugins } from "./settings";
 import type { GaleraGuest } from "../guest";
 
 /**
- * Checks whether the installed server would start with these options. Only the server knows all valid names and values.
- * It also reads the image's own option files, which may load plugins. Returns an error message if the server rejects
- * the options, and logs its warnings about values that it would adjust.
+ * Asks the installed server whether it would start with these options. Returns an error message if it would not, and
+ * logs its warnings.
+ *
+ * Only the server can decide this, because the image's own option files may load plugins with further options.
  */
 export async function validateOptionsOnServer(guest: GaleraGuest, text: string): Promise<string | undefined> {
   const validate = async (options: string) =>
@@ -25,7 +26,7 @@ export async function validateOptionsOnServer(guest: GaleraGuest, text: string):
 }
 
 const invalidBooleanWarning = /was not recognized\. Set to OFF\.$/;
-/** Warnings that the user's settings did not cause: about the shell's limits, unopened tables, and package defaults. */
+/** Warnings that are not caused by the user's settings, and are therefore not logged. */
 const irrelevantWarnings = /max_open_files|mysql\.plugin table|'(binlog_format|wsrep_slave_threads)' is deprecated/;
 
 /**

@@ -19,13 +19,14 @@ const [versionFile, legacyVersionFile] = [upgradeInfoFile, legacyUpgradeInfoFile
   (file) => `${dataPath}/${file}`,
 ) as [string, string];
 /**
- * Returns a shell condition that holds if the tables have at least the installed server's major version. `atLeast` is
- * the dpkg operator: `ge-nl` also accepts an unrecorded version.
+ * Returns a shell condition that holds if the tables are not older than the installed server's major version. `atLeast`
+ * is the dpkg comparison operator. With `ge-nl`, the condition also holds if no table version is recorded.
  */
 const tablesMatchServer = (atLeast: "ge" | "ge-nl"): string =>
   `dpkg --compare-versions "$(cat ${versionFile} 2>/dev/null || cat ${legacyVersionFile} 2>/dev/null || true)" ${atLeast} "$(${printMajorVersionScript("mariadb-server")} || true)"`;
 /**
- * A shell condition that holds if the member has no data, or has no cluster state UUID and so will replace its data.
+ * A shell condition that holds if the member has no data, or if a full state transfer will replace its data because it
+ * has no state UUID.
  */
 const hasNoDataToKeep = `[ ! -e ${dataPath}/${stateTransferIndicatorFile.split("/")[1]!} ] || ${noStateUuidCondition}`;
 /** A shell condition that holds if no table needs an upgrade. Tables with no recorded version count as outdated. */
@@ -35,16 +36,16 @@ const tablesAreCurrent = `{ ${hasNoDataToKeep} || ${tablesMatchServer("ge")}; }`
 const checkTablesCommand = (options: string): string =>
   `mariadb-check ${options} --all-databases --check-upgrade --skip-write-binlog --silent`;
 /**
- * Returns a shell command that sets `$old` to the names of the tables that still need an upgrade. This takes a separate
- * check, because the upgrade itself prints every table that it started on.
+ * Returns a shell command that sets `$old` to the names of the tables that still need an upgrade. The upgrade's own
+ * output cannot be used for this, because it also lists the tables that were upgraded successfully.
  */
 const findOutdatedTables = (options = ""): string =>
   `old=$(${checkTablesCommand(options)} | sed -n 's/ *Needs upgrade with.*//p' | paste -sd ,)`;
 const printOutdatedTables = 'echo "still of the former version: $old" >&2';
 
 /**
- * Flags that override client-oriented settings which could keep the server from copying a table. For example, a
- * `sql_mode` may reject zero dates that the table already contains.
+ * Server flags for the table upgrade. They override user settings that could make rebuilding a table fail. For example,
+ * the user's `sql_mode` may reject zero dates that the table already contains.
  */
 const permissiveFlags =
   "--sql-mode=STRICT_TRANS_TABLES,NO_ENGINE_SUBSTITUTION --max-statement-time=0 --transaction-read-only=OFF --max-allowed-packet=1G";
@@ -64,8 +65,8 @@ const crashUnsafeTables = [
 ];
 
 /**
- * Returns shell commands that rebuild any of these tables that is corrupt, on this member only. A corrupt one makes
- * every upgrade fail. These tables hold no user data.
+ * Returns shell commands that rebuild corrupt statistics and help tables, on this member only. These system tables hold
+ * no user data, but a corrupt one makes every upgrade fail.
  */
 const repairCrashUnsafeTables = (options = ""): string =>
   `for table in $(mariadb ${options} --batch -e 'CHECK TABLE ${crashUnsafeTables.join(", ")}' mysql | awk '$NF == "Corrupt" { print $1 }'); do
@@ -101,9 +102,11 @@ sync -f ${dataPath}
 exit $ended`;
 
 /**
- * Upgrades the tables of a stopped member whose data is from an older major version, before it joins the cluster. Until
- * then, a system-versioned table from 10.11 appears empty on 11.8, and a replicated write to it gets the member
- * evicted. Returns true if an upgrade was needed.
+ * Upgrades the tables of a stopped member whose data is from an older major version. Returns true if an upgrade was
+ * needed.
+ *
+ * This must happen before the member joins the cluster. On 11.8, a system-versioned table from 10.11 appears empty
+ * until it is upgraded, and a replicated write to that table gets the member evicted.
  */
 export async function upgradeTables(guest: GaleraGuest): Promise<boolean> {
   if (guest.vendor.upgradesItself) return false;
@@ -118,9 +121,8 @@ export async function upgradeTables(guest: GaleraGuest): Promise<boolean> {
 }
 
 /**
- * A shell script that upgrades the system tables of a running server if needed. If any table is still outdated
- * afterwards, it records that an upgrade is pending. The next run then checks again, and the member's next start begins
- * with the upgrade.
+ * A shell script that upgrades the system tables of a running server if needed. If a table is still outdated
+ * afterwards, the script records the table version as 0.0 and fails. The next run or start then retries the upgrade.
  */
 const onlineUpgradeScript = `set -o pipefail
 ${repairCrashUnsafeTables()}
@@ -130,8 +132,8 @@ ${findOutdatedTables()} || exit
 [ -z "$old" ] || { printf 0.0 >${versionFile}; ${printOutdatedTables}; exit 1; }`;
 
 /**
- * Ensures that the tables of a running server are upgraded. Debian starts the upgrade in the background at startup, but
- * records it as done even if it failed.
+ * Makes sure that the tables of a running server are upgraded. Debian's own background upgrade cannot be relied on,
+ * because it records success even if it failed.
  */
 export async function upgradeSystemTables(guest: GaleraGuest): Promise<void> {
   if (guest.vendor.upgradesItself) return;
@@ -144,8 +146,8 @@ export async function upgradeSystemTables(guest: GaleraGuest): Promise<void> {
 }
 
 /**
- * Waits for Debian's background upgrade, then repairs the system tables and syncs them to disk. Debian upgrades them
- * after every state transfer, because the transfer does not record their version.
+ * Waits for Debian's background `mariadb-upgrade`, then repairs the system tables and syncs them to disk. Debian runs
+ * that upgrade after every state transfer, because the received data does not record the version of its tables.
  */
 export async function repairAndSyncSystemTables(guest: GaleraGuest): Promise<void> {
   if (guest.vendor.upgradesItself) return;

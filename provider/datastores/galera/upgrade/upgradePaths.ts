@@ -5,8 +5,8 @@ import type { Options } from "../options";
 import { isServing, type Status } from "../status";
 
 /**
- * The supported rolling upgrades, from one long-term release to a later one (MariaDB: Upgrading Galera Cluster, and
- * Upgrading Between Major MariaDB Versions).
+ * The supported rolling upgrades for each vendor, from one long-term release to a later one. MariaDB lists them in
+ * "Upgrading Galera Cluster" and "Upgrading Between Major MariaDB Versions".
  */
 export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
   mariadb: {
@@ -20,12 +20,11 @@ export const upgradePaths: Record<Options["vendor"], UpgradePaths> = {
 };
 
 /**
- * Plans the step that switches all members to the new version's defaults, at the end of the run that upgrades the last
- * member. Until then all members use the older version's defaults, so that a statement creates the same tables
- * everywhere.
+ * Plans the last step of a major upgrade, which switches all members to the new version's default settings, such as the
+ * collation. Until then, all members use the old defaults, so that a statement creates the same table everywhere.
  *
- * No step is planned while a canary rollout defers other members, whose versions are not reported. Percona members
- * always use their own version's defaults.
+ * No step is planned while a canary rollout has upgraded only some members. None is planned for Percona either, whose
+ * members always use their own version's defaults.
  */
 export function planSwitchToNewDefaults(
   { members, vendor }: Desired,

@@ -9,16 +9,16 @@ import { execute, quoteSqlString } from "../sql";
 import { guestOf, type GaleraGuest } from "../guest";
 
 /**
- * The setting that is always overridden, so that each character set keeps its old default collation. With the default
- * of MariaDB 11.8, members diverge: `ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4` gives a table
- * utf8mb4_uca1400_ai_ci on the member that receives the statement, and utf8mb4_general_ci on all others. The members
- * then reject different rows.
+ * The one setting whose default is always overridden, so that each character set keeps its old default collation.
+ *
+ * MariaDB 11.8's default makes members diverge. `ALTER TABLE … CONVERT TO CHARACTER SET utf8mb4` would choose
+ * utf8mb4_uca1400_ai_ci on the member that receives the statement, but utf8mb4_general_ci on all others.
  */
 const alwaysOverridden = "character_set_collations";
 
 /**
- * The settings whose defaults differ between major versions, so that the same statement produces different tables or
- * rows. All members switch to the new defaults together, once all of them have the new version.
+ * The settings whose defaults differ between major versions of MariaDB. Members with different values would produce
+ * different tables or rows from the same statement. So all members keep the old defaults until all are upgraded.
  */
 export const versionDependentSettings = [
   alwaysOverridden,
@@ -28,20 +28,22 @@ export const versionDependentSettings = [
 ];
 
 /**
- * The options file for these settings. It is read before the main options file, so that `configuration` overrides it.
+ * The options file that keeps version-dependent defaults, such as the collation, the same on all members. It is read
+ * before the main options file, so the user's `configuration` overrides it.
  */
 export const versionDefaultsFile = "/etc/mysql/mariadb.conf.d/98-datastore-versions.cnf";
 
 const pendingMarker = "# The server that runs is still to be given these.";
 const olderDefaultsPattern = `^(collation_server|${pendingMarker})`;
 /**
- * A shell condition that holds if a member has an older version's defaults, or has not finished switching from them.
+ * A shell condition that holds if an upgraded member still uses the default settings of the previous major version. It
+ * also holds if the switch to the new defaults was interrupted.
  */
 export const olderDefaultsCondition = sh`grep -Eqs ${olderDefaultsPattern} ${versionDefaultsFile}`;
 
 type Settings = Map<string, string>;
 
-/** A member's major version and the state of its version defaults file. */
+/** A member's major version, and whether it overrides its default settings with those of an older version. */
 interface DefaultsStatus {
   guest: GaleraGuest;
   version?: string;
@@ -50,12 +52,12 @@ interface DefaultsStatus {
 }
 
 /**
- * Keeps the version-dependent defaults the same on all members. A member uses an older version's defaults while any
- * other member has that version, and its own once all are upgraded.
+ * Keeps version-dependent defaults, such as the collation, the same on all members during a major upgrade:
+ * - While any other member has an older version, this member uses that version's defaults.
+ * - Once all members are upgraded, a running member switches to its own version's defaults, without a restart.
+ * - A stopped member copies the defaults that the other members use.
  *
- * If the server is running (`isRunning`), the defaults apply at once to new connections. A stopped member copies the
- * defaults that the others use. A cluster that was created without the defaults file is left unchanged unless its
- * members have different versions.
+ * An existing cluster that has no file for these defaults gets one only when its members have different versions.
  */
 export async function alignVersionDefaults(
   cluster: GaleraContext,
@@ -81,7 +83,10 @@ export async function alignVersionDefaults(
   if (self.hasOlder || isNew) await useOwnVersionDefaults(guest, isRunning);
 }
 
-/** Returns the other members whose versions matter. A member that is being removed matters while it is running. */
+/**
+ * Returns the other members whose versions must be considered. Members that are being removed are included as long as
+ * they serve clients.
+ */
 async function relevantPeers(cluster: GaleraContext, name: string): Promise<string[]> {
   const leaving = await findServingMembers(cluster, memberNamesOf({ members: cluster.leaving }));
   return [...memberNamesOf(cluster.spec), ...leaving].filter((other) => other !== name);
@@ -101,8 +106,8 @@ function findDefaultsSource(
 }
 
 /**
- * Switches a member to its own version's defaults. The file is marked as pending until the running server has them, so
- * that the next run can finish the switch after an interruption.
+ * Switches a member to the default settings of its own major version. A comment in the options file marks the switch as
+ * pending until the running server has the new values. After an interruption, the next run sees it and finishes.
  */
 async function useOwnVersionDefaults(guest: GaleraGuest, isRunning: boolean): Promise<void> {
   await writeSettings(guest, new Map(), isRunning);
@@ -121,7 +126,10 @@ async function observeDefaults(guest: GaleraGuest): Promise<DefaultsStatus> {
   return { guest, hasFile: alike === "yes", hasOlder: older === "yes", ...(version && { version }) };
 }
 
-/** Writes the settings that the member's server knows, always including `character_set_collations` if it is known. */
+/**
+ * Writes the options file for version-dependent defaults, and returns true if it changed. Settings that the member's
+ * server does not know are omitted. `character_set_collations` is added if the server knows it.
+ */
 async function writeSettings(guest: GaleraGuest, settings: Settings, isPending = false): Promise<boolean> {
   const known = await readStartupValues(guest);
   const lines = [...new Map([[alwaysOverridden, ""], ...settings])]

@@ -5,7 +5,7 @@ type Configuration = Record<string, string | number | boolean>;
 /** The supported major versions of Percona XtraDB Cluster. */
 export const perconaVersions = ["8.0", "8.4"];
 
-/** Percona settings that the package manages, in addition to those common to both vendors, each with the reason. */
+/** The Percona-specific settings that users cannot set, each with the reason. */
 const managedSettings: Record<string, string> = {
   pxc_encrypt_cluster_traffic: "members with different values cannot connect to each other",
   pxc_maint_mode: "it is meant for a single member, and would take all members out of a proxy",

@@ -22,9 +22,10 @@ systemctl set-environment _WSREP_START_POSITION="$position"
 };
 
 /**
- * A script that bootstraps a cluster like MariaDB's script of the same name, for the provider and for operators.
- * Percona's `mysql@bootstrap` unit is masked: a server in that unit would bypass the start guards, and its member would
- * appear to be down.
+ * A `galera_new_cluster` script for Percona, which bootstraps a cluster like MariaDB's script of that name.
+ *
+ * It replaces Percona's `mysql@bootstrap` unit, which is masked. A server in that unit would bypass this package's
+ * checks against unsafe starts, and would be reported as down.
  */
 const bootstrapScript: UnitScript = {
   path: "/usr/local/sbin/galera_new_cluster",
@@ -38,12 +39,12 @@ exit $ended
 };
 
 /**
- * Lines that make the unit of Percona XtraDB Cluster start like MariaDB's: a member can join with one-time options, and
- * the same unit can bootstrap a cluster.
+ * systemd unit lines that make Percona XtraDB Cluster start the way MariaDB does. A member can then join with one-time
+ * options, and the same unit can bootstrap a cluster.
  *
- * They replace Percona's own pre-start commands, which would initialize data on a member that should receive it from a
- * donor. In the first minutes after a boot, those commands also refuse to start a member that lost power
- * (`build-ps/debian/extra/mysql.service` and `mysql-systemd`).
+ * They replace Percona's own pre-start commands (`build-ps/debian/extra/mysql.service`), which have two problems:
+ * - They initialize data on a member that should receive it from a donor.
+ * - In the first minutes after a boot, they refuse to start a member that lost power (see `mysql-systemd`).
  */
 const startLines = [
   "RuntimeDirectory=mysqld",
@@ -54,8 +55,8 @@ const startLines = [
 ];
 
 /**
- * Lines that clear Percona's own commands. Its `ExecStop` would stop the server before the eviction check runs, and
- * systemd stops the server anyway.
+ * systemd unit lines that clear Percona's own `ExecStartPre` and `ExecStop`. Its `ExecStop` would stop the server
+ * before this package can ask whether the member was evicted. systemd stops the server anyway.
  */
 const resetLines = ["ExecStartPre=", "ExecStop="];
 

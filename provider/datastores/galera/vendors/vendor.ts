@@ -15,10 +15,11 @@ export interface Vendor {
   families: string[];
   /** The server's interdependent packages, as patterns for apt preferences. */
   related: string[];
-  /** The unit that runs the server. */
+  /** The systemd unit that runs the server. */
   unit: string;
-  /** The names of the client program and the server program. */
+  /** The name of the SQL client program. */
   client: string;
+  /** The name of the server program. */
   daemon: string;
   /** The client option that verifies the server's certificate. */
   verify: string;
@@ -26,13 +27,15 @@ export interface Vendor {
   optionsFile: string;
   /** The table of accounts. */
   users: string;
-  /** The vendor's other units, which are masked because they would take the port or run an unmonitored server. */
+  /**
+   * The vendor's other systemd units. They are masked, because they would take the port or run an unmonitored server.
+   */
   masked: string[];
   /**
-   * The statements that begin each of the provider's sessions, so that settings meant for clients do not affect it.
-   * Another `sql_mode` would change the meaning of its statements, and a global limit could block the statement that
-   * lifts it. Reads do not wait for replication, so that a lagging member can be diagnosed. `GRANT` cannot implicitly
-   * create a user, which would have no password.
+   * The SQL statements that begin each of the provider's sessions. They override global settings meant for clients:
+   * - `sql_mode` is fixed, so that statements keep their meaning and `GRANT` cannot create a user without a password.
+   * - Query limits are lifted, because a limit could block the statement that removes it.
+   * - Reads do not wait for replication, so that a lagging member can be diagnosed.
    */
   sessionStart: string;
   /** The command that makes the server print the Galera position of its data and exit. */
@@ -45,7 +48,7 @@ export interface Vendor {
   zones: { file: string; row(name: string): string };
   /** The file in the data directory where a donor logs why a state transfer failed. */
   donorLog: string;
-  /** The MiB needed in addition to the buffer pool, for connections, dictionaries and writes in progress. */
+  /** The memory that the server needs in addition to the buffer pool, in MiB. */
   memory: number;
   /** Returns the vendor's apt repository, if Debian lacks its packages. The version defaults to the newest. */
   repository?(version: string | undefined, suite: string): AptSource;
@@ -80,7 +83,7 @@ export const mariadb: Vendor = {
   upgradesItself: false,
 };
 
-/** The settings for Percona XtraDB Cluster. `docs/percona.md` cites the source of each difference from MariaDB. */
+/** The names and behavior of Percona XtraDB Cluster. `docs/percona.md` cites a source for each difference. */
 export const percona: Vendor = {
   name: "percona",
   title: "Percona XtraDB Cluster",
