@@ -273,7 +273,7 @@ async function applyRuntimeSettings(guest: GaleraGuest, running: string, options
   await applyDynamicSettings(guest, running, options).catch((error) => {
     if (restartOnlySettings.length === 0)
       throw new Error(
-        `cannot apply a setting while ${guest.vendor.title} is running on ${guest.name}: ${errorMessage(error)}. Fix the setting in \`configuration\`. Or also change \`restartTrigger\`, to apply it with a restart`,
+        `cannot apply a setting while ${guest.vendor.title} is running on ${guest.name}: ${errorMessage(error)}. Fix the setting in \`configuration\`. If its value is valid, change \`restartTrigger\` to apply it with a restart`,
       );
     guest.log(`${errorMessage(error)}. The setting takes effect after the restart`);
   });
@@ -324,7 +324,7 @@ export async function throwIfOptionsAreInvalid(
   const others = before === "" ? await findServingMembers(cluster, allMemberNames(cluster)) : [];
   if (others.length > 0 && (await versionLacksOption(cluster, guest, others[0]!, options)))
     throw new Error(
-      `${rejection}. Or revert \`version\` and \`image\`, because the new version has not opened the data yet`,
+      `${rejection}. You can still revert \`version\` and \`image\` instead, because the data has not been upgraded yet`,
     );
   const isTolerated = before === "" ? others.length > 0 : (await validateOptionsOnServer(guest, before)) === rejection;
   if (!isTolerated) throw new Error(rejection);

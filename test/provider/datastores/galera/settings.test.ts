@@ -298,7 +298,7 @@ describe("galera settings", () => {
         );
         await rejects(
           configure(),
-          /cannot apply a setting while MariaDB is running on db-2: .*can't be set to the value of 'NONE'\. Fix the setting in `configuration`\. Or also change `restartTrigger`, to apply it with a restart/,
+          /cannot apply a setting while MariaDB is running on db-2: .*can't be set to the value of 'NONE'\. Fix the setting in `configuration`\. If its value is valid, change `restartTrigger` to apply it with a restart/,
         );
         equal(files.get(optionsFile), textOf({}));
         // The attempt may still have taken effect, so reverting the setting must reset it.
