@@ -97,7 +97,7 @@ const checkNoPrimaryComponent: Rule = ({ counted: statuses }) =>
 const checkNoMemberIsForgotten: Rule = ({ counted: statuses, forgotten }) =>
   forgotten.length > 0 &&
   new Refused(
-    "cannot forget a member while no cluster is running",
+    "cannot forget an unreachable member while no cluster is running, because it may have the newest data",
     `${describeMembers(statuses)}; ${forgotten.join(", ")} cannot be observed`,
     "start the servers of the members in `forget`, so that their data can be inspected. Or bootstrap the cluster yourself: stop MariaDB on all remaining members, then run `galera_new_cluster` on the one with the newest data",
   );
@@ -157,7 +157,7 @@ export function checkDonorVersion(
     "join the member first, with the `version` and `image` that the other members have. Then change both in a separate `pulumi up`";
   const wasOpenedByNewVersion = emptyJoiners.some((name) => preparedStatusOf(name).writtenBy === desiredVersion);
   return new Refused(
-    "cannot join a member without data unless a donor runs the same major version",
+    "cannot join an empty member, because its state transfer needs a donor with the same major version",
     `${emptyJoiners.join(", ")} would run ${desiredVersion}, but ${versions}`,
     wasOpenedByNewVersion
       ? `${wayForward}. Version ${desiredVersion} has already opened the member's data, so after reverting both arguments, ${recreateMemberAdvice}`
@@ -181,7 +181,7 @@ const checkSingleCluster: Rule = ({ counted, staying, running, forgotten }) => {
     );
   if (sizes.size === 1 && size >= running.length && size <= maxSize) return undefined;
   return new Refused(
-    "cannot continue unless the running members form a single cluster with no other members",
+    "cannot continue, because the cluster size that the running members report is inconsistent",
     describeMembers(counted),
     forgotten.length > 0
       ? `the cluster still counts an unreachable member. Power off ${forgotten.join(", ")}, then run \`pulumi up\` again`

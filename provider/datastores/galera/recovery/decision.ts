@@ -71,16 +71,16 @@ export function resolveForcedRecovery(
   const chosenStatus = statuses.find(([name]) => name === from)?.[1];
   if (!chosenStatus)
     throw new Refused(
-      "cannot recover, because `recovery.from` must name a current or leaving member",
+      "cannot recover, because `recovery.from` does not name a member of the cluster",
       describeMembers(statuses),
       `set it to one of ${statuses.map(([name]) => name).join(", ")}, or remove \`recovery\``,
     );
   // `recovery.evidence` is a hash that includes the seqnos, so it cannot be checked until they are recovered.
   if (statuses.some(([, status]) => status.is === "down" && status.data.is !== "none" && status.data.asked === false))
     throw new Refused(
-      "cannot force a recovery until the members' positions have been read",
+      "cannot force a recovery until each member's Galera seqno has been read",
       describeMembers(statuses),
-      "run `pulumi refresh`, which reads the position of each member's data",
+      "run `pulumi refresh`, which reads the seqno from each member's data",
     );
   if (givenEvidence !== currentEvidence)
     throw new Refused(

@@ -119,9 +119,9 @@ function checkPositionsKnown(unpositioned: MemberWithData[], statuses: Statuses)
   if (unpositioned.length === 0) return undefined;
   const names = unpositioned.map(({ name }) => name).join(", ");
   return overridableRefusal(
-    "cannot find the newest data while a member's position is unknown",
+    "cannot find the newest data while a member's Galera seqno is unknown",
     statuses,
-    `run \`journalctl -u datastores-position\` on ${names} to see why the database cannot recover its position, and fix the cause. To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,
+    `run \`journalctl -u datastores-position\` on ${names} to see why the database cannot recover its seqno, and fix the cause. To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,
   );
 }
 
@@ -141,10 +141,10 @@ function isBetterCandidate(member: MemberWithData, best: MemberWithData): boolea
 function newestDataUnusableRefusal(newer: MemberWithData[], statuses: Statuses): Refused {
   const names = newer.map(({ name }) => name).join(", ");
   const leftMemberAdvice = newer.every(canBootstrapFrom)
-    ? `To start from that data although its member left, set left to false in ${volumeMarkerFile} on that member. `
+    ? `To start from that data although its member was removed, set left to false in ${volumeMarkerFile} on that member. `
     : "";
   return overridableRefusal(
-    "cannot start the cluster, because the newest data is incomplete or is on a member that left",
+    "cannot start the cluster, because the newest data is incomplete or is on a member that was removed",
     statuses,
     `find out why the data on ${names} is newer. ${leftMemberAdvice}To continue without that data, do this on ${names}: ${moveDataAsideInstructions}`,
   );
