@@ -18,13 +18,15 @@ import { findServingMembers } from "./gates";
 import { readClusterInfo, nodetoolCommand, replicatedSystemKeyspaces } from "./nodetool";
 import type { ActionHandler } from "./prepare";
 
-/** The name of the superuser role for users. The `password` argument sets its password. */
+/** The name of the superuser role that this package creates for its users. The `password` argument is its password. */
 export const adminRoleName = "admin";
 
 /**
- * Creates the provider's and the users' superuser roles, drops Cassandra's default superuser, and sets the replication
- * factor of the system keyspaces to the step's argument. The users' role comes last, so a successful login with it
- * proves that the rest is done.
+ * Sets up a cluster's superuser roles, in this order:
+ * 1. Creates the role with which this Pulumi provider logs in.
+ * 2. Sets the replication factor of the system keyspaces to the step's `argument`.
+ * 3. Drops Cassandra's default superuser.
+ * 4. Creates the `admin` role. This comes last, so a successful `admin` login proves that the rest is done.
  */
 export const secure: ActionHandler = async (cluster, member, { argument: replicationFactor }) => {
   const guest = await cluster.guest(member.name);
@@ -40,8 +42,7 @@ export const secure: ActionHandler = async (cluster, member, { argument: replica
 };
 
 /**
- * Creates a role or sets its password, logged in as `login`. It never does both, because Cassandra allows only one
- * password change per five seconds. A role that alters itself must not mention its privileges, even unchanged ones.
+ * Creates a superuser role, or sets its password if the role exists. `login` is the account that runs the statement.
  */
 async function createOrUpdateRole(
   cluster: CassandraContext,
@@ -56,7 +57,9 @@ async function createOrUpdateRole(
     login,
     `SELECT role FROM system_auth.roles WHERE role = ${quoteCqlString(name)};`,
   );
+  // Never run both CREATE and ALTER, because Cassandra allows only one password change every five seconds.
   const verb = rows.includes("(0 rows)") ? "CREATE" : "ALTER";
+  // A role that alters itself must not mention its privileges, even unchanged ones.
   const privileges = login.name === name ? "" : " AND SUPERUSER = true AND LOGIN = true";
   await executeCql(
     guest,
@@ -69,7 +72,7 @@ async function createOrUpdateRole(
     await (await cluster.guest(memberName)).run(nodetoolCommand("invalidatecredentialscache", name));
 }
 
-/** Returns the provider's account, after creating it or updating its password if necessary. */
+/** Returns the Cassandra role with which this package logs in. Creates the role or updates its password if needed. */
 async function ensureProviderAccount(guest: Guest, member: Member, cluster: CassandraContext): Promise<Account> {
   const { authority } = cluster;
   const current = await waitForAdminLogin(guest, member, authority);
@@ -81,7 +84,10 @@ async function ensureProviderAccount(guest: Guest, member: Member, cluster: Cass
 /** The seconds to wait for the first server of a new ring to create the default superuser. */
 const superuserSetupSeconds = 60;
 
-/** Waits until a member accepts the provider's account or Cassandra's default superuser, and returns that account. */
+/**
+ * Waits until a superuser can log in to a member, and returns the credentials that worked. It tries this package's own
+ * role first, then Cassandra's default superuser.
+ */
 export async function waitForAdminLogin(guest: Guest, member: Member, authority: Authority): Promise<Account> {
   let account: Account | undefined;
   await eventually(
@@ -102,7 +108,7 @@ export async function waitForAdminLogin(guest: Guest, member: Member, authority:
   return account!;
 }
 
-/** The message and remedy for a member that rejects every account that the provider knows. */
+/** The error text for a member that rejects every superuser login of this package. It explains how to regain access. */
 const lockoutMessage = `it rejects both the provider's role datastores and the default role cassandra. Log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates the managed roles and drops this one`;
 
 interface SystemReplication {

@@ -1,7 +1,9 @@
 import { commonApprovalRules, disruptive, unrestricted, type ApprovalRules } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** For each action, whether a run may perform it only if the preview listed it. */
+/**
+ * The approval rule for each Cassandra action. It says whether the action must appear in the preview before it runs.
+ */
 export const approval: ApprovalRules<Action> = {
   ...commonApprovalRules,
   // A member starts on its own data, as it does at a boot.

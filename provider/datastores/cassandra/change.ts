@@ -6,7 +6,10 @@ import { liveSettingArgs } from "./liveSettings";
 import type { Options } from "./options";
 import type { Status } from "./status";
 
-/** Returns the status that a member would report before it receives a change of members, settings or password. */
+/**
+ * Predicts a member's status after the arguments have changed, but before the change is applied. For example, a changed
+ * setting marks the member as not configured. Previews use this instead of connecting to the member.
+ */
 export function withPendingChange(status: Status, { members, options, passwords }: ArgumentChange<Options>): Status {
   if (!("configured" in status)) return status;
   const settings = options ? describeChangedSettings(options.was, options.wanted) : [];

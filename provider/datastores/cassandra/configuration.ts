@@ -12,7 +12,7 @@ export const packages = [serverPackage.name, "xfsprogs"];
 export const clientPort = 9042;
 /** The port for traffic between members. It accepts only TLS. */
 export const internodePort = 7000;
-/** The data directory, relative to the volume's root, where the marker also is. */
+/** The name of Cassandra's data directory, which is at the root of the data volume. */
 export const dataDirectory = "cassandra";
 export const dataPath = `${mountPoint}/${dataDirectory}`;
 export const configDirectory = "/etc/datastores/cassandra";
@@ -21,18 +21,16 @@ export const rackFile = `${configDirectory}/rack.properties`;
 export const authorityFile = `${configDirectory}/ca.pem`;
 /** The member's private key and certificate in one PEM file, which is the form that Cassandra reads. */
 export const keystoreFile = `${configDirectory}/identity.pem`;
-/**
- * The file in which Cassandra records when it last ran. It is in the data directory, because it describes that data.
- */
+/** The heartbeat file, in which Cassandra records when it last ran. It is stored with the data that it describes. */
 export const heartbeatFile = `${dataPath}/heartbeat`;
-/** A copy of the options file, made when the server started. */
+/** The copy of cassandra.yaml that is made each time the server starts. */
 export const runningOptionsFile = "/run/datastores/options";
 
 export const sha256 = (text: string): string => createHash("sha256").update(text).digest("hex");
 
 /**
- * Returns the provider's account once for each trusted CA, the signing CA first. The password is derived from the CA's
- * private key, which no guest has.
+ * Returns the credentials with which this package may log in to Cassandra. There is one password for each trusted CA,
+ * and the password of the signing CA comes first. Each is derived from the CA's private key, which no member has.
  */
 export const providerAccounts = (authority: Authority): { name: string; password: string }[] =>
   listAuthorities(authority)
@@ -46,7 +44,7 @@ export const providerAccounts = (authority: Authority): { name: string; password
 export const rackOf = ({ racks }: Pick<Options, "racks">, name: string): string =>
   racks[(Number(/-(\d+)$/.exec(name)![1]) - 1) % racks.length]!;
 
-/** Returns a hash of the settings that apply only at startup, and of the restart and upgrade triggers. */
+/** Returns a hash of the options whose change needs a restart, including `restartTrigger` and `upgradeTrigger`. */
 function hashStartupSettings(options: Options): string {
   const { configuration, heap, numTokens, dataCenter, restartTrigger = "", upgradeTrigger } = options;
   const startupSettings = Object.entries(configuration).filter(([key, value]) => !liveSettingArgs(key, value));
@@ -54,7 +52,10 @@ function hashStartupSettings(options: Options): string {
   return sha256(JSON.stringify([startupSettings.sort(), heap, numTokens, dataCenter, ...triggers]));
 }
 
-/** Returns the first line of the options file. A server that was started with a different line needs a restart. */
+/**
+ * Returns the first line of cassandra.yaml: a comment with a hash of the settings that apply only at startup. A server
+ * needs a restart if it was started with a different hash.
+ */
 export const optionsFileHeader = (options: Options): string => `# settings ${hashStartupSettings(options)}`;
 
 /** The TLS files for both internode and client connections. */

@@ -33,8 +33,8 @@ printf '[auth_provider]\nmodule = cassandra.auth\nclassname = PlainTextAuthProvi
 HOME=$files cqlsh --ssl --cqlshrc "$files/cqlshrc" --credentials "$files/credentials" --no-color --connect-timeout 20 --request-timeout 60 ${address} ${clientPort}`;
 
 /**
- * Returns the credentials that the `cqlsh` script reads before the statements. Rejects a password that the file format
- * cannot hold: it is one line, and surrounding whitespace is dropped.
+ * Formats credentials for the standard input of `cqlshScript`. Throws if the password has a line break or surrounding
+ * whitespace, because the credentials file of `cqlsh` cannot hold those.
  */
 export function cqlshCredentials({ name, password }: Account): string {
   if (/[\r\n]/.test(password) || password.trim() !== password)
@@ -50,13 +50,13 @@ const cqlshInput = (login: Account, statements: string): string => `${cqlshCrede
 export const queryCql = (guest: Guest, member: MemberAddress, login: Account, statements: string): Promise<string> =>
   guest.probe(cqlshScript(member), cqlshInput(login, statements));
 
-/** Runs CQL statements that may make changes. Only the run that holds the lease may call it. */
+/** Runs CQL statements that may change data or schema. The caller must hold the lease, the lock on the cluster. */
 export const executeCql = (guest: Guest, member: MemberAddress, login: Account, statements: string): Promise<string> =>
   guest.run(cqlshScript(member), cqlshInput(login, statements));
 
 /**
- * The error for a member that cannot verify any password. The accounts may be intact, so this error must never cause
- * them to be recreated.
+ * The error thrown when a member cannot check passwords, because too many replicas of `system_auth` are down. The roles
+ * may be intact, so callers must never recreate them in response.
  */
 export class AuthenticationUnavailable extends Error {
   override name = "AuthenticationUnavailable";
@@ -81,7 +81,10 @@ export async function canLogIn(guest: Guest, member: MemberAddress, account: Acc
   }
 }
 
-/** Returns the provider's account with the first password that a member accepts, or undefined if it accepts none. */
+/**
+ * Tries to log in to a member with each password that this package's own role may have. Returns the first credentials
+ * that work, or undefined if none do.
+ */
 export async function findProviderAccount(
   guest: Guest,
   member: MemberAddress,

@@ -25,8 +25,8 @@ async function readNamedRing(cluster: CassandraContext, name: string): Promise<R
 }
 
 /**
- * Returns a member's status code, such as `UN`, from each of the `others` that lists it in the ring. Throws if one of
- * them does not respond, because a missing answer does not prove that the member owns no data.
+ * Asks each member in `others` for the `nodetool status` code, such as `UN`, of the member `name`. Returns the codes
+ * from the members that list it. Throws if a member does not respond, because `name` might still own data.
  */
 export async function statusCodesSeenBy(cluster: CassandraContext, others: string[], name: string): Promise<string[]> {
   const rings = await Promise.all(others.map((other) => readNamedRing(cluster, other)));
@@ -72,11 +72,13 @@ export async function findListeningMembers(cluster: CassandraContext): Promise<s
 }
 
 /**
- * Waits until every member in `members` listens for clients and reports all of them as up and normal, in two
- * consecutive checks. Unless `except` is given, their schemas must also agree.
+ * Waits until the ring is healthy in two consecutive checks. The ring is healthy if:
+ * - Every member in `members` listens for clients.
+ * - Each of them reports all of them as up and normal.
+ * - Their schemas agree. This is checked only if `except` is empty.
  *
- * Members in `except`, such as lost or unreachable ones, may be in any state. With `idle`, it first waits for running
- * streams, such as those of a manual repair, because a stop, join or decommission would break them.
+ * Members in `except` may be in any state. Set `idle` to wait for active streams first, such as those of a manual
+ * repair. Stopping, joining or decommissioning a member would break those streams.
  */
 export async function waitForHealthyRing(
   cluster: CassandraContext,

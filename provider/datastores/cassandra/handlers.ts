@@ -14,7 +14,7 @@ import { rebuild, resize, restart } from "./restart";
 import { bootstrap, markAsMember, start } from "./start";
 import { runFullRepair, runCleanup, remove, repair, tidy, upgrade } from "./nodetoolJobs";
 
-/** Waits until all members form a healthy ring, then marks this member's volume as holding the ring's data. */
+/** Waits until all members form a healthy ring. Then records on this member's volume that it has joined the ring. */
 const verify: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await waitForHealthyRing(cluster, memberNamesOf(cluster.spec), guest);
@@ -28,7 +28,7 @@ const verify: ActionHandler = async (cluster, member) => {
   await markAsMember(cluster, member);
 };
 
-/** The handler for each action of a plan. */
+/** The function that performs each kind of plan step, keyed by action name. */
 export const handlers: Record<Action, ActionHandler> = {
   install,
   mount: mountDataVolume,

@@ -14,15 +14,17 @@ import { unit } from "./unit";
 import { runFullRepair, runCleanup } from "./nodetoolJobs";
 
 /**
- * The JVM option that makes a joining server stream all its ranges again. Ranges from an earlier attempt lack the
- * writes made since. Without this option Cassandra refuses a second attempt, and for the same reason `nodetool
- * bootstrap resume` is disabled (CASSANDRA-17679).
+ * The JVM option that makes a joining server discard an earlier attempt and stream all its token ranges again. Without
+ * it, Cassandra refuses a second attempt, because the ranges streamed earlier lack all later writes. Cassandra also
+ * disables `nodetool bootstrap resume` to avoid those missing writes (CASSANDRA-17679).
  */
 const resetBootstrapOption = "-Dcassandra.reset_bootstrap_progress=true";
 
 /**
- * Returns JVM options that allocate tokens for a replication factor of 2 if the ring has two racks. The configured
- * factor of 3 would fail there, because Cassandra requires either one rack or at least as many racks as replicas.
+ * Returns the JVM options for allocating a new member's tokens. Only a ring with exactly two racks needs any.
+ *
+ * The allocator needs either one rack, or at least as many racks as replicas. It is configured for three replicas, so
+ * with two racks these options lower that number to two.
  */
 async function tokenAllocationOptions(peer: Guest): Promise<string[]> {
   const racks = new Set(Object.values((await readRing(peer)) ?? {}).map(({ rack }) => rack));
@@ -34,8 +36,8 @@ async function tokenAllocationOptions(peer: Guest): Promise<string[]> {
 }
 
 /**
- * Joins a member to the ring and waits until it has streamed its data. All other members must be up, because it streams
- * from the current owners. A member that lost its data takes over its previous tokens.
+ * Joins a member to the ring and waits until it has streamed its data. All other members must be up, because they
+ * supply that data. A member that lost its data takes over its previous tokens.
  */
 export const join: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -64,8 +66,8 @@ export const join: ActionHandler = async (cluster, member, step) => {
 };
 
 /**
- * Waits until a joining server has all its data, for as long as streaming makes progress. Throws if a stream fails,
- * because the server then keeps running without the data.
+ * Waits until a joining server has received all its data. The wait times out only if streaming stalls. Throws if a
+ * stream fails, because the server then keeps running without the data.
  */
 const waitForJoinStreams = (guest: Guest): Promise<void> =>
   eventually(

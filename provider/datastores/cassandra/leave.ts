@@ -14,9 +14,10 @@ import { installGuardedUnit, unit } from "./unit";
 import { runNodetoolJob } from "./nodetoolJobs";
 
 /**
- * Decommissions a member, then stops and disables its server. If the run is interrupted, the decommission continues and
- * the next run waits for it. A member that is not in the ring, or is still joining, has no unique data and is only
- * stopped.
+ * Decommissions a member, then stops and disables Cassandra on it. A member that has not finished joining the ring owns
+ * no data, so it is only stopped.
+ *
+ * The decommission continues if `pulumi up` is interrupted. The next `pulumi up` waits for it to finish.
  */
 export const leave: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
@@ -39,8 +40,10 @@ export const leave: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Runs `nodetool decommission` once all other members are up. The member stays marked as holding data until that
- * succeeds. After a failed attempt (`hasFailed`), the ring may still show it as leaving.
+ * Runs `nodetool decommission` on a member, after waiting for all other members to be up. Until the command succeeds,
+ * the member's volume stays marked as holding data.
+ *
+ * `hasFailed` means that an earlier attempt failed, so the ring may still show the member as leaving.
  */
 async function decommission(
   cluster: CassandraContext,
@@ -57,8 +60,8 @@ async function decommission(
 }
 
 /**
- * Clears the server's record of the ranges that earlier decommission attempts transferred. Cassandra skips those
- * ranges, even after a restart returned the member to normal, so the writes that it acknowledged since would be lost.
+ * Clears Cassandra's record of the token ranges that earlier decommission attempts transferred. Otherwise a new attempt
+ * would skip those ranges, even after a restart. Writes made to them since the earlier attempt would be lost.
  */
 async function clearTransferredRanges({ authority }: CassandraContext, guest: Guest, member: Member): Promise<void> {
   await executeCql(
@@ -69,9 +72,7 @@ async function clearTransferredRanges({ authority }: CassandraContext, guest: Gu
   );
 }
 
-/**
- * Waits until a server reports that it is decommissioned. Throws if that failed, or a restart returned it to normal.
- */
+/** Waits until a server reports that it is decommissioned. Throws if the decommission fails or a restart cancels it. */
 const waitForDecommission = (guest: Guest): Promise<void> =>
   eventually(
     `${guest.name} to decommission`,
@@ -87,10 +88,11 @@ const waitForDecommission = (guest: Guest): Promise<void> =>
     },
   );
 
-/** Stops a member until the cluster is started again. The volume is marked first, so that a reboot cannot start it. */
+/** Stops Cassandra on a member and keeps it stopped across reboots, until the cluster is started again. */
 export const hold: ActionHandler = async (cluster, member) => {
   const guest = await cluster.guest(member.name);
   await installGuardedUnit(cluster, guest, member.address);
+  // Mark the volume before stopping, so that a reboot cannot start the server again.
   await markStopped(guest, cluster.spec.owner, member);
   await drainAndStop(guest);
 };

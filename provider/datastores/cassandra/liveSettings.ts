@@ -31,8 +31,8 @@ const liveSettings: Record<string, LiveSetting> = {
 };
 
 /**
- * Returns the `nodetool` arguments that apply this value, or the default if the value is unset. Returns undefined if
- * the change needs a restart.
+ * Returns the `nodetool` arguments that apply a setting to a running server. An unset `value` restores the default.
+ * Returns undefined if the setting can only be applied by a restart.
  */
 export function liveSettingArgs(key: string, value: unknown): string[] | undefined {
   const setting = liveSettings[key];

@@ -10,15 +10,17 @@ import {
   type RingState,
 } from "./status";
 
-/** The input of the planning phases. It is built after the safety checks have passed. */
+/** The members, grouped by their state in the ring. The functions that build a plan take this as their input. */
 export interface PlanContext extends BaseContext<Status> {
-  /** Members whose guests this plan prepares. */
+  /** The members on which the plan installs packages, mounts volumes and writes configuration files. */
   guests: StatusesOf<Status & CommonStatus>;
-  /** Each member's relation to the ring. */
+  /** Each member's state in the ring, such as serving, new or lost. */
   ringStates: Map<string, RingState>;
-  /** Members that own their share of the data and respond. */
+  /** The members that are up and in Cassandra's normal state. */
   serving: string[];
-  /** Members that are decommissioning, and joining members whose join must be abandoned. */
+  /**
+   * The members that must leave the ring first: they are decommissioning, or have started a join that cannot finish.
+   */
   departing: string[];
   /** Members that own tokens but lost their data, and will stream it again. */
   lost: string[];
@@ -26,9 +28,9 @@ export interface PlanContext extends BaseContext<Status> {
   dead: string[];
   /** Desired members that still have to join the ring, in the order in which they will join. */
   joining: string[];
-  /** The members of `joining` that have already started to join. */
+  /** The members that an interrupted run left in the middle of a join. They are also listed in `joining`. */
   halfway: string[];
-  /** The member on which role changes are run, and the current replication factor of the system keyspaces. */
+  /** `on` is the member that runs role changes. `copies` is the current replication factor of the system keyspaces. */
   accounts: { on: string; copies: number };
 }
 
@@ -36,7 +38,7 @@ export interface PlanContext extends BaseContext<Status> {
 export const isRingHealthy = (ring: Record<string, string>, members: string[]): boolean =>
   Object.keys(ring).length === members.length && members.every((name) => ring[name] === "UN");
 
-/** Adds each member's relation to the ring to the common planning context. */
+/** Builds the input for planning: groups the members by their state in the ring, such as serving, joining or lost. */
 export function withRingStates(context: BaseContext<Status>): PlanContext {
   const { desired, staying, counted } = context;
   const ringStates = ringStatesOf(counted);
@@ -78,14 +80,17 @@ export function withRingStates(context: BaseContext<Status>): PlanContext {
 }
 
 /**
- * Returns the members that own tokens but lack their data: `lost` ones will stream it again, `dead` ones are removed.
+ * Finds the members that own tokens but no longer have their data, and splits them into two groups:
+ * - `lost` members will stream their data again.
+ * - `dead` members will be removed from the ring.
  */
 function findMissingOwners(
   { desired, counted, forgotten }: BaseContext<Status>,
   ringStates: Map<string, RingState>,
 ): Pick<PlanContext, "lost" | "dead"> {
   const all = statusesWhere(counted, (_, name) => ringStates.get(name) === "lost");
-  // A removed member that is partly restored may hold unique rows. It streams the rest first, and then decommissions.
+  // A partly restored member may hold the only copy of some rows. So even if it is being removed, it streams the rest
+  // of its data first, and then decommissions.
   const lost = namesWhere(all, (status, name) => desired.members.includes(name) || status.is !== "down" || status.data);
   return {
     lost,

@@ -2,7 +2,7 @@ import { defaultModel, pickFields, pickPersistentFields, readyHostStatus, type S
 import { authReplicas } from "./seeds";
 import { isServing, type Status, type Statuses, type RunningStatus } from "./status";
 
-/** The preview model of Cassandra's members. */
+/** The functions that predict the status of Cassandra members during a preview, without connecting to them. */
 export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (name, members, last) => ({
@@ -34,8 +34,8 @@ const healthyStatus = (names: string[], name: string): RunningStatus => ({
 });
 
 /**
- * Makes the serving members report each other as up, even if one was briefly down when it was observed. A member that
- * is in the stored state but not in `statuses` is reported as down.
+ * Makes the predicted statuses agree on which members are up. Serving members see each other as up, even if one was
+ * briefly down when it was observed. They see a member as down if it is in `observed` but not in `statuses`.
  */
 function settle(statuses: Statuses, observed: Record<string, Status | undefined>): Record<string, Status> {
   const names = statuses.map(([name]) => name);
@@ -62,7 +62,7 @@ const withStatusCode = (names: string[], statusCode: string, ring: RunningStatus
     Object.entries(ring).map(([name, previous]) => [name, names.includes(name) ? statusCode : previous]),
   );
 
-/** Marks the lost members as down in the others' rings. They keep their tokens. */
+/** Returns the statuses of the remaining members, updated to show the `lost` members as down but still in the ring. */
 function afterLoss(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status> {
   return Object.fromEntries(
     Object.entries(others).map(([name, status]) => [

@@ -6,9 +6,7 @@ import { runQuery, type Query } from "./queries";
 export interface ClusterInfo {
   /** The two-letter status code, host ID and rack of each node, by address. */
   ring: Record<string, { letters: string; id: string; rack: string }>;
-  /**
-   * The number of schema versions in the ring. It ignores unreachable nodes, which briefly include one that just left.
-   */
+  /** The number of schema versions among the reachable nodes. A node that has just left counts as unreachable. */
   schemas: number;
   /** The replication factor of each keyspace. With several data centers, it is the highest one. */
   copies: Record<string, number>;
@@ -31,8 +29,8 @@ export const nodetoolCommand = (...words: string[]): string => sh`nodetool ${wor
 const pendingQueries = new WeakMap<Guest, Map<Query, Promise<string>>>();
 
 /**
- * Returns what `nodetool` prints on a member, or an empty string if its server does not answer. Concurrent callers share
- * one answer: otherwise a step on 50 members would send 50 queries to each of them.
+ * Returns the output of a read-only `nodetool` command, or an empty string if the server does not respond. Concurrent
+ * callers share one call. Otherwise a step on 50 members would send 50 queries to each of them.
  */
 export function queryOutput(query: Query, guest: Guest): Promise<string> {
   const pending = pendingQueries.get(guest) ?? new Map<Query, Promise<string>>();
@@ -55,7 +53,8 @@ export async function readClusterInfo(guest: Guest): Promise<{ told?: ClusterInf
 }
 
 /**
- * Returns only a server's view of the ring, with one query instead of two. Returns undefined if it does not respond.
+ * Returns the nodes that `nodetool status` lists on a member, or undefined if the server does not respond. It needs one
+ * query, whereas `readClusterInfo` needs two.
  */
 export async function readRing(guest: Guest): Promise<ClusterInfo["ring"] | undefined> {
   const ring = parseRing(await queryOutput("status", guest));
@@ -96,8 +95,10 @@ const parseClusterDescription = (description: string): Pick<ClusterInfo, "schema
 });
 
 /**
- * Returns the highest (`copies`) and lowest (`fewest`) replication factor of the user keyspaces, and the lowest of the
- * replicated system keyspaces (`own`).
+ * Summarises the replication factors of the keyspaces:
+ * - `copies` is the highest factor among the user keyspaces.
+ * - `fewest` is the lowest factor among the user keyspaces.
+ * - `own` is the lowest factor among the replicated system keyspaces.
  */
 export function replicationFactorsOf({ copies }: ClusterInfo): { copies: number; fewest?: number; own: number } {
   const userFactors = Object.entries(copies).flatMap(([name, count]) =>

@@ -21,11 +21,11 @@ const waitForJob = (guest: Guest, task: string): Promise<void> =>
   );
 
 /**
- * Runs a `nodetool` command that may take hours, in a systemd unit that survives a dropped connection. A job from an
- * earlier run is awaited first but not reused: it may be a different command, or predate a write that this one must
- * cover.
+ * Runs a `nodetool` command that may take hours, and waits for it to finish. The command runs in a systemd unit, so it
+ * survives a dropped SSH connection.
  */
 export async function runNodetoolJob(guest: Guest, task: string, args: string[]): Promise<void> {
+  // An earlier job cannot replace this one: it may be a different command, or may have started before a recent write.
   await waitForJob(guest, "finish a job from an earlier run");
   await guest.run(sh`systemctl reset-failed ${jobUnit} 2>/dev/null || true
 systemd-run --quiet --no-block --unit=${jobUnit} --service-type=oneshot nodetool ${args}`);

@@ -41,7 +41,7 @@ import type { CommonStatus, Status, RingView } from "./status";
 import { isJoining } from "./streams";
 import { unit } from "./unit";
 
-/** The marker file, relative to the volume's root, that shows that the member needs `nodetool cleanup`. */
+/** The name of an empty file at the root of the data volume. It exists while the member needs `nodetool cleanup`. */
 const surplus = ".surplus";
 export const cleanupMarkerFile = `${mountPoint}/${surplus}`;
 
@@ -50,7 +50,7 @@ const printDataStateScript = `[ -z "$(ls -A "$root/${dataDirectory}/data" 2>/dev
 [ ! -e "$root/${surplus}" ] || echo surplus=yes
 echo "files=$(cat "$root/${sstableVersionFile}" 2>/dev/null)"`;
 
-/** The seconds that a starting server gets to find the other members before its status is reported as it is. */
+/** How long to wait, in seconds, for a starting server to find the other members before its status is read. */
 const settleSeconds = 90;
 
 /** Returns a member's status: its packages, volume, data and server. Changes nothing. */
@@ -95,9 +95,10 @@ export async function observe(cluster: CassandraContext, member: Member): Promis
 }
 
 /**
- * Checks whether a server has stopped both gossip and its client port, although `nodetool` still shows it as normal.
- * Only a restart recovers it. Throws if only the client port is closed, because the server still accepts replicated
- * writes.
+ * Checks whether a running server has shut down both gossip and its client port, for example after a drain. `nodetool
+ * status` still shows such a server as normal, but only a restart recovers it.
+ *
+ * Throws if the client port is closed while gossip is running, because the server then still accepts replicated writes.
  */
 async function hasStoppedServing(
   cluster: CassandraContext,
@@ -143,7 +144,7 @@ function stateFromStatusCode(statusCode: string | undefined): RingView["state"] 
   return ({ J: "joining", L: "leaving" } as const)[statusCode[1]!] ?? "normal";
 }
 
-/** Checks whether the users' and the provider's superuser roles accept their desired passwords. */
+/** Checks whether both the `admin` role and this package's own role can log in with their desired passwords. */
 async function isSecured({ passwords, authority }: CassandraContext, guest: Guest, member: Member): Promise<boolean> {
   const providerAccount = providerAccounts(authority)[0]!;
   const admin = { name: "admin", password: passwords[0] };
@@ -163,8 +164,8 @@ interface ServerState {
 }
 
 /**
- * Returns the unit's state and the server's view of the cluster. The unit is `activating` until clients can connect;
- * during that time only a joining server is queried.
+ * Returns the state of Cassandra's systemd unit, and the server's view of the cluster. A server that is still starting
+ * is queried only if it is joining the ring.
  */
 async function observeServer(guest: Guest): Promise<ServerState> {
   const state = await readUnitState(guest, unit);
@@ -187,8 +188,8 @@ async function observeSettledServer(cluster: CassandraContext, guest: Guest): Pr
 }
 
 /**
- * Returns the members that a server still sees as down although they are starting or serving. It leaves out joining
- * members, which appear as down until they have their data.
+ * Returns the members that are starting or already serving, but that a server still lists as down. Joining members are
+ * excluded, because they are listed as down until they have their data.
  */
 async function findReturningMembers(cluster: CassandraContext, { ring }: ClusterInfo): Promise<string[]> {
   const down = Object.keys(ring)
@@ -204,7 +205,10 @@ async function findReturningMembers(cluster: CassandraContext, { ring }: Cluster
   return down.filter((_, index) => answers[index]);
 }
 
-/** Observes a member's packages, settings and certificates. With `hasHadData`, the member may be its own seed. */
+/**
+ * Reads the state of a member's packages, settings and certificates. `hasHadData` determines the expected seed list,
+ * because a member without data must not be its own seed.
+ */
 async function observeSoftware(guest: Guest, cluster: CassandraContext, member: Member, hasHadData: boolean) {
   const { spec, authority } = cluster;
   const missing = await missingPackages(guest, packages);

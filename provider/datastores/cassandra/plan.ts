@@ -50,11 +50,13 @@ export type Action =
   | "verify";
 
 /**
- * Returns the steps from the observed state to a ring of the desired members. It is pure.
+ * Returns the steps that turn the observed ring into a ring of the desired members. It has no side effects.
  *
- * Token ranges move for one member at a time, in this order: joins and decommissions in progress finish, lost members
- * stream their data again, new members join, and removed members leave. Members that only need to be started come
- * before all of that.
+ * Stopped members that have their data are started first. Then token ranges move for one member at a time:
+ * 1. Joins and decommissions that are in progress finish.
+ * 2. Members that lost their data stream it again.
+ * 3. New members join.
+ * 4. Members that are being removed decommission.
  */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = membershipOf(desired, observed, model.afterServerReplaced);
@@ -110,8 +112,10 @@ const planStop = (members: string[], counted: Statuses): Step<"hold">[] =>
   });
 
 /**
- * Starts the members that have their data, seeds first. Members that are no longer desired start only once a serving
- * member can report whether they are still in the ring, or if there is no other member to start.
+ * Plans the start of stopped members that still have their data. If no member is serving yet, the seeds start first.
+ *
+ * Members that are being removed wait for a serving member, which can tell whether they are still in the ring. They
+ * start without waiting if there is no other member to start.
  */
 function planStarts(returning: string[], { desired, serving }: PlanContext): Step<"start">[] {
   if (serving.length > 0) return parallelSteps("start", returning);
@@ -121,7 +125,10 @@ function planStarts(returning: string[], { desired, serving }: PlanContext): Ste
   return [...parallelSteps("start", seeds), ...parallelSteps("start", others)];
 }
 
-/** Announces the steps that may follow once the ring can be observed. Their members are not known until then. */
+/**
+ * Returns placeholder steps, so that the preview lists the actions that may follow once the ring is running. The
+ * placeholders name no members, because those are not known until then.
+ */
 function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[] {
   const isAny = (predicate: (status: Status, name: string) => boolean) => namesWhere(staying, predicate).length > 0;
   return stepsWithoutMembers({
@@ -134,7 +141,10 @@ function announceRest({ staying, leaving, pending }: PlanContext): Step<Action>[
   });
 }
 
-/** Finishes the joins and decommissions of an interrupted run, because only one member may join or leave at a time. */
+/**
+ * Plans the completion of joins and decommissions that an interrupted run began. They come before any new ones, because
+ * only one member may join or leave at a time.
+ */
 const finishInterruptedMoves = ({ departing, halfway, desired }: PlanContext): Step<"leave" | "join">[] => [
   ...sequentialSteps("leave", departing).map((step) => ({
     ...step,
@@ -143,7 +153,7 @@ const finishInterruptedMoves = ({ departing, halfway, desired }: PlanContext): S
   ...sequentialSteps("join", halfway),
 ];
 
-/** Moves aside the old data of members that left the ring or were removed from it, so that they join as new members. */
+/** Plans moving aside the old data of members that are rejoining after they left the ring. They join as new members. */
 function planDataReset({ staying, joining, departing, ringStates }: PlanContext): Step<"clean">[] {
   const gone = joining.filter((name) => departing.includes(name) || ringStates.get(name) === "left");
   const unmarked = namesWhere(staying, (status, name) => gone.includes(name) && status.is === "down" && !status.left);
@@ -160,8 +170,8 @@ function planDataReset({ staying, joining, departing, ringStates }: PlanContext)
 }
 
 /**
- * Bootstraps a ring of one member if there is no ring. It is secured at once, because a new ring has a superuser with a
- * public password.
+ * Plans the creation of a one-member ring, if no ring exists yet. The next step replaces Cassandra's default superuser,
+ * because its password is public.
  */
 const planBootstrap = ({ serving, joining }: PlanContext): Step<"bootstrap" | "secure">[] =>
   serving.length > 0
@@ -192,8 +202,8 @@ function planLostMemberRecovery({ lost, dead, serving, observed }: PlanContext):
 }
 
 /**
- * Updates the passwords on one member, because roles are shared by the whole ring. The replication factor stays the
- * same. The provider's password also changes when the signing CA does.
+ * Plans a password update if the `password` argument or the signing CA has changed. The CA matters because this package
+ * derives its own password from it. The step runs on one member, because the whole ring shares its roles.
  */
 function planPasswordUpdate({ desired, counted, accounts }: PlanContext): Step<"secure">[] {
   const [signingCa] = desired.authorities ?? defaultAuthorities;
@@ -208,8 +218,10 @@ function planPasswordUpdate({ desired, counted, accounts }: PlanContext): Step<"
 }
 
 /**
- * Joins new members one at a time, because concurrent joins would take token ranges from each other. The replication
- * factor of the accounts is raised right after each join, because losing a member before that would lose accounts.
+ * Plans the joins of new members, one at a time, because concurrent joins would take token ranges from each other.
+ *
+ * The replication factor of `system_auth` is raised right after each join, up to three. Until it is raised, losing one
+ * member could lose roles.
  */
 function planJoins({ desired, serving, lost, joining, halfway, accounts }: PlanContext): Step<"join" | "secure">[] {
   const newMembers = serving.length > 0 ? joining.slice(halfway.length) : joining.slice(1);
@@ -269,8 +281,8 @@ function planSstableUpgrades({ upgrades, desired, staying }: PlanContext): Step<
 }
 
 /**
- * Decommissions the members that are no longer desired, one at a time. The replication factor of the accounts is
- * lowered first, because Cassandra refuses a decommission that would leave fewer members than replicas.
+ * Plans the decommission of the members that are being removed, one at a time. The replication factor of the system
+ * keyspaces is lowered first where necessary, because Cassandra refuses to leave fewer members than replicas.
  */
 function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanContext): Step<"leave" | "secure">[] {
   const leavers = namesWhere(leaving, (_, name) => [...serving, ...lost].includes(name));
@@ -290,7 +302,11 @@ function planDecommissions({ desired, leaving, serving, lost, accounts }: PlanCo
   ];
 }
 
-/** Checks whether a member's volume marker is stale, or a serving member is not seen as up and normal by all. */
+/**
+ * Checks whether a `verify` step is needed even if the plan has no other steps. It is needed in two cases:
+ * - A member's volume is not marked as belonging to an active member of the ring.
+ * - A serving member is not seen as up and normal by all serving members.
+ */
 const needsVerify = ({ guests, counted, serving }: PlanContext): boolean =>
   guests.some(([, { hasHadData, left, held }]) => !hasHadData || left || held === true) ||
   serving.some((name) => statusCodesOf(counted, name).some((letters) => letters !== "UN"));

@@ -39,13 +39,15 @@ import { installGuardedUnit, unit } from "./unit";
 /** A function that performs one step on one member. */
 export type ActionHandler = (cluster: CassandraContext, member: Member, step: Step<Action>) => Promise<void>;
 
-/** Returns Apache's APT repository, which is used unless the arguments or the image provide the packages. */
+/**
+ * Returns Apache's APT repository. It is the fallback if neither the `packages` argument nor the image has Cassandra.
+ */
 const apacheRepository = ({ version = "5.0" }: Pick<Options, "version">) => ({
   source: `deb https://debian.cassandra.apache.org ${version.replace(".", "")}x main`,
   key: "https://downloads.apache.org/cassandra/KEYS",
 });
 
-/** The server, package families and unit that an installation or upgrade affects. */
+/** The names of the Debian package and the systemd unit that installing or upgrading Cassandra affects. */
 export const serverSoftware = { server: serverPackage, families: [serverPackage.name], unit };
 
 export const install: ActionHandler = async (cluster, member) => {
@@ -111,7 +113,7 @@ export async function writeOptions(
   if (wrote && isRunning) await guest.run(`${nodetoolCommand("reloadseeds")} || true`);
 }
 
-/** Applies the settings of a new options file that a running server can change without a restart. */
+/** Applies changed settings to a running server with `nodetool`, where possible. `text` is the new cassandra.yaml. */
 async function applyLiveSettings(guest: Guest, text: string): Promise<void> {
   const previous = await guest.probe(sh`cat ${optionsFile} 2>/dev/null || true`);
   const changes = liveSettingCommands(parseSettings(previous), parseSettings(text)).map((args) =>

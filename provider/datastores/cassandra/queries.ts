@@ -3,7 +3,7 @@ import type { Guest } from "../../guest/guest";
 import { sh } from "../../guest/shell";
 import { renderTemplate, requirePlainWord } from "../../member/template";
 
-/** The `nodetool` commands that change nothing and that a run repeats often. */
+/** The read-only `nodetool` commands with which a member is polled. */
 export type Query = "status" | "describecluster" | "netstats" | "statusgossip";
 
 export interface QueryResult {
@@ -13,7 +13,7 @@ export interface QueryResult {
   error?: string;
 }
 
-/** The time limit of a query. `nodetool` has none of its own, and `Guest.probe` ends after 60 seconds. */
+/** The timeout of a `nodetool` query. It must be below the 60-second timeout of `Guest.probe`. */
 const seconds = 50;
 
 const jvmOptions = [
@@ -28,16 +28,18 @@ const jvmOptions = [
   "--class-path=/usr/share/cassandra/lib/*:/usr/share/cassandra/*",
 ];
 
-/** Returns a script that runs the installed `nodetool` classes in one JVM until its input ends. */
+/** Returns a shell script that starts one JVM and runs a `nodetool` query in it for each line of standard input. */
 const sharedJvmScript = (): string =>
   sh`folder=$(mktemp -d); trap 'rm -rf "$folder"' EXIT
 printf %s ${renderTemplate(__dirname, "Queries.java", requirePlainWord, { seconds })} >"$folder/Queries.java"
 java ${jvmOptions} "$folder/Queries.java"`;
 
 /**
- * Runs a query in a JVM that all queries of a connection share, because starting one costs far more than a query. If
- * that fails, it falls back to the `nodetool` command, which also works with another JMX port or without a Java
- * compiler.
+ * Runs a read-only `nodetool` command on a member. All queries over one SSH connection share a JVM, because starting a
+ * JVM takes far longer than a query.
+ *
+ * If the shared JVM fails, the ordinary `nodetool` command is run instead. That happens on a member with a custom JMX
+ * port or without a Java compiler.
  */
 export async function runQuery(guest: Guest, query: Query): Promise<QueryResult> {
   const reply = await guest.probe(sharedJvmScript(), `${query}\n`, { keep: true }).catch((error: unknown) => {

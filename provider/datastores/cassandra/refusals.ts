@@ -14,7 +14,8 @@ export async function refuseUnusableOptions(cluster: CassandraContext, guest: Gu
 }
 
 /**
- * Refuses a heap that does not fit in a member's memory. If a resize is pending, the preview checked the new flavor.
+ * Throws if `heap` does not fit in a member's memory. A member that is about to be resized is exempt, because the
+ * preview has already checked its new flavor.
  */
 async function refuseLargeHeap(cluster: CassandraContext, guest: Guest): Promise<void> {
   const { heap } = cluster.spec.options;
@@ -29,8 +30,10 @@ async function refuseLargeHeap(cluster: CassandraContext, guest: Guest): Promise
 }
 
 /**
- * Refuses to change the token count, data center or rack of a running server. The preview refuses this too, but after a
- * failed run the stored state does not show which values the servers received.
+ * Throws if the arguments would change the token count, data center or rack of a running server.
+ *
+ * The preview makes the same check against Pulumi's state. After a failed update, however, that state may not show
+ * which values the servers actually use.
  */
 async function refusePlacementChange({ spec: { options } }: CassandraContext, guest: Guest): Promise<void> {
   if (isUnitDown(await readUnitState(guest, unit))) return;

@@ -47,7 +47,10 @@ async function describeClosedPort(cluster: CassandraContext, name: string, state
   return `the client port is closed on ${name}: ${why}`;
 }
 
-/** Describes the nodes that a member does not see as up and normal, or else a schema disagreement, if there is any. */
+/**
+ * Describes a problem in a member's view of the ring: nodes that are not up and normal, or a schema disagreement.
+ * Returns undefined if there is no problem.
+ */
 function describeRingProblem(
   cluster: CassandraContext,
   name: string,
@@ -62,15 +65,13 @@ function describeRingProblem(
   return schemas > 1 ? `${name} sees ${schemas} schema versions` : undefined;
 }
 
-/** Runs a CQL statement with the provider's account, and returns its output. */
+/** Runs a CQL statement from the command line as a superuser, and returns its output. */
 export async function runCqlCommand(cluster: CassandraContext, guest: Guest, args: string[]): Promise<string> {
   const { member, account } = await findAdminLogin(cluster, guest);
   return executeCql(guest, member, account, `${args.join(" ").replace(/;?\s*$/, "")};`);
 }
 
-/**
- * Returns the command that runs CQL statements from standard input. As in `cqlsh`, a failed statement does not stop it.
- */
+/** Returns the `cqlsh` command that runs CQL statements from standard input. It continues after a failed statement. */
 export async function cqlStdinCommand(cluster: CassandraContext, guest: Guest): Promise<StdinCommand> {
   const { member, account } = await findAdminLogin(cluster, guest);
   return { command: cqlshScript(member), before: cqlshCredentials(account) };

@@ -8,7 +8,7 @@ const offHeapMib = 512;
 /** The smallest heap with which a member starts. */
 const minHeapMib = 256;
 
-/** Returns a member's requirements for its host. */
+/** Returns what Cassandra needs from a member's host, such as memory, disk space and free ports. */
 export function hostRequirements({ heap }: Pick<Options, "heap">): MachineRequirements {
   const mib = heap === undefined ? minHeapMib : heapSizeInMib(heap);
   return {

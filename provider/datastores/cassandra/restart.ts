@@ -5,8 +5,8 @@ import { waitForHealthyRing, findListeningMembers, findServingMembers } from "./
 import { start, drainAndStop } from "./start";
 
 /**
- * Restarts a member once all other members are up. While it is stopped, it receives any pending resize or package
- * upgrade.
+ * Restarts Cassandra on a member, once all other members are up. Any pending resize or package upgrade is applied while
+ * Cassandra is stopped.
  */
 export const restart: ActionHandler = async (cluster, member, step) => {
   const guest = await cluster.guest(member.name);
@@ -28,7 +28,9 @@ export const restart: ActionHandler = async (cluster, member, step) => {
   if (failure) throw failure;
 };
 
-/** Changes the flavor of a member's server as part of a restart. If its database is already down, it only resizes. */
+/**
+ * Changes the flavor of a member's server. If Cassandra is running, it is stopped first and started again afterwards.
+ */
 export const resize: ActionHandler = async (cluster, member, step) =>
   step.argument === "idle" ? cluster.resize!(member) : restart(cluster, member, step);
 

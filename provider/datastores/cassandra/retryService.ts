@@ -5,15 +5,17 @@ import { internodePort, optionsFile, serverPackage } from "./configuration";
 const retryUnit = "datastores-cassandra-retry.service";
 const retryScript = "/usr/local/lib/datastores/cassandra-retry";
 
-/** A shell command that prints `retry=yes` if the retry service is enabled on the member. */
+/** A shell command that prints `retry=yes` if the service that retries a failed Cassandra start is enabled. */
 export const printRetryEnabledScript = sh`! systemctl is-enabled --quiet ${retryUnit} 2>/dev/null || echo retry=yes`;
 
 /**
- * Returns the script that starts Cassandra again after systemd has given up on it, as soon as a seed listens.
+ * Returns a boot script that retries a failed Cassandra start as soon as a seed is reachable.
  *
- * A member that is not a seed exits if it finds no other member within a minute, so it reaches systemd's start limit if
- * it boots long before the seeds. Without a limit it would be starting forever, which blocks the run that repairs the
- * seeds. For the same reason the script retries only once per boot, and never after a run has started the member.
+ * A member that is not a seed exits if it finds no other member within a minute. If it boots long before the seeds, it
+ * reaches systemd's start limit and stays down.
+ *
+ * The script retries only once per boot, and not at all after `pulumi up` has started the member. Unlimited retries
+ * would keep the member starting forever, which would block the `pulumi up` that repairs the seeds.
  */
 export const renderRetryScript = (
   options = optionsFile,
@@ -55,7 +57,7 @@ ExecStart=${retryScript}
 WantedBy=multi-user.target
 `;
 
-/** Installs the retry service, which first runs at the next boot. A running server is not affected. */
+/** Installs the systemd service that retries a failed Cassandra start after a boot. It first runs at the next boot. */
 export async function installRetryService(guest: Guest): Promise<void> {
   await guest.write(retryScript, renderRetryScript(), { mode: "0755" });
   await guest.write(`/etc/systemd/system/${retryUnit}`, unitText);

@@ -30,7 +30,10 @@ interface Membership extends BaseMembership<Status> {
 
 type Rule = RuleOf<Membership>;
 
-/** Returns the refusal of the first safety rule that fails. The rules are in the order in which users must fix them. */
+/**
+ * Checks whether it is safe to change the cluster. Returns the error of the first rule that fails, or undefined. The
+ * rules are ordered so that users see first the problem that they must fix first.
+ */
 export function checkSafety(membership: Membership): Refused | undefined {
   const rules: Rule[] = [
     () => checkAllMembersObserved(membership, describeMembers, (status) => willBeRestarted(status, membership)),
@@ -52,7 +55,10 @@ export function checkSafety(membership: Membership): Refused | undefined {
   return firstRefusal(rules, membership);
 }
 
-/** Checks whether the plan will restart this unresponsive member, because it is drained and still desired. */
+/**
+ * Checks whether the plan will restart an unresponsive member. It does if the member's server has stopped serving, for
+ * example after a drain, and the member is not being removed.
+ */
 const willBeRestarted = (status: Status, { staying }: Membership): boolean =>
   "withdrawn" in status && staying.some(([, each]) => each === status);
 
@@ -63,15 +69,15 @@ function namesInRingState(statuses: StatusesOf<Status>, ...states: RingState[]):
 }
 
 /**
- * Returns the members that own tokens but lack their data, including those in `forget`. Returns none while other
- * members only need to be started, because that happens first and their data counts.
+ * Returns the members that own tokens but whose data is gone, including those that the `forget` argument gives up on.
+ * The result is empty while any stopped member still has its data, because the plan starts such members first.
  */
 const findMissingOwners = ({ counted, forgotten }: Membership): string[] =>
   namesInRingState(counted, "returns").length > 0
     ? []
     : [...namesInRingState(counted, "lost"), ...forgotten.filter((name) => ownsTokens(counted, name))];
 
-/** Refuses if the ring has a live unmanaged node, or if the serving members are in different rings. */
+/** Refuses if the serving members are in different rings, or if they see a live node that is not a member. */
 const checkSingleRing: Rule = ({ counted, forgotten }) => {
   const serving = runningMembers(counted).filter(([, view]) => isServing(view));
   const known = [...namesOf(counted), ...forgotten];
@@ -88,7 +94,9 @@ const checkSingleRing: Rule = ({ counted, forgotten }) => {
   );
 };
 
-/** Refuses if the ring has an unmanaged node that is down. Only a user can confirm that it is permanently gone. */
+/**
+ * Refuses if the ring lists a down node that is not a member. Only a user can confirm that the node is gone for good.
+ */
 const checkNoUnknownDeadNodes: Rule = ({ counted, forgotten }) => {
   const known = [...namesOf(counted), ...forgotten];
   const observers = runningMembers(counted).filter(
@@ -104,11 +112,15 @@ const checkNoUnknownDeadNodes: Rule = ({ counted, forgotten }) => {
   );
 };
 
-/** Returns the instructions for removing dead nodes from the ring by hand, from the running member `on`. */
+/**
+ * Returns instructions for removing dead nodes from the ring by hand. `on` is the member on which to run `removenode`.
+ */
 const removeNodeInstructions = (states: string[], on: string): string =>
   `run \`sudo nodetool repair --full --force -iuk\` on each running member. Then, on ${on}, run \`sudo nodetool removenode ID\` with the host ID that \`nodetool status\` shows for ${states.join(", then for ")}, and for no other node. Then run \`pulumi refresh\` and \`pulumi up\``;
 
-/** Refuses to forget a member that other members see as up, because it is still accepting writes. */
+/**
+ * Refuses if the `forget` argument declares a member permanently gone, but the ring sees it as up and taking writes.
+ */
 const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
   const alive = forgotten.filter((name) => statusCodesOf(counted, name).some((letters) => !letters.startsWith("D")));
   return (
@@ -122,8 +134,11 @@ const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
 };
 
 /**
- * Refuses to bootstrap a ring while any member but the first is running or has data, because that may be all that
- * remains of another ring. Unmarked data on the first member comes from an interrupted bootstrap.
+ * Refuses to bootstrap a new ring while a member is running or has data. That data may be all that remains of an
+ * earlier ring.
+ *
+ * An interrupted bootstrap may continue. In that case the first member is running or has data, but no such member is
+ * marked as having joined a ring.
  */
 const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
   if (namesInRingState(counted, "serves", "returns").length > 0) return undefined;
@@ -143,14 +158,14 @@ const checkSafeToBootstrap: Rule = ({ counted, staying }) => {
 };
 
 /**
- * Refuses if so many members lost their data that an acknowledged write may have existed only on them. A write is
- * acknowledged by a quorum of its replicas, such as two of three, so in that case one member may be lost.
+ * Refuses if so many members lost their data that an acknowledged write may be gone. A quorum of replicas acknowledges
+ * each write. With three replicas, for example, the data of one member can safely be lost, but not that of two.
  */
 const checkReplicaQuorumSurvives: Rule = (membership) => {
   const { counted } = membership;
   const lost = findMissingOwners(membership);
-  // A lost member with data either was already allowed to stream, or finished joining and was interrupted before its
-  // volume was marked.
+  // A lost member that has some data is exempt. Either an earlier run passed this check and started streaming to it, or
+  // it finished joining and the run was interrupted before its volume was marked.
   const mayHaveData = (status: Status) => status.is !== "down" || status.data;
   const isRestoreInProgress = lost.length === 1 && namesWhere(counted, mayHaveData).includes(lost[0]!);
   const serving = runningMembers(counted).filter(([, status]) => isServing(status));
@@ -178,8 +193,8 @@ const checkNoDecommissionDuringRestore: Rule = (membership) => {
 };
 
 /**
- * Refuses to restore a lost member while one running member sees another as down. The repair would skip that member, so
- * a write that only it and the lost member had could be lost.
+ * Refuses to restore a member's lost data while one running member sees another as down. The repair before the restore
+ * would skip the member that appears down. Writes whose only remaining copy is on that member could then be lost.
  */
 const checkRepairReachesAll: Rule = (membership) => {
   const { counted } = membership;
@@ -196,9 +211,11 @@ const checkRepairReachesAll: Rule = (membership) => {
 };
 
 /**
- * Refuses to move aside the data of several members. An interrupted run leaves at most one member that is
- * decommissioned but not marked as such. Several such members are more likely the real ring, and the running members a
- * different one.
+ * Refuses if two or more stopped members have data but are unknown to the running ring. Joining them would move their
+ * data aside.
+ *
+ * An interrupted decommission can leave one such member, but never several. Several of them are probably the original
+ * ring, and the running members a different one.
  */
 const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   const left = namesInRingState(counted, "left");
@@ -212,7 +229,10 @@ const checkAtMostOneOrphan: Rule = ({ counted, staying }) => {
   );
 };
 
-/** Refuses to forget a member if no other member has the ring's data, because it may hold the only remaining copy. */
+/**
+ * Refuses if the `forget` argument gives up on an unreachable member while no other member has the ring's data. The
+ * unreachable member may hold the only remaining copy.
+ */
 const checkRingExistsToForget: Rule = ({ counted, forgotten }) =>
   forgotten.length > 0 &&
   namesInRingState(counted, "serves", "returns").length === 0 &&

@@ -15,12 +15,15 @@ export const seedsForMember = <Member extends { name: string }>(
   hasData: boolean,
 ): Member[] => selectSeeds(members).filter((seed) => hasData || seed.name !== name);
 
-/** Returns the replication factor for the system keyspaces. With a lower one, losing a member would block logins. */
+/**
+ * Returns the replication factor of the system keyspaces for a cluster size: one replica per member, up to three. With
+ * fewer replicas, losing one member could block logins.
+ */
 export const authReplicas = (members: number): number => Math.min(3, members);
 
 /**
- * Returns the steps that change the replication factor of the accounts, by one at a time. The quorums before and after
- * such a step always overlap, so logins see every account and password change throughout.
+ * Returns the steps that change the replication factor of `system_auth` from `from` to `to`. Each step changes it by
+ * one, so that the old and new quorums overlap. Logins therefore always see the latest roles and passwords.
  */
 export function planAuthReplicas(from: number, to: number, on: string): Step<"secure">[] {
   const direction = Math.sign(to - from);

@@ -33,7 +33,8 @@ export async function startServer(guest: Guest, oneTimeOptions = ""): Promise<vo
 }
 
 /**
- * Marks a member as holding the ring's data. From then on it starts at boot, but never with an empty data directory.
+ * Records on a member's volume that the member has joined the ring. From then on Cassandra starts at boot, unless its
+ * data directory is empty.
  */
 export async function markAsMember(cluster: CassandraContext, member: Member): Promise<void> {
   const guest = await cluster.guest(member.name);
@@ -88,7 +89,7 @@ export const start: ActionHandler = async (cluster, member) => {
   });
 };
 
-/** Waits until a server has opened its tables and replayed its commit log, for as long as it shows disk activity. */
+/** Waits until a server has replayed its commit log and accepts clients. It times out only if disk activity stops. */
 const waitForStart = (guest: Guest): Promise<void> =>
   eventually(
     `Cassandra on ${guest.name} to start`,

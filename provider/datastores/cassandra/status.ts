@@ -11,9 +11,9 @@ export interface CommonStatus extends PreparedMember {
   held?: true;
   /** Set if the member needs `nodetool cleanup`, because other members have joined since its last cleanup. */
   surplus?: true;
-  /** Set if an unresponsive server was drained or has stopped serving. Restarting it does not affect the ring. */
+  /** Set if the server is running but has stopped serving, for example after a drain. It is safe to restart. */
   withdrawn?: true;
-  /** The oldest major version that may have written its SSTables. Absent if it was not observed. */
+  /** The oldest Cassandra major version that may have written the member's SSTables. Absent if unknown. */
   files?: string;
 }
 
@@ -23,7 +23,8 @@ export interface RingView {
   id: string;
   rack: string;
   /**
-   * The member's own state. `gone` means that it is missing from its ring: it is decommissioned or has just started.
+   * The state that the member reports for itself. `gone` means that its own `nodetool status` does not list it, which
+   * happens after a decommission and briefly during startup.
    */
   state: "normal" | "joining" | "leaving" | "gone";
   /**
@@ -35,9 +36,9 @@ export interface RingView {
   copies: number;
   /** The lowest replication factor of the user keyspaces. Absent if there are none, or if it was not observed. */
   fewest?: number;
-  /** The lowest replication factor of the replicated system keyspaces, which include the accounts. */
+  /** The lowest replication factor of the replicated system keyspaces, such as `system_auth`. */
   own: number;
-  /** Whether both superuser roles have their desired passwords. */
+  /** Whether both the `admin` role and this package's own role have their desired passwords. */
   secured: boolean;
   /** Whether the server runs with all desired settings, so that no restart is pending. */
   current: boolean;
@@ -45,7 +46,9 @@ export interface RingView {
   space?: { held: number; free: number };
 }
 
-/** A member's observed status. Data without `hasHadData` comes from an incomplete join. */
+/**
+ * A Cassandra member's observed status. A member that has data but not the `hasHadData` flag did not finish joining.
+ */
 export type Status = DatastoreStatus<CommonStatus, RingView>;
 
 export type RunningStatus = Extract<Status, { is: "up" }>;
@@ -57,7 +60,7 @@ export const runningMembers = (statuses: Statuses): [name: string, view: Running
 /** Checks whether a member is up and in the normal state, so that it owns data and serves clients. */
 export const isServing = (status: Status): boolean => status.is === "up" && status.state === "normal";
 
-/** A member's relation to its ring. */
+/** A member's state in the Cassandra ring, as derived from the statuses of all members. */
 export type RingState =
   /** The member owns its share of the data and serves clients. */
   | "serves"
@@ -84,7 +87,7 @@ export const statusCodesOf = (statuses: Statuses, name: string): string[] =>
 export const ownsTokens = (statuses: Statuses, name: string): boolean =>
   statusCodesOf(statuses, name).some((letters) => !letters.endsWith("J"));
 
-/** Returns each member's relation to the ring that the serving members form. */
+/** Returns each member's state in the ring, such as serving, new or lost, keyed by member name. */
 export function ringStatesOf(statuses: Statuses): Map<string, RingState> {
   const isRunning = statuses.some(([, status]) => isServing(status));
   return new Map(

@@ -23,7 +23,10 @@ export const readOperationMode = async (guest: Guest): Promise<string> =>
 export const isJoining = async (guest: Guest): Promise<boolean> =>
   (await readUnitState(guest, unit)) === "activating" && (await readOperationMode(guest)).startsWith("JOINING");
 
-/** Returns a member's streaming progress and its disk activity, which shows the index builds that follow streaming. */
+/**
+ * Returns the counters that show whether a member's streaming makes progress: the MiB streamed and the disk I/O. Disk
+ * I/O is included because indexes are built after the streams end.
+ */
 export async function readStreamProgress(guest: Guest): Promise<Progress> {
   const streams = [...(await netstats(guest)).matchAll(/(\d+) bytes total\. Already .*, (\d+) bytes total/g)];
   const totalMib = (group: number) => Math.round(streams.reduce((sum, each) => sum + Number(each[group]), 0) / 2 ** 20);
@@ -33,7 +36,7 @@ export async function readStreamProgress(guest: Guest): Promise<Progress> {
   };
 }
 
-/** Waits until a member has no active streams, for as long as they make progress. */
+/** Waits until a member has no active streams. The wait times out only if the streams stall. */
 export const waitForStreams = (guest: Guest): Promise<void> =>
   eventually(
     `the streams on ${guest.name} to finish`,

@@ -10,20 +10,21 @@ export const unit = `${serverPackage.name}.service`;
 /** The file with JVM options for a single start. It is under /run, so a reboot removes it. */
 export const oneTimeJvmOptionsFile = "/run/datastores/once";
 
-/** Returns the heap variables. Cassandra 4.1 also requires the young generation's size, which 5.0 ignores. */
+/** Returns the environment variables that set the JVM heap size. Cassandra 4.1 needs `HEAP_NEWSIZE`; 5.0 ignores it. */
 const heapSizes = (heap: string | undefined): string =>
   heap === undefined ? "" : `MAX_HEAP_SIZE=${heap} HEAP_NEWSIZE=${Math.ceil(heapSizeInMib(heap) / 4)}M`;
 
 /**
- * A shell expression that makes Cassandra assume at least two processors. With one, it has a single response thread. A
- * repair in 5.0 then blocks that thread on each write to its history table until the write times out, so even an empty
- * table takes minutes.
+ * A shell expression for the JVM option that makes Cassandra assume at least two processors.
+ *
+ * With one processor, Cassandra has a single response thread. In 5.0, each write to the repair history table blocks
+ * that thread until the write times out. Repairing even an empty table then takes minutes.
  */
 const minProcessorsOption = "$$([ $$(nproc) -gt 2 ] || echo -Dcassandra.available_processors=2)";
 
 /**
- * Returns the systemd unit. It replaces Apache's init script, which does not report when a server is ready. The unit
- * stays `activating` until the client port is open, which for a joining member is after streaming ends.
+ * Returns the text of Cassandra's systemd unit. It replaces Apache's init script, which does not report readiness. The
+ * unit stays `activating` until the client port opens. A joining member opens that port only after streaming.
  */
 const unitText = (heap: string | undefined, address: string): string => `[Unit]
 Description=Apache Cassandra
@@ -50,7 +51,8 @@ WantedBy=multi-user.target
 `;
 
 /**
- * Installs the systemd unit, its start guard and the retry service. A running server is unaffected until it restarts.
+ * Installs Cassandra's systemd unit, without affecting a running server. It also installs a check that prevents a start
+ * on the wrong volume, and a service that retries a failed start after a boot.
  */
 export async function installGuardedUnit(cluster: CassandraContext, guest: Guest, address: string): Promise<void> {
   await guest.write(`/etc/systemd/system/${unit}`, unitText(cluster.spec.options.heap, address));

@@ -1,7 +1,10 @@
 import { checkSettingNames, readKnownSettings, type UnknownSetting } from "../../member/knownSettings";
 import type { Software } from "../../planning/versions";
 
-/** Returns the settings that the desired version may not know. Names must match exactly; legacy names are accepted. */
+/**
+ * Returns the setting names that are not in the list of known cassandra.yaml settings for the desired version. Names
+ * must match exactly. The list includes the legacy names of renamed settings.
+ */
 export const unknownSettings = (settings: string[], { version }: Software): UnknownSetting[] =>
   checkSettingNames(
     settings,

@@ -7,7 +7,7 @@ import {
 } from "../../planning/approval";
 import type { Action } from "./plan";
 
-/** The approval rule of each Vertica step: whether a run may perform the step only if the preview listed it. */
+/** The approval rule for each Vertica action. It says whether the action must appear in the preview before it runs. */
 export const approval: ApprovalRules<Action> = {
   ...commonApprovalRules,
   wait: unrestricted,

@@ -14,7 +14,10 @@ const keyName = "datastores-installer";
 const rootAuthorizedKeys = "/root/.ssh/authorized_keys";
 const removeKeyScript = sh`rm -f ${keyFile} ${keyFile}.pub; [ ! -e ${rootAuthorizedKeys} ] || sed -i '/ ${keyName}$/d' ${rootAuthorizedKeys}`;
 
-/** Runs the installer to add members as cluster hosts, or to set up hosts again after a new server or release. */
+/**
+ * Runs `install_vertica` to add members as hosts of the Vertica cluster. It also sets up an existing host again after
+ * its server was replaced or its Vertica release changed.
+ */
 export const enrolHosts: ActionHandler = oncePerStep(async (cluster, members) => {
   const { hosts, guest } = await findInitiator(cluster);
   const added = members.map(({ address }) => address).filter((address) => !hosts.includes(address));
@@ -40,8 +43,8 @@ export async function removeHost(cluster: VerticaContext, member: Member): Promi
 }
 
 /**
- * Runs `install_vertica` on the initiator. The installer's system checks are ignored, because they require swap. This
- * package's preflight checks run instead.
+ * Runs `install_vertica` on the member `initiator`, with temporary root SSH access to all hosts. The installer's own
+ * system checks are ignored, because they require swap. This package runs its own preflight checks instead.
  */
 async function runInstaller(
   cluster: VerticaContext,
@@ -72,8 +75,8 @@ echo "from=\\"${address}\\",expiry-time=\\"$(date -d '+2 hours' +%Y%m%d%H%M)\\" 
 }
 
 /**
- * Sets up SSH between the hosts for Vertica's administrator account. Each host authorizes only the administrator keys
- * of these hosts, and knows their host keys.
+ * Sets up passwordless SSH between all hosts for the `dbadmin` account. It overwrites `authorized_keys` and
+ * `known_hosts` on each host, so that they list exactly these hosts.
  */
 async function setUpMutualSsh(cluster: VerticaContext, hosts: Member[]): Promise<void> {
   const sshDirectory = `/home/${adminUser}/.ssh`;

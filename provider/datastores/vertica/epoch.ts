@@ -8,7 +8,7 @@ import { admintoolsCommand } from "./tools";
 
 /** The facts that an operator needs in order to approve a recovery from the last good epoch. */
 export interface LastGoodEpoch {
-  /** The latest epoch for which the members together hold all rows. */
+  /** The latest epoch up to which all committed rows can be recovered from the members. */
   epoch: number;
   /** The content of each member's `Epoch.log`, by member name. It may be empty. */
   logs: Record<string, string>;
@@ -27,7 +27,10 @@ export async function readLastGoodEpoch(cluster: VerticaContext, members: Member
   return { epoch: Number(epoch), logs: Object.fromEntries(await Promise.all(members.map(readMemberLog))) };
 }
 
-/** Returns the value of `recovery.evidence` that approves a recovery from this epoch with these members. */
+/**
+ * Returns a short hash of the last good epoch and the member names. Users approve a recovery from that epoch by copying
+ * the hash into the `recovery.evidence` argument.
+ */
 export const recoveryEvidence = ({ epoch, logs }: LastGoodEpoch): string =>
   certificateChecksum([epoch, ...Object.keys(logs).sort()].join(" ")).slice(0, 12);
 
@@ -48,7 +51,8 @@ function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
 }
 
 /**
- * Returns the refusal to start from the last good epoch. It includes the `recovery` argument that approves the start.
+ * Returns the error for a database that can start only by rolling back to its last good epoch. The message shows the
+ * `recovery` argument with which users can approve the rollback.
  */
 export const recoveryRefusal = (observed: LastGoodEpoch): Refused =>
   new Refused(

@@ -4,7 +4,7 @@ import type { Guest } from "../../guest/guest";
 import { allMembers, memberNameByAddress, type VerticaContext } from "./layout";
 import { runQueries } from "./vsql";
 
-/** The timeout, in seconds, for waits during which no rows move. */
+/** The timeout, in seconds, for all nodes to report each other as up. */
 const gateTimeoutSeconds = 300;
 
 export const nodesQuery = "SELECT node_address, node_name, node_state, is_ephemeral FROM nodes";
@@ -34,7 +34,10 @@ export const queryNodes = async (cluster: VerticaContext, guest: Guest): Promise
 export const isVerticaRunning = async (guest: Guest): Promise<boolean> =>
   (await guest.probe("pgrep -x vertica || true")) !== "";
 
-/** Returns the first member whose node responds, with its view of all nodes. Leaving members are tried last. */
+/**
+ * Finds a member whose Vertica node answers queries. Returns its guest and the state of all nodes as it reports them.
+ * Members that are being removed are tried last.
+ */
 export async function findRespondingNode(
   cluster: VerticaContext,
 ): Promise<{ guest: Guest; nodes: Record<string, DatabaseNode> }> {

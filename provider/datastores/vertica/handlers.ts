@@ -24,7 +24,7 @@ const verify: ActionHandler = oncePerStep(async (cluster, members) => {
   await markAsMembers(cluster, members);
 });
 
-/** The handler of each plan step, keyed by the step's name. */
+/** The function that performs each kind of plan step, keyed by action name. */
 export const handlers: Record<Action, ActionHandler> = {
   wait: waitUntilSettled,
   fetch: fetchPackage,

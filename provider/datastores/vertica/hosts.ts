@@ -5,8 +5,8 @@ import { observeDataVolume, mountPoint } from "../../guest/volume";
 import { databaseName, dataPath, allMembers, type VerticaContext } from "./layout";
 
 /**
- * The file in which Vertica's tools look up hosts and nodes. Each host has a copy, and a tool overwrites all copies
- * with the one from the host on which it runs.
+ * The file in which Vertica's tools look up hosts and nodes. Each host has a copy. A tool distributes its own host's
+ * copy to all other hosts, overwriting theirs.
  */
 const confFile = "/opt/vertica/config/admintools.conf";
 /**
@@ -30,7 +30,10 @@ export async function readAdmintoolsHosts(guest: Guest): Promise<AdmintoolsHosts
   };
 }
 
-/** Returns the guests of all members that are not named in `forget`. Leaving members come last. */
+/**
+ * Returns an SSH connection to each member, except those that the `forget` argument declares permanently gone. Members
+ * that are being removed come last.
+ */
 export const memberGuests = (cluster: VerticaContext): Promise<Guest[]> =>
   Promise.all(
     allMembers(cluster)
@@ -39,9 +42,11 @@ export const memberGuests = (cluster: VerticaContext): Promise<Guest[]> =>
   );
 
 /**
- * Returns the member on which to run Vertica's tools, with the addresses in its admintools.conf. If a database exists,
- * that file must list it, because a tool that runs on a new host would erase the database from every other host's copy.
- * No particular member is required otherwise, so any member can leave.
+ * Chooses the member on which to run Vertica's administration tools. Returns it with the addresses in its
+ * admintools.conf. Any member may be chosen, so any member can be removed from the cluster.
+ *
+ * A member whose admintools.conf lists the database is preferred. The tools copy that file to all hosts, so running
+ * them on a new host would erase the database from every copy.
  */
 export async function findInitiator(cluster: VerticaContext): Promise<AdmintoolsHosts & { guest: Guest }> {
   const guests = await remainingGuests(cluster);
@@ -50,7 +55,9 @@ export async function findInitiator(cluster: VerticaContext): Promise<Admintools
   return withDatabase ?? (await restoreFromBackup(guests)) ?? all.find(({ hosts }) => hosts.length > 0) ?? all[0]!;
 }
 
-/** Returns the guests of the members that have not left. A member that has left has a stale admintools.conf. */
+/**
+ * Returns the guests of the members that are still in the cluster. A removed member's admintools.conf is out of date.
+ */
 async function remainingGuests(cluster: VerticaContext): Promise<Guest[]> {
   const guests = await memberGuests(cluster);
   const hasLeft = async (guest: Guest) => {

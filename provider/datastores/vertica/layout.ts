@@ -12,13 +12,13 @@ export const adminUser = "dbadmin";
 export const systemdUnit = "verticad.service";
 export const clientPort = 5433;
 
-/** The directory on the volume that holds all of a node's files. Vertica creates `databasePath` inside it. */
+/** The name of the directory that holds all of a node's files. It is at the root of the data volume. */
 export const dataDirectoryName = "vertica";
 export const dataPath = `${mountPoint}/${dataDirectoryName}`;
 export const databasePath = `${dataPath}/${databaseName}`;
 
 export const configDirectory = "/etc/datastores/vertica";
-/** The file with the options that take effect only after a restart. */
+/** The file that stores the `restartTrigger` argument. A node needs a restart if this file changed after it started. */
 export const optionsFile = `${configDirectory}/options`;
 /** The copy of `optionsFile` that is made each time the node starts. */
 export const runningOptionsFile = "/run/datastores/vertica-options";
@@ -29,7 +29,7 @@ export const recordRunningOptionsScript = `pgrep -x vertica >/dev/null || instal
 export const enrolledReleaseFile = `${configDirectory}/enrolled`;
 export const debFile = "/var/cache/datastores/vertica.deb";
 
-/** Returns the desired members, followed by the leaving members. */
+/** Returns all members: first the desired ones, then those that are being removed. */
 export const allMembers = ({ spec, leaving }: VerticaContext): Member[] => [...spec.members, ...leaving];
 
 /** Returns the name of the member with this address, or the address itself if no member has it. */

@@ -2,7 +2,7 @@ import { defaultModel, pickPersistentFields, readyHostStatus, type StatusModel }
 import type { Statuses } from "../../member/status";
 import { holdsData, type Status, type RunningStatus } from "./status";
 
-/** The preview model of Vertica's members. */
+/** The functions that predict the status of Vertica members during a preview, without connecting to them. */
 export const model: StatusModel<Status> = {
   ...defaultModel,
   healthy: (_, members, last) => ({
@@ -16,7 +16,7 @@ export const model: StatusModel<Status> = {
   settle,
 };
 
-/** Returns the host status of a fully prepared member of a cluster with the given members. */
+/** Returns the status of a host on which Vertica is fully installed and set up. `names` lists the cluster's members. */
 const enrolledHostStatus = (names: string[]) => ({
   ...readyHostStatus,
   enrolled: true as const,
@@ -35,7 +35,7 @@ const healthyStatus = (names: string[]): RunningStatus => ({
   ...enrolledHostStatus(names),
 });
 
-/** Makes the running nodes report each other as up. */
+/** Adjusts the statuses that a preview predicts, so that all running nodes see each other as up. */
 function settle(statuses: Statuses<Status>): Record<string, Status> {
   const running = Object.fromEntries(statuses.flatMap(([name, { is }]) => (is === "up" ? [[name, "UP"]] : [])));
   return Object.fromEntries(

@@ -20,8 +20,8 @@ import { admintoolsCommand, runTool, unattendedStartFlags } from "./tools";
 import { runQueries, executeStatements, vsqlCommand } from "./vsql";
 
 /**
- * Marks the members' volumes as initialized, so that their nodes start at boot, but never with an empty data directory.
- * Also starts the systemd unit, which stops the node when the server shuts down.
+ * Records on the members' volumes that they hold the database's data. From then on each node starts at boot, unless its
+ * data directory is empty. Also starts the systemd unit, so that the node stops cleanly when its server shuts down.
  */
 export async function markAsMembers(cluster: VerticaContext, members: Member[]): Promise<void> {
   await backUpAdmintoolsConf(cluster);
@@ -84,8 +84,8 @@ export const join: ActionHandler = async (cluster, member) => {
 };
 
 /**
- * Refuses to redistribute rows if a desired member has too little free space. `factor` is the growth of the data when
- * K-safety is raised.
+ * Throws if a member has too little free disk space for a rebalance. `factor` multiplies the current size of the data,
+ * to account for the extra copies that a higher K-safety needs.
  */
 async function refuseIfSpaceIsShort(cluster: VerticaContext, guest: Guest, factor = 1): Promise<void> {
   const { tables } = await runQueries(guest, {
@@ -151,8 +151,8 @@ const queryKSafety = async (guest: Guest): Promise<number> =>
   Number((await runQueries(guest, { k: kSafetyQuery })).k[0]![0]);
 
 /**
- * Marks the design with the desired K-safety and verifies the result. If tables lack buddy projections, Vertica only
- * prints a message and raises no error.
+ * Calls `mark_design_ksafe` with the desired K-safety, and throws if the value did not take effect. The check is needed
+ * because Vertica only prints a message, without an error, if tables lack buddy projections.
  */
 async function markDesignKSafe({ spec }: VerticaContext, guest: Guest): Promise<void> {
   const output = await executeStatements(guest, [`SELECT mark_design_ksafe(${spec.options.kSafety})`]);

@@ -8,20 +8,20 @@ import { admintoolsCommand, runTool } from "./tools";
 import { runQueries, executeStatements, sqlLiteral } from "./vsql";
 
 /**
- * The query for the connected node's parameters. Each row has a name, the value after the next restart, and whether the
- * current value differs from that.
+ * The SQL query for the configuration parameters of the connected node. Each row has three columns: the parameter's
+ * name, its value after the next restart, and whether its current value is different.
  */
 export const parametersQuery =
   "SELECT lower(parameter_name), restart_value, is_mismatch FROM configuration_parameters WHERE node_name IN ('ALL', local_node_name())";
 
 /**
- * Returns whether a parameter needs a restart of this node. EncryptSpreadComm is ignored, because it takes effect only
- * when all nodes restart together.
+ * Checks whether this node must restart for a changed parameter to take effect. EncryptSpreadComm is ignored, because
+ * it takes effect only when all nodes restart together.
  */
 export const isRestartPending = (rows: string[][]): boolean =>
   rows.some(([name, , isMismatch]) => isMismatch === "t" && name !== "encryptspreadcomm");
 
-/** A parameter set by the arguments. It applies to one member's node, or to the database if `member` is empty. */
+/** A configuration parameter from the arguments. It applies to one member's node, or to all if `member` is empty. */
 type Setting = [member: string, name: string, value: string | number];
 
 const settingsOf = ({ configuration, memberConfiguration }: Options): Setting[] =>
@@ -30,8 +30,8 @@ const settingsOf = ({ configuration, memberConfiguration }: Options): Setting[] 
   );
 
 /**
- * Returns one `member:name` line for each parameter that this package sets, to be stored in the `parameters` note.
- * Parameters that are not in the note were set by users and are never cleared.
+ * Returns one `member:name` line for each configuration parameter that this package sets. The lines are stored on the
+ * data volumes, so that a later run clears only these parameters and never those that users set by hand.
  */
 const parameterNoteLines = (options: Options): string[] =>
   settingsOf(options)
@@ -125,7 +125,10 @@ export async function applyLicenseAndParameters(cluster: VerticaContext): Promis
   );
 }
 
-/** Throws if a node reports a different value than the one that was set. Every later run would set it again. */
+/**
+ * Throws if a node reports a parameter value that differs from the desired one. Without this check, every later `pulumi
+ * up` would try to set the parameter again.
+ */
 async function verifyReportedValues(options: Options, guests: Guest[]): Promise<void> {
   const differencesFor = async (guest: Guest) =>
     describeDifferences(options, guest.name, (await runQueries(guest, { rows: parametersQuery })).rows);

@@ -32,7 +32,7 @@ import {
 } from "./status";
 
 export type Action =
-  /** Waits for a tool or a node startup that an earlier run or a boot began. */
+  /** Waits until a node has finished starting, and until any Vertica tool from an earlier run has exited. */
   | "wait"
   /** Downloads and verifies the package on a member while the database is still running. */
   | "fetch"
@@ -42,17 +42,17 @@ export type Action =
   | "clean"
   /** Runs Vertica's installer to make these members hosts of the cluster. */
   | "enrol"
-  /** Creates the database and marks its volumes as initialized. */
+  /** Creates the database, and records on the members' volumes that they hold its data. */
   | "bootstrap"
-  /** Starts nodes on their existing data. Starts the whole database if the step's `argument` is `all`. */
+  /** Starts nodes that already have their data. If the step's `argument` is `all`, it starts the whole database. */
   | "start"
   /** Starts the database from its last good epoch, as approved by the `recovery` argument. */
   | "recover"
   /** Applies the licence and the configuration parameters. */
   | "tune"
-  /** Adds a node to the database. A node that is already registered recovers its rows from its buddies instead. */
+  /** Adds a node to the database. If the node exists but has lost its data, it recovers the data from its buddies. */
   | "join"
-  /** Redistributes all rows so that these members hold their share, and marks their volumes as initialized. */
+  /** Rebalances the data so that these members hold their share. Then records on their volumes that they hold data. */
   | "rebalance"
   /** Sets the desired K-safety. */
   | "protect"
@@ -67,7 +67,7 @@ export type Action =
   | "hold"
   | "verify";
 
-/** Returns the steps from the observed state to a database on the desired members. This function is pure. */
+/** Returns the steps that turn the observed cluster into a database on the desired members. It has no side effects. */
 export function plan(desired: Desired, observed: Record<string, Status>): Step<Action>[] {
   const membership = { ...membershipOf(desired, observed, model.afterServerReplaced), wanted: desired };
   const { counted } = membership;
@@ -91,7 +91,10 @@ export function plan(desired: Desired, observed: Record<string, Status>): Step<A
   return up ? planChanges(membership, up) : planDatabaseStart(membership);
 }
 
-/** Returns placeholder steps, without members, for the work that can be planned only after the next observation. */
+/**
+ * Returns placeholder steps, so that the preview lists the actions that may follow once the database is running. The
+ * placeholders name no members, because those are not known until then.
+ */
 function placeholderSteps(membership: PlanInput): Step<Action>[] {
   const { wanted: desired, staying, leaving, counted } = membership;
   const { pending = noServerChanges } = desired;
@@ -109,9 +112,12 @@ function placeholderSteps(membership: PlanInput): Step<Action>[] {
 }
 
 /**
- * Plans the host preparation: pending resizes and rebuilds of members that are down, then packages, volumes and files.
- * `upgraded` lists the members that get a different release, and `toClean` those whose old data is moved aside. Leaving
- * members are included, because the installer needs all hosts.
+ * Plans the steps that prepare the hosts. First, members that are down get their pending rebuilds and resizes. Then
+ * packages, volumes and configuration files are set up. This includes members that are being removed, because Vertica's
+ * installer needs all hosts.
+ *
+ * `upgraded` lists the members that get a different Vertica release. `toClean` lists the members whose old data is
+ * moved aside.
  */
 function planHostPreparation(membership: PlanInput, upgraded: string[], toClean: string[]): Step<Action>[] {
   const { wanted: desired, counted, idle: down } = membership;
@@ -149,7 +155,9 @@ function planHostPreparation(membership: PlanInput, upgraded: string[], toClean:
   ];
 }
 
-/** Returns the desired members whose volumes are marked as having left the cluster. */
+/**
+ * Returns the members that were removed from the cluster earlier and are now being added back with their old volumes.
+ */
 const returningMembers = ({ staying }: PlanInput): string[] =>
   namesWhere(reachableMembers(staying), ({ left }) => left);
 
@@ -172,7 +180,10 @@ function planCreation(membership: PlanInput): Step<Action>[] {
   ];
 }
 
-/** Plans the start of a database that is down, on all nodes that have data. Other changes are planned once it runs. */
+/**
+ * Plans the start of a database that is down. All nodes that have data start together. Other changes are planned once
+ * the database is running.
+ */
 function planDatabaseStart(membership: PlanInput): Step<Action>[] {
   const { wanted: desired, counted } = membership;
   const nodes = databaseNodes(counted);
@@ -212,8 +223,8 @@ function planChanges(membership: PlanInput, [runningMember, view]: [string, Runn
   );
   const lost = namesWhere(counted, (status, name) => nodes.includes(name) && !holdsData(status));
   const kSafety = view.kSafety?.is ?? (nodes.length < 3 ? 0 : 1);
-  // New nodes immediately need a certificate that covers their addresses. Leaving nodes must stay in the certificate
-  // for as long as they serve clients.
+  // New nodes immediately need a certificate that covers their addresses. Nodes that are being removed must stay in the
+  // certificate for as long as they serve clients.
   const isAnyNew = joining.length + lost.length > 0;
   const isAnyLeaving = nodes.some((name) => !desired.members.includes(name));
   const secure = parallelSteps("secure", desired.members.slice(0, 1)).map((step) => ({
@@ -277,7 +288,10 @@ function planGrowth(
   ].filter((step) => step !== false);
 }
 
-/** Plans the draining and removal of leaving members. K-safety is lowered before that, or raised after it. */
+/**
+ * Plans the removal of members: their rows move to the other nodes, and then their nodes are dropped. A lower K-safety
+ * is applied before the removal, and a higher K-safety after it.
+ */
 function planShrink(membership: PlanInput, [runningMember, view]: [string, RunningStatus]): Step<Action>[] {
   const { wanted: desired, leaving } = membership;
   const hosts = clusterHosts(membership.counted);

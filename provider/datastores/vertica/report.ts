@@ -40,7 +40,7 @@ export async function report(cluster: VerticaContext, { name }: Member): Promise
 
 const clientCommand = sh`cd /; ${vsqlCommand}`;
 
-/** Runs SQL statements as the superuser and returns their output. Changes persist only if they include a COMMIT. */
+/** Runs SQL statements as the superuser and returns their output. Autocommit is off, so data changes need a COMMIT. */
 export const runSqlCommand = (_: VerticaContext, guest: Guest, args: string[]): Promise<string> =>
   guest.run(clientCommand, `${args.join(" ").replace(/;?\s*$/, "")};\n`);
 

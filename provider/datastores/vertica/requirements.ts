@@ -1,7 +1,7 @@
 import type { MachineRequirements } from "../../guest/machine";
 import { clientPort, systemdUnit } from "./layout";
 
-/** Returns a Vertica member's requirements for its host. */
+/** Returns what Vertica needs from a member's host, such as memory, disk space and free ports. */
 export const hostRequirements = (): MachineRequirements => ({
   server: "Vertica",
   release: "12",

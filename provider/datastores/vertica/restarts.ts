@@ -6,7 +6,7 @@ import { runningMembers } from "./status";
 
 type RestartAction = "restart" | "resize" | "rebuild" | "install" | "mount" | "configure" | "enrol" | "start" | "hold";
 
-/** Returns the step that stops all nodes together. `until` describes the end of the outage, for the step's note. */
+/** Returns the step that shuts down the whole database. The preview describes it as "down until <until>". */
 export const outageSteps = (nodes: string[], until: string): Step<"hold">[] => [
   { do: "hold", on: nodes, note: `outage: the database is down until ${until}` },
 ];
@@ -16,8 +16,8 @@ const stepsAfterRebuild = (names: string[]): Step<RestartAction>[] =>
   (["install", "mount", "configure", "enrol"] as const).flatMap((action) => parallelSteps(action, names));
 
 /**
- * Plans the pending restarts, resizes and rebuilds of running members. They happen one node at a time, or in a full
- * outage if K-safety is 0. `nodes` lists all nodes that the database has at that point in the plan.
+ * Plans the pending restarts, resizes and rebuilds of running members. They normally happen one node at a time. With a
+ * K-safety of 0, the whole database is stopped instead. `nodes` lists the database's nodes, including newly added ones.
  */
 export function planRestarts(
   { wanted: desired, staying }: PlanInput,

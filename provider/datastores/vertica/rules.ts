@@ -25,7 +25,7 @@ import {
 
 export type PlanInput = Membership<Status> & { wanted: Desired };
 
-/** Returns the statuses whose admintools.conf can be trusted. A member that has left has a stale copy. */
+/** Returns the statuses of the members whose admintools.conf is up to date. This excludes members that were removed. */
 const statusesWithCurrentConf = (statuses: Statuses): HostStatus[] =>
   reachableMembers(statuses).flatMap(([, status]) => (status.left ? [] : [status]));
 
@@ -33,8 +33,8 @@ export const clusterHosts = (statuses: Statuses): string[] =>
   statusesWithCurrentConf(statuses).flatMap(({ hosts = [] }) => hosts);
 
 /**
- * Returns the members that have a database node. The source is a running node if there is one, otherwise
- * admintools.conf, otherwise the data on the volumes.
+ * Returns the names of the members that have a database node. It uses the first of these sources that is available: a
+ * running node, admintools.conf, or the data on the volumes.
  */
 export function databaseNodes(statuses: Statuses): string[] {
   const [up] = runningMembers(statuses);
@@ -50,7 +50,7 @@ export const membersWithOutdatedRelease = ({ wanted: { version }, counted }: Pla
     ({ release }) => version !== undefined && release !== undefined && release !== version,
   );
 
-/** Returns whether the database was shut down cleanly and is being kept stopped. */
+/** Checks whether the database is stopped on purpose, after a clean shutdown by this package. */
 export const isHeldStopped = (statuses: Statuses): boolean =>
   runningMembers(statuses).length === 0 && reachableMembers(statuses).some(([, { held }]) => held);
 
@@ -130,8 +130,8 @@ const upgradePathIsSupported: SafetyRule<PlanInput> = ({ wanted: { version }, co
 };
 
 /**
- * Refuses an upgrade while a node needs repair. The repair would need the previous release, because all nodes must run
- * the same one, but only the desired release's package is available.
+ * Refuses an upgrade while a node has to be reinstalled or has lost its data. All nodes must run the same release, so
+ * that node would first need the old release. Only the package of the new release is available.
  */
 const allNodesReadyForUpgrade: SafetyRule<PlanInput> = (membership) => {
   const { counted } = membership;
@@ -164,7 +164,7 @@ const rules: SafetyRule<PlanInput>[] = [
   allNodesReadyForUpgrade,
 ];
 
-/** Checks the safety rules in order and returns the first refusal, if any. */
+/** Checks whether it is safe to change the cluster. Returns the error of the first rule that fails, or undefined. */
 export const checkSafety = (membership: PlanInput): Refused | undefined => firstRefusal(rules, membership);
 
 /** The sizes, in bytes, that decide whether a rebalance fits on the members' volumes. */

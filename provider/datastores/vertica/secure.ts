@@ -31,11 +31,14 @@ const authenticationRecords = {
 const tlsModes = { server: "ENABLE", data_channel: "VERIFY_CA" };
 const yearMilliseconds = 365 * 24 * 60 * 60 * 1000;
 
-/** Returns the name prefix of the desired certificate. It changes when the CAs or the members' addresses change. */
+/**
+ * Returns the name prefix of the database's TLS certificate. The prefix contains a hash of the trusted CAs and the
+ * members' addresses, so an outdated certificate can be recognised by its name.
+ */
 const certificatePrefix = ({ authority, spec }: VerticaContext): string =>
   `datastores_${certificateChecksum(trustBundleOf(authority) + spec.members.map(({ address }) => address).join()).slice(0, 12)}_`;
 
-/** Returns whether both TLS configurations use the desired certificate, and it is valid for at least another year. */
+/** Checks whether client and internode TLS both use the desired certificate, with at least a year of validity left. */
 function hasDesiredCertificate(cluster: VerticaContext, { tls, certificates }: SecurityRows): boolean {
   const isValidForAYear = (name: string) =>
     certificates.some(

@@ -19,7 +19,10 @@ import {
   waitForTool,
 } from "./tools";
 
-/** Prepares members to be started by Vertica's tools, as their systemd unit does at boot. */
+/**
+ * Prepares members for a start with `admintools`, which bypasses systemd. It clears the flag that keeps a node stopped,
+ * and repeats the setup that the systemd unit does at boot.
+ */
 export async function prepareForStart(cluster: VerticaContext, members: Member[]): Promise<void> {
   for (const member of members) {
     const guest = await cluster.guest(member.name);
@@ -28,7 +31,7 @@ export async function prepareForStart(cluster: VerticaContext, members: Member[]
   }
 }
 
-/** Waits until a node is up or has exited. The wait continues for as long as the member shows I/O activity. */
+/** Waits until a starting node answers queries or its process exits. The wait times out only if disk activity stops. */
 const waitUntilUpOrExited = (cluster: VerticaContext, guest: Guest): Promise<void> =>
   eventually(
     `the node on ${guest.name} to finish starting or exit`,
@@ -117,7 +120,7 @@ export async function stopDatabase(cluster: VerticaContext): Promise<void> {
   await runTool((await findRespondingNode(cluster)).guest, "stop the database", commandLine);
 }
 
-/** Stops the database, then marks its members as held, so that no node starts at boot while the others are down. */
+/** Stops the database and keeps it stopped across reboots. Otherwise a rebooted node would start without the others. */
 export const stopAndHold: ActionHandler = oncePerStep(async (cluster, members) => {
   const guests = await Promise.all(members.map(({ name }) => cluster.guest(name)));
   if ((await Promise.all(guests.map(isVerticaRunning))).includes(true)) {

@@ -15,9 +15,9 @@ export interface HostStatus extends PreparedMember {
   enrolled?: true;
   /** The cluster's hosts, according to this member's admintools.conf. */
   hosts?: string[];
-  /** The hosts that have a database node, according to the same file. */
+  /** The members that have a database node, according to this member's admintools.conf. */
   listed?: string[];
-  /** Whether a tool started by an earlier run is still running on this member. */
+  /** Set if a Vertica tool, such as `admintools`, is still running on this member from an earlier `pulumi up`. */
   busy?: true;
 }
 
@@ -27,7 +27,7 @@ export interface DatabaseView {
   nodes: Record<string, string>;
   /** The ephemeral nodes. A rebalance moves all rows off them. */
   ephemeral: string[];
-  /** The current and the desired K-safety: the number of nodes that may fail. A preview may not know them. */
+  /** The current (`is`) and desired (`wanted`) K-safety. It may be absent during a preview. */
   kSafety?: { is: number; wanted: number };
   /** Whether the licence and all parameters are up to date. */
   tuned: boolean;
@@ -53,8 +53,8 @@ export const holdsData = (status: Status): boolean =>
   "installed" in status && !status.left && (status.is !== "down" || status.data);
 
 /**
- * Returns whether clients may have written to the database. The volumes' markers show this, because the password is set
- * only after they are marked.
+ * Checks whether the database has been fully created, so that it may hold client data. It has if any member's volume is
+ * marked as holding data. No client can write before that, because the password is set only after the marking.
  */
 export const isBootstrapped = (statuses: Statuses): boolean =>
   reachableMembers(statuses).some(([, { hasHadData, left }]) => hasHadData && !left);

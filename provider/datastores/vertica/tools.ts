@@ -28,7 +28,7 @@ export class ToolFailed extends Error {
   }
 }
 
-/** Waits until no tool started by this package is running on a member. Times out only if progress stalls. */
+/** Waits until the Vertica tool that this package started on a member has exited. Times out only if progress stalls. */
 export const waitForTool = (
   guest: Guest,
   description: string,
@@ -41,9 +41,10 @@ export const waitForTool = (
   );
 
 /**
- * Runs a Vertica tool on a member and waits for it to finish. The tool runs in a transient systemd unit, so that a lost
- * connection cannot interrupt it: Vertica's tools do not roll back partial work. Nodes that the tool starts outlive the
- * unit.
+ * Runs a Vertica tool, such as `admintools`, on a member and waits for it to finish.
+ *
+ * The tool runs in a transient systemd unit, so a lost SSH connection cannot interrupt it. This matters because
+ * Vertica's tools do not roll back partial work. Nodes that the tool starts keep running after the unit ends.
  */
 export async function runTool(
   guest: Guest,

@@ -4,8 +4,10 @@ import { sh } from "../../guest/shell";
 import { dataPath, type VerticaContext } from "./layout";
 
 /**
- * The kinds of note stored on each volume. They record facts that Vertica does not report: the digests of the password
- * and the licence, and the names of the parameters that this package has set.
+ * The name of a small file on each data volume that records a fact that Vertica does not report:
+ * - `password` holds a hash of the current password.
+ * - `license` holds a hash of the installed licence.
+ * - `parameters` lists the configuration parameters that this package has set.
  */
 type Note = "password" | "license" | "parameters";
 
@@ -18,7 +20,7 @@ export const secretDigest = ({ spec }: VerticaContext, secret: string): string =
 export const readNote = (guest: Guest, note: Note): Promise<string> =>
   guest.probe(sh`cat ${notePath(note)} 2>/dev/null || true`);
 
-/** Writes a note to the volumes of all desired members. */
+/** Writes the same small record file, such as the password's hash, to the data volume of every desired member. */
 export async function writeNoteOnAllMembers({ spec, guest }: VerticaContext, note: Note, text: string): Promise<void> {
   await Promise.all(
     spec.members.map(async ({ name }) => (await guest(name)).write(notePath(note), text, { mode: "600" })),

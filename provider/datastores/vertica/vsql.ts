@@ -6,8 +6,8 @@ import { databaseName, adminUser } from "./layout";
 export const runAsAdminPrefix = ["runuser", "-u", adminUser, "--"];
 
 /**
- * The command line of Vertica's client for the local node. Local logins are set up without a password, because `vsql`
- * cannot read one from standard input.
+ * The `vsql` command line that connects to the local node as `dbadmin`. It has no password, because `vsql` cannot read
+ * one from standard input. The database trusts local `dbadmin` logins instead.
  */
 export const vsqlCommand = [
   ...runAsAdminPrefix,
