@@ -22,18 +22,21 @@ export const aptGetCommand = [
 ];
 
 /**
- * Preamble of every package script. It waits for cloud-init, and defines `fetch SECONDS COMMAND`, which tries a
- * download up to three times if the mirror hangs. Other failures are not retried, because apt has already retried them.
- * Only downloads have a timeout: dpkg must never be interrupted.
+ * The first lines of every package installation script. They wait for cloud-init, and define the shell function `fetch
+ * SECONDS COMMAND`.
+ *
+ * `fetch` tries a download up to three times if it times out. Other failures are not retried, because apt has already
+ * retried them. Use `fetch` only for downloads: dpkg must never be interrupted.
  */
 const scriptPreamble = `
 ! command -v cloud-init >/dev/null || cloud-init status --wait >/dev/null || true
 fetch() { for try in 1 2 3; do timeout "$@"; ended=$?; [ $ended = 124 ] || return $ended; done; return 1; }`;
 
 /**
- * Runs a package installation script and waits for it to finish. The script runs in a transient systemd unit, so that a
- * lost connection or a killed run does not interrupt dpkg; the next run finds the unit and waits for it. The script
- * must not write variables in braces, because systemd would expand them itself.
+ * Runs a package installation script and waits for it to finish.
+ *
+ * The script runs in a transient systemd unit, so that a lost connection does not interrupt dpkg. Write variables in
+ * the script as `$name`, without braces, because systemd itself would expand the form with braces.
  */
 export async function runAptScript(guest: Guest, script: string, seconds: number): Promise<void> {
   await guest.run(sh`systemctl reset-failed ${installUnit} 2>/dev/null || true

@@ -19,16 +19,18 @@ interface CertificateLocation {
 }
 
 /**
- * Returns the path of an empty flag file that exists from just before the certificates change until the server has
- * reloaded them. The options file alone cannot show a pending reload: after two interrupted runs, it may again match
- * the certificates on disk.
+ * Returns the path of a flag file that means "the server has yet to reload its certificates". The file is created just
+ * before the CA bundle changes, and removed after the reload.
+ *
+ * The server's options file also lists the loaded CAs, but that list is not enough. After two interrupted runs, the
+ * list may match the files on disk although a reload is still pending.
  */
 const reloadPendingFile = (folder: string): string => `${folder}/unread`;
 
-/** Returns a shell condition that is true if the server has loaded the certificates listed in the options file. */
+/** Returns a shell condition that is true if the server has no certificate reload pending. */
 export const certificatesLoadedCondition = (folder: string): string => sh`[ ! -e ${reloadPendingFile(folder)} ]`;
 
-/** Records that the server has loaded its certificates. Call it only after the options file lists them. */
+/** Records that the server has reloaded its certificates. First write the loaded CAs to the server's options file. */
 export const markCertificatesLoaded = (guest: Guest, folder: string): Promise<string> =>
   guest.run(sh`rm -f ${reloadPendingFile(folder)}`);
 
@@ -37,11 +39,9 @@ export const readCaBundle = (guest: Guest, { folder }: Pick<CertificateLocation,
   guest.probe(sh`cat ${folder}/ca.pem 2>/dev/null || true`);
 
 /**
- * Writes a member's CA bundle, and issues a new server certificate if needed (`isNewCertificate` in the result). `step` names the
- * phase of a CA rotation.
- *
- * The CA bundle is written first; the options file lists the CAs only after the server has loaded all of them. The old
- * certificate is removed before the key changes, so that an interrupted run never leaves a mismatched pair.
+ * Writes a member's CA bundle, and issues a new server certificate if the current one is not valid. `step` names the
+ * phase of a CA rotation. The caller must list the CAs in the server's options file only after the server has loaded
+ * them.
  */
 export async function writeCertificates(
   guest: Guest,
@@ -64,6 +64,7 @@ export async function writeCertificates(
   ));
   if (needsNewCertificate) {
     const leaf = await newLeafCertificate(authority.key === "" ? wanted : authority, member.name, member.address);
+    // Remove the old certificate first, so that an interrupted run never leaves it next to the new key.
     await guest.run(sh`rm -f ${folder}/server.pem`);
     await guest.write(`${folder}/server.key`, leaf.key, { mode: "600", owner });
     await guest.write(`${folder}/server.pem`, leaf.certificate, { owner: shared });
@@ -72,8 +73,8 @@ export async function writeCertificates(
 }
 
 /**
- * Waits until the server presents a certificate signed by the first CA at each of the endpoints. `openssl` connects
- * with the member's own certificate, because the server may require a client certificate from the cluster's CA.
+ * Waits until each endpoint of the server presents a certificate from the CA that currently signs certificates.
+ * `openssl` connects with the member's own certificate, because the server may require a client certificate.
  */
 export async function waitUntilCertificateIsServed(
   guest: Guest,

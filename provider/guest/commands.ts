@@ -14,12 +14,11 @@ import { requireLeaseScript } from "./lease";
 import { sudoPrefix, redactSecrets, type Session } from "./session";
 import { sh } from "./shell";
 
-/**
- * Timeouts of a read-only command and of a mutating one. Longer work runs in a systemd unit, which the provider polls.
- */
+/** Timeout of a read-only command. */
 const probeTimeoutSeconds = 60;
+/** Timeout of a command that changes a guest. Longer work runs in a systemd unit, which the provider polls. */
 const runTimeoutSeconds = 900;
-/** Age after which a persistent command is restarted, because its memory use may grow with each request. */
+/** Age at which a long-running helper command is restarted, because its memory use may grow with each request. */
 const persistentMaxAgeSeconds = 300;
 /** Extra time to wait for a command after its timeout, before the connection to the guest is destroyed. */
 const graceSeconds = 30;
@@ -47,8 +46,8 @@ exec < <(printf %s "\${input%.}"); unset input
 `;
 
 /**
- * Returns a function that runs a command and streams its output line by line. A command that prints forever exits on
- * the guest when the channel closes, because that closes its standard output.
+ * Returns a function that runs a command over SSH and streams its output line by line. Aborting `until` closes the
+ * command's standard output, which ends even a command that would print forever.
  */
 export const createStreamingRunner =
   (ssh: NodeSSH, name: string, session: Session) =>
@@ -128,8 +127,8 @@ async function runOnce(ssh: NodeSSH, line: string, stdin: string, seconds: numbe
 const timeoutMessage = (seconds: number): string => `the command did not finish within ${seconds} s`;
 
 /**
- * Returns a function that sends requests to persistent commands, one at a time. A command that has exited or is too old
- * is restarted.
+ * Returns a function that sends one request at a time to long-running commands on a guest. A command is restarted if it
+ * has exited or reached its maximum age.
  */
 function createPersistentRunner(
   ssh: NodeSSH,

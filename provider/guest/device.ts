@@ -1,16 +1,17 @@
 import { sh } from "./shell";
 
 /**
- * Returns shell commands that set `$device` to the device path of a Cinder volume. It is empty if the volume is not
- * attached or the member has none.
+ * Returns shell commands that set `$device` to the device path of a Cinder volume. `$device` is empty if the volume is
+ * not attached, or if `volume` is empty.
  *
- * The device is found by volume ID, because kernel names such as vdb may change at each boot. udev's names contain the
- * ID after a prefix that depends on the bus: virtio-…, scsi-0QEMU_QEMU_HARDDISK_…, wwn-0x…. Some omit the ID's dashes,
- * and some truncate it. If udev has no such name, the kernel may still report the ID as the disk's serial number.
+ * The device is found by volume ID, because kernel names such as vdb may change at each boot.
  */
 export function findDeviceScript(volume: string): string {
   // An empty ID would match every device.
   if (volume === "") return "device=\n";
+  // udev's names contain the ID after a prefix that depends on the bus: virtio-…, scsi-0QEMU_QEMU_HARDDISK_…, wwn-0x….
+  // Some names omit the ID's dashes, and some truncate the ID. If udev has no such name, the kernel may still report
+  // the ID as the disk's serial number.
   const idPrefix = volume.slice(0, 20);
   const namePattern = sh`*${idPrefix.replaceAll("-", "")}*`;
   const grepForId = sh`grep -qaF ${idPrefix}`;

@@ -8,8 +8,8 @@ function recordEndReason(ssh: NodeSSH, endReason: "dropped" | "closed"): void {
 }
 
 /**
- * Records when an established connection drops. Without an `error` listener, a connection that breaks while idle would
- * crash the process, and with it the runs of all other clusters.
+ * Listens for an SSH connection to drop, and records the drop. Without an `error` listener, a connection that breaks
+ * while idle would crash the provider process, which also serves all other clusters.
  */
 export function watchForDrop(ssh: NodeSSH): void {
   const onDrop = () => recordEndReason(ssh, "dropped");

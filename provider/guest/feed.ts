@@ -2,9 +2,11 @@ import type { Readable } from "node:stream";
 import { sh } from "./shell";
 
 /**
- * Python program that streams input of any length to a command on the guest. A dropped connection looks like a normal
- * end of input, and a truncated statement may still be valid. The input is therefore sent in length-prefixed chunks,
- * ending with an empty one, and the command is killed if that last chunk never arrives.
+ * Python program that streams input of any length to a command on the guest, and kills the command if the input is cut
+ * short.
+ *
+ * A dropped connection looks like a normal end of input, and a truncated SQL statement may still be valid. The input is
+ * therefore sent in length-prefixed chunks, and an empty chunk marks the real end.
  */
 const receiverProgram = `import os, signal, subprocess, sys
 command = subprocess.Popen(["/bin/bash", "--norc", "-euo", "pipefail", "-c", sys.argv[1]], stdin=subprocess.PIPE, start_new_session=True)
@@ -28,7 +30,7 @@ sys.exit(command.wait())`;
 /** Wraps a command so that it reads length-prefixed input, and is killed if that input is truncated. */
 export const withChunkedInput = (command: string): string => sh`exec python3 -c ${receiverProgram} ${command}`;
 
-/** Splits a stream into the length-prefixed chunks that the Python program reads. */
+/** Splits a stream into length-prefixed chunks, followed by an empty chunk that marks the end of the input. */
 export async function* lengthPrefixedChunks(from: Readable): AsyncGenerator<Buffer> {
   for await (const data of from) {
     const chunk = Buffer.from(data as Buffer);

@@ -5,48 +5,54 @@ import { sh } from "./shell";
 import { hasHadDataCondition, markedStoppedCondition, markerFileName, mountPoint, writtenByFileName } from "./volume";
 
 /**
- * Path of the start guard, the script that decides whether the datastore's unit may start. It is written before the
- * member's first package is installed, and after every other file that the unit needs.
+ * Path of the start guard, the script that decides whether the database's systemd unit may start. The script is written
+ * before the member's first package is installed. If it exists, so do the other files that the unit needs.
  */
 export const startGuardPath = "/usr/local/lib/datastores/may-start";
-/** Directory of the lease files. A program on a member that starts the database by itself must respect the lease. */
+/**
+ * Directory of the lease files, which lock a guest for one `pulumi up`. A program on the guest that starts the database
+ * by itself must first check the lease.
+ */
 export const leaseFolder = leaseDirectory;
-/** Path of the script that flushes the data volume to disk and then records the state transfer in a stamp file. */
+/** Path of the script that flushes the data volume to disk, and then records that the state transfer is complete. */
 export const syncTransferScriptPath = "/usr/local/lib/datastores/settle";
 
 /**
- * Path of the script that gives the service user ownership of the data, and records which version opens it. The script
- * runs before each start, and before anything else that makes the server open the data.
+ * Path of the script that makes the service user the owner of the data, and records the database version on the volume.
+ * The script must run before the server opens the data, so it runs before each start.
  */
 export const claimDataScriptPath = "/usr/local/lib/datastores/take";
 /**
- * Shell command that records on the volume which version opened the data, unless that is already recorded. It must run
- * before another version is installed, because the new version may never have opened the data.
+ * Shell command that records the installed database version on the volume, unless a version is already recorded. Run it
+ * before installing another version, so that the record names the version that wrote the data.
  */
 export const recordDataVersionScript = sh`! mountpoint -q ${mountPoint} || [ -s ${mountPoint}/${writtenByFileName} ] || ${claimDataScriptPath}`;
-/** The file next to the marker that identifies the last state transfer that was completely flushed to disk. */
+/** The file at the volume's root that identifies the last state transfer that was completely flushed to disk. */
 const stampFile = ".transferred";
 /** Returns a shell command that identifies a state transfer by the inode and birth time of the file that it created. */
 const printTransferIdScript = (transferFile: string) => `stat -c %i:%.9W "${transferFile}" 2>/dev/null`;
 
 /**
- * Returns a shell condition that is true if the last state transfer was completely flushed to disk before any power
- * loss. `transfer` is a file that each state transfer recreates.
+ * Returns a shell condition that is true if the last state transfer was completely flushed to disk. `transferFile` is a
+ * file that each state transfer recreates, and `root` is the volume's root directory.
  */
 export const transferSyncedCondition = (transferFile: string, root: string): string =>
   `[ "$(${printTransferIdScript(transferFile)})" = "$(cat "${root}/${stampFile}" 2>/dev/null)" ]`;
 
 /**
- * Shell command that, until the next boot, allows a member to start although it is unverified or its last state
- * transfer is incomplete. Such a member never starts by itself, because an unplanned state transfer might pick the
- * member that clients write to as its donor.
+ * Shell command that overrides two checks of the start guard script until the next boot. The member may then start even
+ * if no run has verified it yet, or if its last state transfer is incomplete.
+ *
+ * Such a member must not start by itself. It would request a state transfer, and the donor might be the member that
+ * clients write to.
  */
 export const allowStartScript = sh`mkdir -p /run/datastores; touch /run/datastores/let-start`;
 
 /** The start conditions and start hooks of a datastore's systemd unit. */
 export interface StartGuardOptions {
-  /** The server's Debian package, and the user that the server runs as. */
+  /** The server's Debian package. */
   server: string;
+  /** The user that the server runs as. */
   user: string;
   /** A file that exists once the server is configured. */
   configured: string;
@@ -58,21 +64,22 @@ export interface StartGuardOptions {
   /** A command that runs as root before each start. */
   first: string;
   /**
-   * Extra lines for the unit's `[Service]` section: `before` precedes the guard's own lines, and `service` follows
-   * them.
+   * Extra lines for the unit's `[Service]` section. `before` goes above the generated `Exec…` lines, and `service` goes
+   * below them.
    */
   before?: string[];
   service?: string[];
   /**
-   * Set for datastores whose members get their data by state transfer. `file` is recreated by each transfer, and is
-   * relative to the volume's root. `requestsNewTransfer` is a shell condition that is true if a start would request a new transfer.
+   * Set for databases whose members get their data by state transfer.
+   * - `file` is a file that each transfer recreates, relative to the volume's root.
+   * - `requestsNewTransfer` is a shell condition that is true if starting the server would request a new transfer.
    */
   transfers?: { file: string; requestsNewTransfer: string };
 }
 
 /**
- * Installs the start guard, so that the datastore's unit starts only on its marked volume. A guest that boots without
- * its volume, or with an emptied one, stays down and logs the reason in the unit's journal.
+ * Installs the start guard, a script that lets the database's systemd unit start only on the member's own data volume.
+ * If the volume is missing or was emptied, the database stays down and the unit's journal gives the reason.
  */
 export async function installStartGuard(guest: Guest, service: string, options: StartGuardOptions): Promise<void> {
   const { transfers } = options;
@@ -88,7 +95,8 @@ export async function installStartGuard(guest: Guest, service: string, options: 
 }
 
 /**
- * Returns the start guard script. Among other checks, it stops an older version from opening a newer version's data.
+ * Returns the start guard, the script that decides whether the database may start. For example, it stops an older
+ * version from opening a newer version's data.
  */
 function guardScript({ server, configured, data, transfers }: StartGuardOptions): string {
   return `#!/bin/sh
@@ -109,7 +117,8 @@ fi
 }
 
 /**
- * Returns the guard line that refuses to start after an incomplete state transfer, unless the start requests a new one.
+ * Returns the shell line that blocks a start after an incomplete state transfer. The start is allowed if it would
+ * request a new transfer.
  */
 function incompleteTransferCheck({ file, requestsNewTransfer }: NonNullable<StartGuardOptions["transfers"]>): string {
   const isComplete = transferSyncedCondition(`${mountPoint}/${file}`, mountPoint);
@@ -117,9 +126,10 @@ function incompleteTransferCheck({ file, requestsNewTransfer }: NonNullable<Star
 }
 
 /**
- * Returns the script that gives the service user ownership of the data, and records which version opens it. The user's
- * UID may differ on another image. The top directory is changed last, so that the next run notices an interrupted
- * change.
+ * Returns the script that makes the service user the owner of the data, and records the database version on the volume.
+ *
+ * The owner may need to change because the user's UID can differ between images. The top directory is changed last, so
+ * that an interrupted `chown` is noticed and repeated.
  */
 function claimDataScript({ server, user, data }: StartGuardOptions): string {
   const path = `${mountPoint}/${data.split("/")[0]!}`;
@@ -137,8 +147,8 @@ sync -f ${mountPoint}
 }
 
 /**
- * Returns the script that flushes a state transfer to disk and then writes the stamp file. State transfers do not sync
- * their files, so a power loss right after one leaves some files empty.
+ * Returns the script that flushes a state transfer to disk and then records it as complete. State transfers do not sync
+ * their files, so a power loss right after a transfer leaves some files empty.
  */
 const syncTransferScript = (transferFile: string): string => `#!/bin/sh
 set -e
@@ -154,8 +164,9 @@ sync -f .
 `;
 
 /**
- * Returns the systemd drop-in for the datastore's unit. A failed start is tried up to five times, because after a power
- * loss the members find each other only once all of them are back. A stop always finishes, even if the server hangs.
+ * Returns the systemd drop-in for the database's unit.
+ * - A failed start is tried up to five times, because after a power loss the other members may still be booting.
+ * - A server that hangs while stopping is killed after a timeout.
  */
 function unitDropIn({ first, before = [], service = [], transfers }: StartGuardOptions): string {
   const lines = [

@@ -4,8 +4,8 @@ export interface Guest {
   /**
    * Runs a read-only command as root and returns its standard output. Pass secrets in `stdin`.
    *
-   * Set `keep` for a command that starts slowly and replies to each input line with one output line. `stdin` must then
-   * be a single line, and the command keeps running for the next probe.
+   * Set `keep` to reuse one process across calls, for a command that is slow to start. `stdin` must then be a single
+   * line, and the command must reply with a single line.
    */
   probe(command: string, stdin?: string, options?: { keep: boolean }): Promise<string>;
   /**

@@ -9,8 +9,10 @@ import type { Member } from "../planning/spec";
 const newKeyTimeoutSeconds = 20;
 
 /**
- * Returns the host keys of a member's new disk, an empty list if the first key is to be trusted, or undefined if the
- * member was not rebuilt.
+ * Looks up a member's SSH host keys after its server was rebuilt. Returns one of:
+ * - the new host keys;
+ * - an empty list if the new keys are unknown, in which case the first key that the server presents is trusted;
+ * - undefined if the server was not rebuilt.
  */
 export type KeysAfterRebuild = (member: Member) => Promise<string[] | undefined>;
 
@@ -20,18 +22,20 @@ export type KeysAfterRebuild = (member: Member) => Promise<string[] | undefined>
  */
 export class GuestConnections {
   private readonly connections = new Map<string, Promise<Connection>>();
-  /** The entries of `connections` that connected successfully. */
+  /** The connections that were opened successfully, by member name. */
   private readonly established = new Map<string, Connection>();
   private readonly pins: Record<string, string>;
   /** Host keys of rebuilt guests, as read from their consoles, by member name. */
   private readonly consoleHostKeys = new Map<string, string>();
   private bastion?: Promise<Bastion>;
-  /** Called when a member presents an unexpected host key at first contact. After that, its key must not change. */
+  /**
+   * Looks up a member's new host keys. Called only if a run's first connection to the member finds an unexpected key.
+   */
   keysAfterRebuild?: KeysAfterRebuild;
 
   /**
-   * `pins` holds the pinned host key fingerprints: by server ID for members, and by `host:port` for the bastion. A
-   * replaced server has a new ID, and so no pin.
+   * `pins` holds the host key fingerprints that earlier runs stored. Members are keyed by server ID, and the bastion by
+   * `host:port`. A replaced server has a new ID, so it has no stored fingerprint.
    */
   constructor(
     private readonly members: Member[],
@@ -45,14 +49,16 @@ export class GuestConnections {
   }
 
   /**
-   * Returns a guest, and connects on first use. A failure is cached for the run: only `reconnectAfterBoot` and
-   * `reconnect` try again.
+   * Returns a guest, and connects to it on first use. If that fails, later calls fail with the same error. Only
+   * `reconnectAfterBoot` and `reconnect` open a new connection.
    */
   readonly reach = async (name: string): Promise<Guest> => (await this.dial(name)).guest;
 
   /**
-   * Reconnects to a guest after a reboot. It must present its previous host key or, after a rebuild, one of `keys`. If
-   * `keys` is empty, the first key that it presents is trusted.
+   * Reconnects to a guest after a reboot or rebuild. `keys` selects the host keys to accept:
+   * - omitted: the guest's previous key;
+   * - a list: any key in the list;
+   * - an empty list: the first key that the guest presents.
    */
   async reconnectAfterBoot(name: string, keys?: string[] | void): Promise<Guest> {
     const previous = await this.connections.get(name);
@@ -75,8 +81,11 @@ export class GuestConnections {
   }
 
   /**
-   * Closes all established connections and reconnects to those members, for at most `seconds`. Each must present the
-   * same host key as before. Commands on the new connections use the lease ID `run`. Returns the names of the members.
+   * Closes all established connections, and starts to reconnect to the same members. Returns the names of those
+   * members.
+   *
+   * Each member must present the same host key as before. `seconds` is the connection timeout. `run` is the lease ID
+   * that commands on the new connections use.
    */
   reconnect(seconds: number, run = this.session.run): string[] {
     this.session = { ...this.session, run };
@@ -119,7 +128,7 @@ export class GuestConnections {
     return connection.guest;
   }
 
-  /** Checks whether there is a bastion that accepted only a previous private key. */
+  /** Checks whether the bastion login used a previous private key. Returns false if there is no bastion. */
   async bastionUsedPreviousKey(): Promise<boolean> {
     return (await this.dialBastion())?.byFormer ?? false;
   }
@@ -143,7 +152,10 @@ export class GuestConnections {
     return connection;
   }
 
-  /** Reconnects with the host keys of the member's new disk, if `error` is a host key mismatch caused by a rebuild. */
+  /**
+   * Handles a failed connection. If the host key changed because the server was rebuilt, reconnects with the new host
+   * keys. Otherwise throws.
+   */
   private async connectIfRebuilt(name: string, error: unknown): Promise<Connection> {
     if (!(error instanceof WrongHostKey) || !this.keysAfterRebuild) throw error;
     // If the wrong key is the bastion's, this throws the same error again.
@@ -185,9 +197,10 @@ export class GuestConnections {
   }
 
   /**
-   * Returns the bastion connection, and replaces it if it has dropped. All guests share one connection, so that the
-   * bastion presents a single host key per run, and because sshd rejects some of many simultaneous logins
-   * (MaxStartups).
+   * Returns the connection to the bastion, and reconnects if it has dropped. All guests share this connection, for two
+   * reasons:
+   * - The bastion's host key then cannot differ between the guests of one run.
+   * - sshd rejects some logins if many arrive at once (MaxStartups).
    */
   private dialBastion(seconds = this.session.seconds("bastion")): Promise<Bastion | undefined> {
     const { bastion } = this.session.access;
@@ -208,7 +221,7 @@ export class GuestConnections {
     return this.bastion;
   }
 
-  /** Returns the fingerprints to accept from a host: those of the given keys, or else the pinned one. */
+  /** Returns the host key fingerprints to accept. `givenKeys` take precedence over the stored fingerprint. */
   private acceptedFingerprints(givenKeys: string | undefined, argument: string, pinKey: string): string[] | undefined {
     if (givenKeys !== undefined) return fingerprintsOf(givenKeys, argument);
     const pinned = this.pins[pinKey];
@@ -220,7 +233,8 @@ export class GuestConnections {
   }
 
   /**
-   * Returns the pins to store for these members and the bastion: the fingerprint from this run, or else the old pin.
+   * Returns the host key fingerprints of these members and the bastion, to be stored for the next run. A host that this
+   * run did not connect to keeps its stored fingerprint.
    */
   async pinsToStore(members: Member[]): Promise<Record<string, string>> {
     const { bastion } = this.session.access;
@@ -247,5 +261,5 @@ export class GuestConnections {
   }
 }
 
-/** Returns the key under which the bastion's pin is stored. It cannot collide with a server ID, which has no colon. */
+/** Returns the map key for the bastion's stored fingerprint. It cannot collide with a server ID, which has no colon. */
 const bastionPinKey = ({ host, port = 22 }: NonNullable<Session["access"]["bastion"]>): string => `${host}:${port}`;

@@ -9,22 +9,25 @@ export const leaseDirectory = "/run/datastores";
 /** Time without renewal after which a lease expires. It is measured by the guest's uptime, because clocks can jump. */
 const leaseTtlSeconds = 30;
 const leaseLostExitCode = 75;
-/** Time to wait for a command whose connection dropped: a little more than the command timeout. */
+/** Time to wait for a command to finish after its SSH connection dropped. It slightly exceeds the command timeout. */
 const commandWaitSeconds = 930;
 
 /**
- * Returns a shell preamble that aborts the command unless this run holds the guest's lease. A command can outlive its
- * run, so each one holds a shared lock on `busy`, and the lease passes to another run only when that lock is free.
+ * Returns shell lines that abort a command unless this run holds the guest's lease (a lock with a timeout).
+ *
+ * A command can keep running after its run has died. Each command therefore also holds a shared lock on the file
+ * `busy`. Another run can take over the lease only when that file is unlocked.
  */
 export const requireLeaseScript = (run: string): string =>
   sh`mkdir -p ${leaseDirectory}; exec 8>${leaseDirectory}/busy; flock -s 8
 [ "$(head -n 1 ${leaseDirectory}/lease 2>/dev/null)" = ${run} ] || { echo "this run no longer holds the lease of this guest" >&2; exit ${leaseLostExitCode}; }`;
 
-/** Returns a script without its lease check preamble. */
+/** Returns a script without the lines that `requireLeaseScript` added at its start. */
 export const stripLeaseCheck = (script: string): string => script.split(`exit ${leaseLostExitCode}; }\n`).at(-1)!;
 
 /**
- * Returns a script that acquires or renews the lease. If another run holds it, prints the seconds left and the holder.
+ * Returns a script that acquires or renews a guest's lease. If another run holds the lease, the script prints the
+ * seconds until it expires and a description of that run.
  */
 const acquireLeaseScript = (run: string, title: string) =>
   sh`
@@ -37,7 +40,10 @@ if [ -s ${leaseDirectory}/lease ]; then
 fi
 ` + writeLeaseScript(run, title);
 
-/** Returns shell commands that write the lease. The calling script must hold `lock` and have set `now`. */
+/**
+ * Returns shell commands that write the lease file. The calling script must have locked the file `lock`, and set `$now`
+ * to the guest's uptime.
+ */
 const writeLeaseScript = (
   run: string,
   title: string,
@@ -48,9 +54,13 @@ mv ${leaseDirectory}/lease.new ${leaseDirectory}/lease`;
 const printBusy = sh`exec 8>${leaseDirectory}/busy; flock -x -n 8 || echo busy`;
 
 /**
- * Returns a script that changes the lease's ID to `id` if the run still owns the lease, expired or not, and then runs
- * `printBusy`. Otherwise the script prints what happened to the lease. A run's IDs are `NAME` and `NAME.NUMBER`. Only a
- * reboot removes the file `lock`.
+ * Returns a script that gives this run's lease the new ID `id` after a reconnection, even if the lease has expired. The
+ * script prints:
+ * - nothing on success, or `busy` if an earlier command is still running;
+ * - `rebooted`, `removed` or `held …` if the run has lost the lease.
+ *
+ * All lease IDs of one run have the form `NAME` or `NAME.NUMBER`. A missing `lock` file proves a reboot, because
+ * nothing else removes that file.
  */
 const transferLeaseScript = (run: string, id: string, title: string) =>
   sh`
@@ -72,15 +82,15 @@ read -r uptime _ </proc/uptime
 [ "\${uptime%.*}" -ge "$until" ] || echo "$what"`)
   ).trim();
 
-/** The leases that a run holds on its guests. */
+/** The leases (locks with a timeout) that a run holds on its guests, so that no other run changes them. */
 export interface HeldLeases {
   release(): Promise<void>;
   /**
-   * Runs an action that reboots a guest, which ends its lease. Then takes the lease on the guest that the action
-   * returns.
+   * Calls `reboot`, and then acquires the guest's lease again, because a reboot erases the lease. `reboot` must return
+   * the reconnected guest.
    */
   holdAcrossReboot(guest: Guest, reboot: () => Promise<Guest>): Promise<void>;
-  /** Moves a guest's lease to the connection that `connect` returns, which replaces the current one. */
+  /** Replaces a guest's SSH connection with the one that `connect` returns, and renews the lease over the new one. */
   switchConnection(guest: Guest, connect: () => Promise<Guest>): Promise<void>;
   /**
    * Stops renewing the leases before the connections are replaced. Returns the lease ID for the new connections. Once a
@@ -89,16 +99,13 @@ export interface HeldLeases {
   suspend(): string;
   /** Resumes a guest's lease over a new connection. Throws if the run has lost that lease. */
   resume(guest: Guest): Promise<void>;
-  /** Waits until no command from before `suspend` is running on a resumed guest. */
+  /** After a reconnection, waits for the commands that were started on the old connections to finish. */
   awaitCommands(): Promise<void>;
 }
 
 /**
- * Acquires the lease of every guest, and renews the leases until `release` is called.
- *
- * All guests are first tried in parallel. If another run holds any lease, the acquired ones are released and the guests
- * are tried one at a time. Every run uses the same order, so two runs cannot deadlock with half of the leases each. If
- * the holder is dead, this waits for its lease to expire.
+ * Acquires the lease (a lock with a timeout) of every guest, and renews the leases until `release` is called. If a dead
+ * run still holds a lease, waits for that lease to expire.
  */
 export async function acquireLeases(guests: Guest[], run: string, description: string): Promise<HeldLeases> {
   const leases = new Leases(run, `${description}, on ${hostname()}, since ${new Date().toISOString()}`);
@@ -114,7 +121,7 @@ export async function acquireLeases(guests: Guest[], run: string, description: s
 class Leases implements HeldLeases {
   /** The guests whose leases are being renewed, by name. */
   private readonly taken = new Map<string, Guest>();
-  /** The members that this run has rebooted, and whose leases it has yet to take again. */
+  /** The members that this run has rebooted, until it has acquired their leases again. */
   private readonly rebooted = new Set<string>();
   /** The members on which a command from a dropped connection may still be running. */
   private readonly busy = new Set<string>();
@@ -140,6 +147,8 @@ class Leases implements HeldLeases {
     const failed = results.find(({ status }) => status === "rejected") as PromiseRejectedResult | undefined;
     if (failed) throw failed.reason;
     if (this.taken.size === guests.length) return;
+    // Another run holds some leases. Release ours and take them one at a time. Every run uses the same order, so two
+    // runs cannot deadlock with half of the leases each.
     await this.releaseIdleLeases();
     this.taken.clear();
     for (const guest of guests) await this.take(guest);
@@ -217,14 +226,17 @@ class Leases implements HeldLeases {
       .catch((error) => guest.log(`lease not renewed: ${errorMessage(error)}`));
   }
 
-  /** Releases the leases. A busy member's lease is left to expire, which makes the next run wait for the command. */
+  /**
+   * Releases the leases, except on members where an interrupted command may still be running. Those leases are left to
+   * expire, which makes the next run wait for the command.
+   */
   private async releaseIdleLeases(): Promise<void> {
     const idle = [...this.taken.values()].filter(({ name }) => !this.busy.has(name));
     await Promise.allSettled(idle.map((guest) => guest.run(sh`rm -f ${leaseDirectory}/lease`)));
   }
 }
 
-/** Returns the refusal for a lost lease, given the output of `transferLeaseScript`. */
+/** Returns the error for a run that has lost its lease on a guest. `output` comes from `transferLeaseScript`. */
 function leaseLostError(name: string, output: string): Refused {
   if (output === "rebooted")
     return new Refused(
@@ -242,7 +254,10 @@ function leaseLostError(name: string, output: string): Refused {
   );
 }
 
-/** Tries once to acquire a lease. Returns an empty string on success, or else the seconds left and the holder. */
+/**
+ * Tries once to acquire a guest's lease. Returns an empty string on success. Otherwise returns the seconds until the
+ * lease expires, followed by a description of the run that holds it.
+ */
 const tryAcquire = async (guest: Guest, run: string, title: string): Promise<string> =>
   (await guest.probe(acquireLeaseScript(run, title))).trim();
 

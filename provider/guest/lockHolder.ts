@@ -3,23 +3,23 @@ import { stripLeaseCheck, leaseDirectory } from "./lease";
 import { sh } from "./shell";
 
 /**
- * Everything that locks a guest for a run: the run's lease, and its commands that are still running. Another run must
- * wait for both before it can take the lease.
+ * What currently locks a guest: the lease (a lock with a timeout) of one `pulumi up`, and any commands that are still
+ * running. Another run can take the lease only after the lease has expired and the commands have exited.
  */
 export interface LockHolder {
-  /** The lease, if any. `seconds` is the time until it expires, and is zero or negative if its run is dead. */
+  /** The lease, if any. `seconds` is the time until it expires, and is zero or negative if it has already expired. */
   lease?: { seconds: number; title: string };
   commands: LockingCommand[];
 }
 
-/** A process on a guest that has the `busy` lock file open. */
+/** A process that locks a guest. It has the lock file `busy` open, as every command that changes a guest does. */
 export interface LockingCommand {
   pid: number;
   /** The time since the command started, as printed by `ps`. */
   elapsed: string;
   /** The first line of the command, truncated. */
   words: string;
-  /** The signal with which `forceUnlock` terminated the command, if it did. */
+  /** The signal with which `forceUnlockGuest` terminated the command. Unset if the command was not terminated. */
   ended?: "TERM" | "KILL";
 }
 
@@ -29,9 +29,10 @@ const graceSeconds = 10;
 const enterLeaseDirectoryScript = sh`cd ${leaseDirectory} 2>/dev/null || exit 0`;
 
 /**
- * Script that prints the lease and the commands that lock the guest. Any process with the lock file open either holds
- * the lock or waits for it. Files are compared by inode, because another process may see a different file at the same
- * path. `find -samefile` is not used, because it would open the lock file and list itself.
+ * Script that prints a guest's lease, and every process that holds or waits for the lock file.
+ *
+ * Files are compared by inode, because another process may see a different file at the same path. `find -samefile` is
+ * not used, because it would open the lock file and list itself.
  */
 const listHoldersScript = `${enterLeaseDirectoryScript}
 holders() { for fd in /proc/[0-9]*/fd/*; do [ ! "$fd" -ef busy ] || { pid=\${fd#/proc/}; echo "\${pid%%/*}"; }; done | sort -un; }
@@ -48,9 +49,10 @@ done`;
 const lockLeaseScript = sh`mkdir -p ${leaseDirectory}; exec 9>${leaseDirectory}/lock; flock -w 10 9 || { echo "another run is acquiring the lease right now" >&2; exit 1; }`;
 
 /**
- * Script that removes the lease and kills the commands. No run can take the lease meanwhile, so all of these commands
- * belong to the last holder or to earlier runs. The guest rejects that holder's next command, so it cannot renew the
- * lost lease.
+ * Script that removes a guest's lease and kills the commands that lock the guest.
+ *
+ * No run can take the lease while the script runs, so no command of a new run is killed. The run that loses the lease
+ * cannot renew it, because the guest rejects that run's next command.
  */
 const forceUnlockScript = `${lockLeaseScript}
 ${listHoldersScript}
@@ -74,7 +76,7 @@ export const readLockHolder = async (guest: Guest): Promise<LockHolder> =>
 export const forceUnlock = async (guest: Guest): Promise<LockHolder> =>
   parseLockHolder(await guest.probe(forceUnlockScript), true);
 
-/** Parses the output of the listing script or, if `wasReleased` is set, of the force-unlock script. */
+/** Parses the output of `listHoldersScript`. If `wasReleased` is set, the output is from `forceUnlockScript`. */
 function parseLockHolder(output: string, wasReleased: boolean): LockHolder {
   const lines = output.split("\n").map((line) => line.split(" "));
   const lease = lines.find(([kind]) => kind === "lease");
@@ -97,8 +99,8 @@ function parseLockHolder(output: string, wasReleased: boolean): LockHolder {
 }
 
 /**
- * Returns the first line of a command that this package sent, or the arguments of any other process. Neither contains
- * secrets, which are passed on standard input.
+ * Returns a one-line summary of a process's command line, without this package's lease check. The summary is safe to
+ * print, because secrets are passed on standard input.
  */
 const summarizeCommand = (cmdline: string): string =>
   stripLeaseCheck(cmdline.replaceAll("\0", " ")).trim().split("\n")[0]!.slice(0, 120);

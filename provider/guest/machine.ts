@@ -14,7 +14,7 @@ export interface MemoryRequirement {
 export interface MachineRequirements {
   /** The display name of the database server. */
   server: string;
-  /** The Debian release on which the full tests ran this datastore. */
+  /** The Debian release on which the end-to-end tests ran this database. */
   release: string;
   /** The server's systemd unit. */
   unit: string;
@@ -26,13 +26,16 @@ export interface MachineRequirements {
   rivals: string[];
   ports: Record<"clients" | "members", number[]>;
   /**
-   * The memory that the server uses. `room` is its peak requirement: with less memory, a new cluster is refused and an
-   * existing one gets a warning.
+   * The minimum memory that the server needs. `room` is its peak need. The preflight check reports a host that has less
+   * than either amount.
    */
   memory: MemoryRequirement & { room?: MemoryRequirement };
-  /** The open files limit that the server needs, the setting that requires it, and the limit in the packaged unit. */
+  /**
+   * Open file limits. `wanted` is the limit that the server needs, and `by` names the setting that requires it.
+   * `packaged` is the limit in the package's own systemd unit.
+   */
   files: { wanted: number; by: string; packaged: number };
-  /** MiB that the packages, their indexes and the files that they write need on the root file system. */
+  /** The MiB of free space that installing the packages needs on the root file system. */
   space: number;
 }
 
@@ -57,8 +60,9 @@ export interface MachineFacts {
   release?: string;
   title?: string;
   architecture?: string;
-  /** The output of `systemctl is-system-running`. `failed` lists the failed units. */
+  /** The output of `systemctl is-system-running`. */
   state?: string;
+  /** The systemd units that have failed. */
   failed: string[];
   hostname?: string;
   resolver?: "answers" | "hangs";
@@ -74,28 +78,32 @@ export interface MachineFacts {
   calls: Record<string, Record<string, string>>;
   /** The processes that listen on the datastore's ports. */
   listeners: Record<string, string>;
-  /** A server process of the same kind that is already running. `rivals` lists installed conflicting packages. */
+  /** A running process with the same name as the database server. */
   process?: string;
+  /** The installed packages that conflict with the database's packages. */
   rivals: string[];
   /** An AppArmor profile that is enforced on the server. */
   profile?: string;
   selinux: boolean;
   memory?: { total: number; available: number; swap: number };
   swappiness?: number;
-  /** The highest open files limit that systemd can grant, and the limit of the server's unit if that is installed. */
+  /**
+   * Open file limits. `most` is the highest that systemd can grant. `unit` is the limit of the database's systemd unit,
+   * if the unit is installed.
+   */
   files?: { most: number; unit?: number };
-  /** Free MiB on the fullest file system that packages are installed to, and its mount point. */
+  /** The free MiB and the mount point of the fullest file system among /usr, /var/lib and /var/cache. */
   space?: { mib: number; at: string };
   readOnly?: string;
   volume?: { mib: number; readOnly: boolean };
   xfs?: boolean;
   /** The process that holds apt's locks, and its age in seconds. */
   apter?: { who: string; seconds: number };
-  /**
-   * The settings of unattended-upgrades: whether it installs upgrades, whether it reboots, and which packages it skips.
-   */
+  /** Whether unattended-upgrades installs upgrades. */
   upgrades: boolean;
+  /** Whether unattended-upgrades reboots the machine. */
   reboots: boolean;
+  /** The patterns of the packages that unattended-upgrades skips. */
   spared: string;
 }
 
@@ -126,8 +134,8 @@ function probeScript({ member, needs: requirements, others }: MachineProbeOption
 }
 
 /**
- * Shell helpers for the probes. `within` kills the whole process group, because a surviving child would keep the output
- * open.
+ * Shell functions for the probe script. `tell` prints a `key=value` line, and `within` runs a command with a timeout. A
+ * timeout kills the whole process group, because a surviving child would keep the output open.
  */
 const shellFunctions = sh`
 set +eu +o pipefail; export LC_ALL=C
@@ -177,7 +185,7 @@ called() {
 }
 `;
 
-/** Returns the probes of one other member: name resolution, full-size packets, and a connection to each port. */
+/** Returns shell commands that test the network path to another member: name resolution, MTU and each port. */
 const peerProbes = ({ name, address, ports }: MachineProbeOptions["others"][number]): string =>
   sh`named ${name} & measured ${name} ${address} &
 for port in ${ports.map(String)}; do called ${name} ${address} "$port" & done
@@ -248,8 +256,9 @@ const parseMachineFacts = (output: ProbeOutput, sentAt: number, receivedAt: numb
 });
 
 /**
- * Returns the bounds of how far the machine's clock is ahead of the local clock. The script prints the machine's time
- * when it starts and when it ends, and both moments lie between `sentAt` and `receivedAt`.
+ * Returns the lower and upper bound of how far the machine's clock is ahead of the local clock. `began` and `ended` are
+ * the machine's times at the start and end of the probe. Both moments lie between the local times `sentAt` and
+ * `receivedAt`.
  */
 function clockOffsetBounds({ began, ended }: ProbeOutput, sentAt: number, receivedAt: number): MachineFacts["ahead"] {
   if (!began || !ended) return undefined;

@@ -2,7 +2,7 @@ import { aptGetCommand, waitForApt, aptError, isAptRunning, runAptScript } from 
 import type { Guest } from "./guest";
 import { sh } from "./shell";
 
-/** Returns a shell command that prints the installed version of a Debian package, held or not, or else nothing. */
+/** Returns a shell command that prints the installed version of a Debian package, or nothing if it is not installed. */
 export const printInstalledVersionScript = (name: string): string =>
   sh`dpkg-query -W -f '\${db:Status-Abbrev}\${Version}' ${name} 2>/dev/null | sed -n 's/^[hi]i *//p'`;
 
@@ -53,27 +53,28 @@ export async function missingPackages(guest: Guest, packages: string[]): Promise
 }
 
 /**
- * Returns a shell command that lists the state and name of each package with one of these name prefixes. Failure is
- * ignored: dpkg-query fails if any prefix has no match, but still lists the other matches.
+ * Returns a shell command that lists the dpkg state and name of each package whose name starts with one of `prefixes`.
+ * The exit code is ignored, because dpkg-query fails if any prefix has no match.
  */
 function listPackagesScript(prefixes: string[]): string {
   const patterns = prefixes.map((prefix) => `${prefix}*`);
   return sh`{ dpkg-query -W -f '\${db:Status-Abbrev}\${Package}\n' ${patterns} 2>/dev/null || true; }`;
 }
 
-/** Returns a shell command that prints the installed packages with one of these name prefixes, held or not. */
+/** Returns a shell command that lists the installed packages whose names start with one of `prefixes`. */
 export const listInstalledPackagesScript = (prefixes: string[]): string =>
   `${listPackagesScript(prefixes)} | sed -n 's/^[hi]i *//p'`;
 
 /**
- * Returns a shell command that prints the installed packages with one of these name prefixes that apt does not hold.
+ * Returns a shell command that lists the installed packages that are not on hold (`apt-mark hold`). Only names that
+ * start with one of `prefixes` are listed.
  */
 export const listUnheldPackagesScript = (prefixes: string[]): string =>
   `${listPackagesScript(prefixes)} | sed -n 's/^ii *//p'`;
 
 /**
- * Puts the packages with one of these name prefixes on hold, so that neither a timer nor a manual `apt upgrade`
- * upgrades them until the hold is removed. This does not restart the server.
+ * Runs `apt-mark hold` on the packages whose names start with one of `prefixes`. Neither automatic upgrades nor a
+ * manual `apt upgrade` will then upgrade them. This does not restart the server.
  */
 export const holdPackages = (guest: Guest, prefixes: string[]): Promise<string> =>
   guest.run(`names=$(${listUnheldPackagesScript(prefixes)}); [ -z "$names" ] || apt-mark hold $names >/dev/null`);
@@ -92,11 +93,11 @@ export function excludeFromUnattendedUpgrades(guest: Guest, prefixes: string[]):
 }
 
 /**
- * Makes needrestart report a unit instead of restarting it. On Ubuntu, needrestart restarts every service that uses an
- * upgraded library, on a timer that may fire on several members at once. It tries its patterns in no fixed order, so
- * this pattern matches the unit's full name.
+ * Stops needrestart from restarting a systemd unit. On Ubuntu, needrestart restarts every service that uses an upgraded
+ * library, and that may happen on several members at once.
  */
 export async function excludeFromNeedrestart(guest: Guest, unit: string): Promise<void> {
+  // needrestart tries its patterns in no fixed order, so this pattern matches the unit's full name.
   const pattern = unit.replaceAll(".", "\\.");
   await guest.run("mkdir -p /etc/needrestart/conf.d");
   await guest.write(
@@ -106,8 +107,10 @@ export async function excludeFromNeedrestart(guest: Guest, unit: string): Promis
 }
 
 /**
- * Pins packages to one version, for sources that offer several, as vendor repositories do. Without a pin, apt would
- * pick the newest version of each dependency, and the installation would fail. `names` may contain apt patterns.
+ * Pins packages to one version in apt's preferences. `names` may contain apt patterns.
+ *
+ * Vendor repositories offer several versions. Without a pin, apt would pick the newest version of each dependency, and
+ * the installation would fail.
  */
 export const pinPackageVersion = (guest: Guest, names: string[], version: string): Promise<boolean> =>
   guest.write(

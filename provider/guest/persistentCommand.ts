@@ -4,7 +4,8 @@ import type { ClientChannel } from "ssh2";
 import { errorMessage } from "../errors";
 
 /**
- * The result of a command or request. `code` is 0 if a persistent command replied, and null if the connection was lost.
+ * The exit code and output of a remote command. `code` is null if the connection was lost. For a long-running command
+ * that answers requests, each reply has `code` 0.
  */
 export interface CommandResult {
   code: number | null;

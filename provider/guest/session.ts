@@ -2,12 +2,12 @@ import type { SshAccess } from "../document/inputs";
 
 /** Settings shared by all SSH connections of a run. */
 export interface Session {
-  /** The lease ID that allows this run to change guests; see lease.ts. */
+  /** The ID of this run's lease (a lock with a timeout). A guest accepts changes only from the lease holder. */
   run: string;
   /** Connection timeout. The default is long enough for a server to boot. */
   seconds?: number;
   access: SshAccess;
-  /** Previous private keys, tried if the current one is rejected. An interrupted run may not have authorized it yet. */
+  /** Previous private keys, tried if a guest rejects the current key. A key rotation may have been interrupted. */
   former?: string[];
   /** Strings that must be redacted from every message. */
   secrets: string[];

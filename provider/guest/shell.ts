@@ -5,7 +5,8 @@ const escapedQuote = "'\\''";
 const quote = (value: string) => (/^[\w./:@%=,+-]+$/.test(value) ? value : `'${value.replaceAll("'", escapedQuote)}'`);
 
 /**
- * Builds a shell command in which each interpolated value is one quoted word. An array becomes one word per element.
+ * Template tag that builds a shell command. Each interpolated value is quoted as one word, and an array becomes one
+ * word per element.
  */
 export function sh(text: TemplateStringsArray, ...values: (string | number | string[])[]): string {
   // In a tagged template, a part with an invalid escape, such as a backslash before a digit, is `undefined`. That word

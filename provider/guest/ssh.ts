@@ -21,11 +21,9 @@ const hostKeyAlgorithms: ServerHostKeyAlgorithm[] = [
   "rsa-sha2-512",
   "rsa-sha2-256",
 ];
-/**
- * Returns the algorithms for key types other than this key's type. In the SSH wire format, a key starts with the length
- * of its type name, followed by that name.
- */
+/** Filters out the host key algorithms that belong to the type of `key`, and returns the rest. */
 const algorithmsForOtherKeyTypes = (key: Buffer, algorithms: ServerHostKeyAlgorithm[]): ServerHostKeyAlgorithm[] => {
+  // In the SSH wire format, a key starts with the length of its type name, followed by that name.
   const type = key.toString("latin1", 4, 4 + key.readUInt32BE(0));
   return algorithms.filter((algorithm) => algorithm.replace(/^rsa-sha2-.*/, "ssh-rsa") !== type);
 };
@@ -35,7 +33,7 @@ export interface SshTarget {
   address: string;
   /** The accepted host key fingerprints (`SHA256:…`). Undefined on first contact. */
   pins?: string[];
-  /** The argument in which users set this host's key, for error messages. */
+  /** The name of the component argument that sets this host's key, such as `access.hostKeys`. Errors mention it. */
   argument?: string;
 }
 
@@ -43,7 +41,7 @@ export interface SshTarget {
 export interface Connection {
   guest: Guest;
   fingerprint: string;
-  /** Whether the guest accepted only a previous private key. */
+  /** Whether the login used a previous private key, because the guest rejected the current key. */
   byFormer: boolean;
   follow: FollowCommand;
   feed: FeedCommand;
@@ -157,7 +155,7 @@ async function connectWithRetry(target: SshTarget, session: Session, { kind, log
   /** Index of the private key to try next. */
   let keyIndex = 0;
   /**
-   * The algorithms still to try. A host has one key per type, and the pinned key may not be the first that it offers.
+   * The host key algorithms still to try. A host has one key per type, and may offer another key before the pinned one.
    */
   let algorithms = hostKeyAlgorithms;
   const unknownKeys: string[] = [];

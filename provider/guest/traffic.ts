@@ -9,8 +9,9 @@ import { mountPoint } from "./volume";
 const progressStepMib = 64;
 
 /**
- * Returns the MiB read from and written to the data volume since boot, or nothing if the kernel does not report it. The
- * number grows during a transfer, a load or a log replay, regardless of what the database reports.
+ * Returns the MiB read from and written to the data volume since boot, as a sign that the database is making progress.
+ * The number grows during a state transfer, a data load or a log replay. The result is empty if the kernel reports no
+ * I/O statistics.
  */
 export async function measureVolumeIo(guest: Guest): Promise<Progress> {
   const stat = await guest.probe(sh`cat "/sys/dev/block/$(mountpoint -d ${mountPoint})/stat" 2>/dev/null || true`);

@@ -11,5 +11,5 @@ export async function readUnitState(guest: Guest, unit: string): Promise<string>
 
 /** Checks whether a unit is stopped or its state is unknown. */
 export const isUnitDown = (state: string): boolean => ["inactive", "failed", "unknown"].includes(state);
-/** Checks whether systemd confirms that a unit has stopped. An unknown state is no proof of that. */
+/** Checks whether systemd confirms that a unit has stopped. Returns false if the state is unknown. */
 export const isUnitConfirmedStopped = (state: string): boolean => ["inactive", "failed"].includes(state);

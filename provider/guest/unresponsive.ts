@@ -2,8 +2,9 @@ import { errorMessage } from "../errors";
 import type { Guest } from "./guest";
 
 /**
- * Waits for an attempt to reconfigure a previously unresponsive server without a restart, and logs the result. Returns
- * whether the settings were applied. If the server stops responding again, the planned restart applies them.
+ * Waits for an attempt to apply settings without a restart, on a server that was unresponsive earlier. Logs the
+ * outcome, and returns whether the settings were applied. If they were not, the caller restarts the server to apply
+ * them.
  */
 export const appliedSettingsWithoutRestart = (guest: Guest, attempt: Promise<boolean>): Promise<boolean> =>
   attempt.then(

@@ -6,24 +6,26 @@ import { eventually } from "../eventually";
 import type { Guest } from "./guest";
 import { parseKeyValues, sh } from "./shell";
 
-/** The mount point of a member's data volume. It contains the marker and the datastore's own directory. */
+/** The mount point of a member's data volume. It contains the volume's metadata files and the data directory. */
 export const mountPoint = "/var/lib/datastore";
-/** The file at a volume's root that records which member owns the volume. */
+/** The name of the marker: the JSON file at a volume's root that records which member owns the volume. */
 export const markerFileName = ".datastore.json";
-/** The file next to the marker that records which major version last opened the data. */
+/** The file at a volume's root that records which major version of the database last opened the data. */
 export const writtenByFileName = ".written-by";
 const mountUnit = "var-lib-datastore.mount";
 /**
- * Shell condition that is true if the marker says that the member has had data of a verified cluster. The start guard
- * uses it too.
+ * Shell condition that is true if the volume's metadata file says that the volume has held the cluster's data before.
  */
 export const hasHadDataCondition = `grep -Eq '"hasHadData"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${markerFileName}`;
-/** Shell condition that is true if the marker says that the cluster was stopped. The start guard uses it too. */
+/** Shell condition that is true if the volume's metadata file says that the cluster was stopped on purpose. */
 export const markedStoppedCondition = `grep -Eq '"held"[[:space:]]*:[[:space:]]*true' ${mountPoint}/${markerFileName}`;
 
 /**
- * Returns the UUID for a member's file system. It is derived from the owner, so that the file system is recognized even
- * if a run was interrupted between formatting it and writing the marker. Any other unmarked file system is foreign.
+ * Returns the UUID for a member's file system, derived from the names of its stack, cluster and member and its volume
+ * ID.
+ *
+ * A run may be interrupted after formatting a volume but before writing the marker file that names its owner. The UUID
+ * lets the next run recognize that file system as its own.
  */
 function fileSystemUuid(owner: Owner, member: Member): string {
   const hex = createHash("sha256")
@@ -32,24 +34,34 @@ function fileSystemUuid(owner: Owner, member: Member): string {
   return `${hex.slice(0, 8)}-${hex.slice(8, 12)}-5${hex.slice(13, 16)}-8${hex.slice(17, 20)}-${hex.slice(20, 32)}`;
 }
 
-/** The member's state, as recorded in its volume's marker. */
+/** The member's state, as recorded in the marker: a JSON metadata file at the root of its data volume. */
 export interface VolumeMarker {
   /**
-   * Whether the volume has ever held the member's complete data. If so, the datastore does not start on an empty one.
+   * Whether the volume has ever held the member's complete data. If so, the database refuses to start with an empty
+   * data directory.
    */
   hasHadData: boolean;
   /** Whether a run removed the member from the cluster. If so, the member does not start until it rejoins. */
   left: boolean;
-  /** The data of other members that a user abandoned by forcing a recovery from this member's data. */
+  /**
+   * Set after a user forced the cluster to recover from this member's data. Maps the name of each member whose data was
+   * discarded to a fingerprint of that data.
+   */
   chosenOver?: Record<string, string>;
   /** Set if a run stopped the cluster. The member then stays down across reboots until another run starts it. */
   held?: true;
 }
 
 export interface VolumeStatus extends VolumeMarker {
-  /** `new`: blank, or formatted by this package but not yet marked. `ours`: the marker names this member. */
+  /**
+   * What is on the volume:
+   * - `absent`: the volume is not attached.
+   * - `new`: it is blank, or this package formatted it but has not yet written the marker file.
+   * - `ours`: its marker file names this member as the owner.
+   * - `foreign`: it holds anything else.
+   */
   disk: "absent" | "new" | "ours" | "foreign";
-  /** The reason why the disk is foreign. */
+  /** The reason why the volume is not recognized as this member's. Set only if `disk` is `foreign`. */
   why?: string;
   /** The UUID of the volume's file system. */
   uuid?: string;
@@ -61,8 +73,8 @@ export interface VolumeStatus extends VolumeMarker {
 }
 
 /**
- * Inspects a member's volume, and runs an extra script in which `$root` is the volume's root. Returns the volume's
- * status and that script's output. An unmounted volume is temporarily mounted read-only, in a private mount namespace.
+ * Inspects a member's volume, and returns its status and the output of `extraScript`. In that script, `$root` is the
+ * volume's root directory. An unmounted volume is temporarily mounted read-only, in a private mount namespace.
  */
 export async function observeDataVolume(
   guest: Guest,
@@ -113,7 +125,7 @@ case "$signature" in *TYPE=xfs*) unshare --mount --propagation private /bin/bash
 /** The `key=value` output of the script that inspects the device. */
 type DeviceFacts = Record<string, string | undefined>;
 
-/** Determines a volume's ownership and marker from the output of the inspection script. */
+/** Builds a volume's status, including who owns the volume, from the output of the script that inspects the device. */
 function parseVolumeStatus(facts: DeviceFacts, owner: Owner, member: Member): VolumeStatus {
   const status = { mounted: facts.mounted === "yes", hasHadData: false, left: false, ...parseSizes(facts) };
   if (facts.disk === "absent") return { ...status, disk: "absent" };
@@ -145,8 +157,8 @@ function describeForeignContent({ disk, PTTYPE: partitions, TYPE: type }: Device
 }
 
 /**
- * Returns the reason why an unmarked file system is foreign, or undefined if this package formatted it and it is still
- * empty.
+ * Checks a file system that has no marker file to name its owner. Returns undefined if this package formatted it and it
+ * is still empty. Otherwise returns the reason why it must not be used.
  */
 function checkUnmarkedFileSystem({ UUID: uuid, files }: DeviceFacts, owner: Owner, member: Member): string | undefined {
   if (uuid !== fileSystemUuid(owner, member)) return "it holds a file system without our marker";
@@ -155,7 +167,7 @@ function checkUnmarkedFileSystem({ UUID: uuid, files }: DeviceFacts, owner: Owne
   return `we formatted it, but its marker is gone: with ${content} in ${markerFileName} at its root it is taken as it is`;
 }
 
-/** Parses a marker. Returns the reason as a string if the marker is invalid or belongs to another member. */
+/** Parses a volume's metadata file. Returns a problem description if the file is invalid or names another member. */
 function parseMarker(text: string, owner: Owner, member: Member): VolumeMarker | string {
   const invalid = (why: string) => `its marker, ${markerFileName} at its root, ${why}`;
   let parsed: Record<string, unknown>;
@@ -181,10 +193,10 @@ const isRecord = (value: unknown): value is Record<string, string> => typeof val
  * The minimum fraction of a volume that its file system must fill. An encrypted volume loses some MiB to its header.
  */
 export const minFileSystemFraction = 0.95;
-/** Bytes that XFS may leave unused at the end of a device, because they are too few for another allocation group. */
+/** The bytes that XFS may leave unused at the end of a device, where no further allocation group fits. */
 const maxUnusedBytes = 2 ** 20;
 
-/** Checks whether a volume is mounted, and its file system fills it and has the requested size. */
+/** Checks whether a member's own volume is mounted, and its file system fills the device and has the requested size. */
 export function isVolumeReady({ disk, mounted, bytes }: VolumeStatus, desiredGiB = 0): boolean {
   if (!mounted || disk !== "ours") return false;
   if (bytes === undefined) return true;
@@ -218,8 +230,8 @@ export async function observeDataVolumeOnceAttached(
 }
 
 /**
- * Formats the volume if it is new, mounts it now and at each boot, and writes the marker. Also grows the file system to
- * the volume's size, which is safe while the database is running.
+ * Mounts a member's volume now and at each boot. A new volume is formatted first, and gets a marker file that names its
+ * owner. The file system is grown to the volume's size, which is safe while the database is running.
  */
 export async function mountVolume(guest: Guest, owner: Owner, member: Member, desiredGiB?: number): Promise<void> {
   const [status] = await observeDataVolume(guest, owner, member, ":");
@@ -275,7 +287,7 @@ async function growFileSystem(guest: Guest, member: Member, desiredGiB: number):
   await guest.run(sh`xfs_growfs ${mountPoint} >/dev/null`);
 }
 
-/** Writes the volume's marker. Returns false if it was already up to date. */
+/** Writes the metadata file that records a volume's owner and state. Returns false if it was already up to date. */
 export function writeMarker(guest: Guest, owner: Owner, member: Member, facts: VolumeMarker): Promise<boolean> {
   const { hasHadData, left, chosenOver, held } = facts;
   const content = JSON.stringify({ ...owner, member: member.name, hasHadData, left, chosenOver, held });
@@ -283,8 +295,8 @@ export function writeMarker(guest: Guest, owner: Owner, member: Member, facts: V
 }
 
 /**
- * Marks a member as stopped, so that its unit starts neither at boot nor by hand. Throws unless the member's own volume
- * is mounted.
+ * Records on a member's volume that the member is stopped. Its database then starts neither at boot nor with `systemctl
+ * start`. Throws unless the member's own volume is mounted.
  */
 export async function markStopped(guest: Guest, owner: Owner, member: Member): Promise<void> {
   const [status] = await observeDataVolume(guest, owner, member, ":");
@@ -297,11 +309,11 @@ export async function markStopped(guest: Guest, owner: Owner, member: Member): P
   await writeMarker(guest, owner, member, { ...status, held: true });
 }
 
-/** Checks whether a member is marked as stopped. Its volume must be mounted. */
+/** Checks whether a member's volume records that the member must stay stopped. The volume must be mounted. */
 export const isMarkedStopped = async (guest: Guest): Promise<boolean> =>
   (await guest.probe(`! ${markedStoppedCondition} 2>/dev/null || echo held`)) !== "";
 
-/** Clears a member's stopped mark, if any, so that it can start again. */
+/** Removes the "stay stopped" flag from a member's volume, so that its database can start again. */
 export async function clearStoppedMark(guest: Guest, owner: Owner, member: Member): Promise<void> {
   const [{ held, ...status }] = await observeDataVolume(guest, owner, member, ":");
   if (held) await writeMarker(guest, owner, member, status);

@@ -5,8 +5,8 @@ import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
 
 /**
- * Returns the bytes used by a directory (`held`), excluding the named subdirectories, and the bytes free on the data
- * volume.
+ * Returns the size of a directory (`held`) and the free space on the data volume (`free`), both in bytes. The size
+ * omits the `excluded` subdirectories.
  */
 export async function measureDiskUsage(
   guest: Guest,
@@ -22,9 +22,8 @@ export async function measureDiskUsage(
 }
 
 /**
- * Moves aside the data directory of a member that left the cluster, and deletes the related `stateFiles`, so that it
- * can join as a new member. The volume is marked as `left` first, because missing data would otherwise be treated as
- * data loss.
+ * Renames the data directory of a member that was removed from the cluster, and deletes `stateFiles`. The member can
+ * then join again as a new member.
  */
 export async function moveOldDataAside(
   cluster: RunContext,
@@ -34,6 +33,7 @@ export async function moveOldDataAside(
 ): Promise<void> {
   const { owner } = cluster.spec;
   const guest = await cluster.guest(member.name);
+  // Mark the member as removed first. After an interruption, the missing directory would otherwise look like data loss.
   await writeMarker(guest, owner, member, { hasHadData: true, left: true });
   const destination = `${folder}.left-${new Date().toISOString().slice(0, 19).replace(/\D/g, "")}`;
   await guest.run(sh`[ ! -e ${folder} ] || mv -T ${folder} ${destination}

@@ -35,9 +35,10 @@ export interface SettingNameRules {
 }
 
 /**
- * Returns the settings that are not listed for the desired server version. If that version has no list, returns the
- * settings that are in no list at all. The server may still accept them, because later releases and plugins add
- * settings.
+ * Returns the settings that the desired server version is not known to support. If there is no list of settings for
+ * that version, a setting counts as known if any version supports it.
+ *
+ * The server may still accept a returned setting, because later releases and plugins add settings.
  */
 export function checkSettingNames(
   settings: string[],
@@ -77,8 +78,9 @@ export function checkSettingNames(
 }
 
 /**
- * Checks whether `given` is a misspelling of `name`: it has at most one typo per word, or differs only in dashes and
- * underscores. No two known settings are this similar, so a later release is unlikely to add one that is.
+ * Checks whether the setting name `given` is a misspelling of `name`. It is if each word has at most one typo, or if
+ * only dashes and underscores differ. No two known settings are this similar, so a match is unlikely to be a real
+ * setting from a later release.
  */
 export function isMisspellingOf(given: string, name: string): boolean {
   const [givenWords, nameWords] = [given, name].map((each) => each.split(/[-_]/)) as [string[], string[]];

@@ -5,21 +5,21 @@ import { namesWhere, type UnknownStatus, type MemberStatus, type Statuses } from
 export interface Membership<Status> {
   /** The desired members, in the order of the arguments. */
   staying: Statuses<Status>;
-  /** Observed members that are no longer desired. The highest-numbered member comes first, and leaves first. */
+  /** The members that are being removed, in order of removal: the highest-numbered member comes first. */
   leaving: Statuses<Status>;
-  /** Leaving members that are unreachable and listed in `forget`. */
+  /** The members being removed that are unreachable, and that the user declared lost with the `forget` argument. */
   forgotten: string[];
-  /** All members that count for quorum and data: `staying`, and `leaving` without `forgotten`. */
+  /** The members that count for quorum and data safety: all members except those that the user declared lost. */
   counted: Statuses<Status>;
-  /** Desired members with a pending server change whose database is down, so their servers can change in parallel. */
+  /** The members that need a resize or rebuild and whose database is down. Their servers can be changed in parallel. */
   idle: { toResize: string[]; toRebuild: string[] };
 }
 
 const notObserved: UnknownStatus = { is: "unreachable", why: "not observed" };
 
 /**
- * Groups the members for planning. A member that is down and due for a rebuild gets the status that
- * `afterServerReplaced` predicts for it.
+ * Groups the members by whether they stay or are being removed. If a member is down and its server will be rebuilt, the
+ * result holds its predicted status after the rebuild.
  */
 export function membershipOf<Status extends MemberStatus>(
   { members, forget = [], pending = noServerChanges }: Desired,

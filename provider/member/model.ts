@@ -1,10 +1,10 @@
 import type { UnknownStatus, MemberStatus, CommonHostStatus, Statuses } from "./status";
 
-/** Pure facts about a datastore's members, from which the core predicts their statuses without SSH. */
+/** Pure functions that classify and predict member statuses for one database type, without connecting to a member. */
 export interface StatusModel<Status> {
   /** The status of a new server with an empty volume. */
   newServer: Status;
-  /** Returns the status of a healthy member. It keeps the fields of `last` that a restart would not change. */
+  /** Predicts the status of a healthy member. Fields that survive a restart are copied from its `last` status. */
   healthy(name: string, members: string[], last?: Status): Status;
   /** Returns the status of a member after its cluster was shut down cleanly. */
   stopped(name: string, members: string[]): Status;
@@ -14,15 +14,18 @@ export interface StatusModel<Status> {
   isServing(status: Status): boolean;
   /** Whether the member belongs to a running cluster. The default is `isServing`. */
   isClustered?(status: Status): boolean;
-  /** Whether the member becomes healthy without any step, given time. */
+  /** Whether the member will become healthy by itself, given time. */
   recoversByItself(status: Status): boolean;
   /** Whether the member has data, or may have. */
   holdsData(status: Status): boolean;
-  /** Returns the fields that change by themselves. They are not stored, because every refresh would show them. */
+  /**
+   * Returns the names of the status fields that change during normal operation. They are not stored in Pulumi's state,
+   * because every refresh would report them as changed.
+   */
   volatileFields(status: Status, all: Statuses<Status>): string[];
-  /** Makes the assumed statuses consistent with each other, for example by electing primaries. */
+  /** Adjusts the predicted statuses so that they agree with each other, for example by choosing primaries. */
   settle(assumed: Statuses<Status>, stored: Record<string, Status | undefined>): Record<string, Status>;
-  /** Returns the statuses of the remaining members after `lost` have lost their volumes. The default changes none. */
+  /** Predicts the statuses of the `others` after the `lost` members lose their volumes. By default nothing changes. */
   afterLoss?(others: Record<string, Status>, lost: Record<string, Status>): Record<string, Status>;
 }
 
@@ -44,8 +47,8 @@ export const newHostStatus = { installed: false, mounted: false, configured: fal
 export const readyHostStatus = { installed: true, mounted: true, configured: true, hasHadData: true, left: false };
 
 /**
- * Returns the host status after a server is replaced. Only the volume's markers and the version that last opened the
- * data survive, because everything else was on the root disk.
+ * Predicts a host's status after its server is replaced. The root disk is lost, so only the facts recorded on the data
+ * volume are kept.
  */
 export function hostStatusAfterReplacement<Held>({
   hasHadData,
@@ -73,7 +76,7 @@ export const pickFields = <Status extends object, Key extends keyof Status>(
     Key
   >;
 
-/** The fields that survive a restart in every datastore. */
+/** The status fields that survive a restart, for every database type. */
 const persistentFields = [
   "installed",
   "mounted",
@@ -92,14 +95,14 @@ export const pickPersistentFields = <Status extends CommonHostStatus, Key extend
   extra: readonly Key[],
 ): Pick<Status, Key | (typeof persistentFields)[number]> => pickFields(status, [...persistentFields, ...extra]);
 
-/** A status in which `data` is a boolean, as it is in every datastore but Galera. */
+/** A member status whose `data` field is a boolean. Every database type except Galera uses this form. */
 type SimpleStatus<Held> =
   | UnknownStatus
   | (CommonHostStatus & { held?: Held } & ({ is: "down"; data: boolean } | { is: "starting" | "silent" | "up" }));
 
 const newServer = { is: "down" as const, data: false, ...newHostStatus };
 
-/** The parts of a model that most datastores share. */
+/** The default functions for predicting and classifying member statuses. Most database types extend this object. */
 export const defaultModel = {
   newServer,
   stopped: () => ({ is: "down" as const, data: true, ...readyHostStatus, held: true as const }),

@@ -10,22 +10,25 @@ import { certificateStatusOf } from "../security/bundle";
 import type { RunContext } from "./runContext";
 import { matchesMajorVersion } from "./versions";
 
-/** The status of a member whose volume is not attached or belongs to something else. Observation stops there. */
+/** The status of a member whose data volume is not attached, or is not recognized as that member's volume. */
 export interface UnusableVolumeStatus {
   is: "unreachable" | "foreign";
   why: string;
 }
 
-/** The markers on a member's volume, and the output of the commands that ran in the volume's root directory. */
+/**
+ * The state recorded on a member's volume (`marks`), and the output of the script that inspected its data (`answer`).
+ */
 export interface ObservedVolume {
   marks: VolumeMarker & { mounted: boolean; writtenBy?: string };
   answer: string;
 }
 
 /**
- * Observes a member's volume and runs the shell commands in `below` to inspect the data on it. `server` describes the
- * running database server, and is omitted if it is down. Throws if the server is running on a foreign volume, because
- * no safe plan exists for that state.
+ * Inspects a member's volume, and runs the shell commands in `below` to inspect the data on it. `server` describes the
+ * running database server for error messages; omit it if the server is down.
+ *
+ * Throws if the server is running but the volume is not recognized as this member's, because no plan is safe then.
  */
 export async function observeMemberVolume(
   guest: Guest,
@@ -52,20 +55,21 @@ export async function observeMemberVolume(
   return { marks, answer };
 }
 
-/** Returns shell commands that print the installed server version, and whether the unit's start guard is installed. */
+/** Returns shell commands that print the installed server version, and whether the start guard script exists. */
 export const printServerVersionAndGuardScript = (
   server: string,
 ): string => `echo "version=$(${printInstalledVersionScript(server)} || true)"
 [ ! -e ${startGuardPath} ] || echo guarded=yes`;
 
-/** Returns a shell command that prints the first of these packages that apt does not hold, if there is one. */
+/** Returns a shell command that prints the first installed database package that is not on hold (`apt-mark hold`). */
 export const printUnheldPackageScript = (families: string[]): string =>
   `echo "unheld=$(${listUnheldPackagesScript(families)} | head -n 1)"`;
 
 /**
- * Returns shell commands that print a member's CA bundle and the checksum of the bundle that its server has loaded. The
- * checksum is recorded in the options file, in a comment that begins with `title`. The commands print `keyless` if the
- * member's own key or certificate is missing, in which case the member counts as not configured.
+ * Returns shell commands that print a member's certificate state as `key=value` lines:
+ * - `bundle`: the CA bundle on disk, in base64.
+ * - `record`: the checksum of the bundle that the server has loaded, from the `title` comment in `optionsFile`.
+ * - `keyless`: set if the member's own key or certificate is missing. The member then counts as not configured.
  */
 export const printCertificatesScript = (folder: string, optionsFile: string, title: string): string =>
   `echo "bundle=$(base64 -w 0 ${folder}/ca.pem 2>/dev/null)"
@@ -74,7 +78,10 @@ export const printCertificatesScript = (folder: string, optionsFile: string, tit
 
 type ScriptOutput = Record<string, string | undefined>;
 
-/** Parses the output of the package commands above. `missing` lists the packages that are not fully installed. */
+/**
+ * Parses the output of `printInstallStatusScript` and `printUnheldPackageScript` into a member's package status.
+ * `missing` lists the packages that are not fully installed.
+ */
 export const parsePackageStatus = (
   { version = "", guarded, unheld: unheldPackage = "" }: ScriptOutput,
   missing: string[],

@@ -11,17 +11,17 @@ import { planConfigureSteps, defaultAuthorities } from "../security/authorities"
 import { namesWhere, type MemberStatus, type CommonHostStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
-/** The input that all phases of a plan share, in every datastore. It is built after the safety rules have passed. */
+/** The input that every phase of planning receives: the desired state, the observed state and the pending changes. */
 export interface PlanContext<Status> extends Membership<Status> {
   desired: Desired;
   observed: Record<string, Status>;
   /** The pending major version upgrades, by member. */
   upgrades: Record<string, MajorUpgrade>;
-  /** The pending resizes and rebuilds. The note of a rebuild includes its major version upgrade, if any. */
+  /** The pending resizes and rebuilds. If a rebuild also upgrades the major version, its description says so. */
   pending: PendingServerChanges;
 }
 
-/** Builds the plan context by adding the pending major upgrades. Throws `Refused` if an upgrade is not supported. */
+/** Builds the input for planning, including any pending major upgrades. Throws `Refused` for an unsupported upgrade. */
 export function planContextOf<Status extends MemberStatus>(
   desired: Desired,
   observed: Record<string, Status>,
@@ -41,8 +41,8 @@ const reachableMembers = (members: string[], observed: Record<string, MemberStat
   });
 
 /**
- * Checks whether a member's server is rebuilt later in the plan. Package installation, and everything that depends on
- * it, must wait for that rebuild.
+ * Checks whether a member's server will be rebuilt later in the plan, instead of at its start. Package installation on
+ * that member must wait until after the rebuild.
  */
 export const isAwaitingRebuild = (
   { pending, idle: down }: Pick<PlanContext<unknown>, "pending" | "idle">,
@@ -62,8 +62,9 @@ interface HostPreparation<Status> {
 }
 
 /**
- * Returns the steps that rebuild or resize the servers of members that are down, and then install packages, mount
- * volumes and write configuration files wherever that is needed.
+ * Returns the steps that prepare the members' hosts, in this order:
+ * 1. Rebuild or resize the servers of members that are down.
+ * 2. Install packages, mount volumes and write configuration files where needed.
  */
 export function planHostPreparation<Status extends MemberStatus>(
   context: PlanContext<Status>,
@@ -94,9 +95,10 @@ export function planHostPreparation<Status extends MemberStatus>(
 }
 
 /**
- * Returns one round of steps per member that restarts it. A pending resize replaces the restart, because it reboots the
- * server. A pending rebuild keeps only the volume, so the host is prepared again and the member returns through the
- * steps from `rejoinSteps`.
+ * Returns, for each member in `on`, the list of steps that restarts it.
+ * - Normally the list is a single restart step.
+ * - A pending resize replaces the restart, because it reboots the server.
+ * - A pending rebuild erases the root disk, so the host is set up again and `rejoinSteps` bring the member back.
  */
 export const planRestartRounds = <Action extends string>(
   on: string[],

@@ -18,11 +18,11 @@ export interface PackageInstallation extends ServerPackages {
 }
 
 /**
- * Installs the database packages in the cluster's major version, and holds them so that apt does not upgrade them. If
- * the installation fails because that version is unavailable, the refusal lists the available versions.
+ * Installs the database packages in the cluster's major version, and puts them on hold so that apt does not upgrade
+ * them. If that version is unavailable, the error lists the available versions.
  *
- * Packages that came with the image may be old, so a pending `upgradeTrigger` upgrade is applied too, unless the server
- * is running.
+ * If the database is stopped, this also applies an upgrade requested with `upgradeTrigger`, because packages that came
+ * with the image may be old.
  */
 export async function installDatabasePackages(
   cluster: RunContext,

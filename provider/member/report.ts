@@ -3,7 +3,7 @@ import { isUnitDown } from "../guest/unit";
 import { isMarkedStopped } from "../guest/volume";
 import type { RunState } from "../planning/spec";
 
-/** The `status` row of a member that is held stopped. */
+/** The row that the `status` command prints for a member that is deliberately kept stopped. */
 interface HeldMemberReport {
   role: string;
   state: string;
@@ -11,9 +11,11 @@ interface HeldMemberReport {
 }
 
 /**
- * Returns the `status` row of a member that is down because its cluster was stopped, or undefined for any other member.
- * `unit` is the state of its systemd unit, `server` the database's display name, and `wanted` the cluster's desired
- * state.
+ * Returns the row that the `status` command prints for a member of a deliberately stopped cluster. Returns undefined
+ * for any other member.
+ * - `unit` is the state of the member's systemd unit.
+ * - `server` is the database's display name.
+ * - `wanted` is the cluster's desired state.
  */
 export async function reportIfHeldStopped(
   guest: Guest,

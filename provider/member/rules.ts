@@ -3,7 +3,7 @@ import { recreateMemberAdvice } from "../planning/versions";
 import { namesOf, namesWhere, statusesWhere, type MemberStatus, type Statuses } from "./status";
 import type { Membership } from "./membership";
 
-/** A safety rule for plans. Returns a refusal if the members' state violates it. */
+/** A safety check that runs before planning. Returns a `Refused` error if the members' state makes a change unsafe. */
 export type SafetyRule<Input> = (input: Input) => Refused | undefined | false;
 
 /** Checks the rules in order and returns the first refusal, if any. */
@@ -16,17 +16,21 @@ export function firstRefusal<Input>(rules: SafetyRule<Input>[], input: Input): R
 }
 
 /**
- * Checks whether an unresponsive member is about to get new options or a larger volume. Bad options or a full volume
- * may be why it does not respond, so the change that fixes them must not be refused. New options also restart it.
+ * Checks whether an unresponsive member is about to get new settings or a larger volume. A bad setting or a full volume
+ * may be the reason why the member does not respond, so such a change must be allowed. New settings also restart the
+ * member.
  */
 const hasPendingFix = (status: MemberStatus): boolean =>
   status.is === "silent" && status.installed && !(status.mounted && status.configured);
 
 /**
- * Refuses while a member is unreachable or unresponsive. There is no override: the member may still be running, and
- * starting a second cluster beside it would lose writes. Only the cloud or `forget` can declare it permanently gone.
+ * Refuses any change while a member is unreachable or unresponsive. Such a member may still be running, and starting a
+ * second cluster beside it would lose writes.
  *
- * `planRestoresAccess` exempts an unresponsive member that the plan itself will make respond again.
+ * There is no override. A member counts as permanently lost only if its server was deleted, or if it is being removed
+ * and is listed in the `forget` argument.
+ *
+ * `planRestoresAccess` exempts an unresponsive member if the plan itself will make that member respond again.
  */
 export function checkAllMembersObserved<Status extends MemberStatus>(
   { staying, counted }: Pick<Membership<Status>, "staying" | "counted">,
@@ -62,8 +66,8 @@ export function checkAllMembersObserved<Status extends MemberStatus>(
 }
 
 /**
- * Refuses while a volume lacks this member's marker. There is no override, because the owner of the data is unknown and
- * only the owner may discard them.
+ * Refuses any change while a member's volume holds data that is not recognized as that member's. There is no override,
+ * because the data may belong to someone else.
  */
 export function checkNoForeignVolume<Status extends MemberStatus>(
   statuses: Statuses<Status>,
@@ -79,8 +83,8 @@ export function checkNoForeignVolume<Status extends MemberStatus>(
 }
 
 /**
- * Refuses while a member that once had data has none. If it were started, it would serve an empty database. `holders`
- * are the members that have a full copy of the data.
+ * Refuses any change while a member that once had data has none, because starting that member would serve an empty
+ * database. `holders` are the members that have a full copy of the data.
  */
 export function checkNoDataMissing<Status extends MemberStatus & { data?: boolean }>(
   { counted, leaving }: Pick<Membership<Status>, "counted" | "leaving">,
@@ -109,7 +113,10 @@ export function checkNoDataMissing<Status extends MemberStatus & { data?: boolea
   );
 }
 
-/** Refuses to replace a server while other members are not serving, because that would take one more out of service. */
+/**
+ * Refuses to replace a server while other members are out of service, because the replacement would take down one more
+ * member. `evidence` describes the members' statuses for the error message.
+ */
 export function checkOthersAreServing(notServing: string[], evidence: string): Refused | undefined {
   if (notServing.length === 0) return undefined;
   return new Refused(

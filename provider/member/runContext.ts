@@ -2,23 +2,27 @@ import type { Authority } from "../document/inputs";
 import type { Guest } from "../guest/guest";
 import { memberNamesOf, type PendingServerChanges, type Member, type ClusterSpec } from "../planning/spec";
 
-/** The progress of a run's rollout. It outlives a call of `reconcile`, which is repeated after a dropped connection. */
+/** The progress of a rolling change during one `pulumi up`. It is kept when the run reconnects and plans again. */
 export interface RolloutProgress {
-  /** The members that a canary defers to the next run. Decided once per run, before anything changes. */
+  /** The members that a canary rollout leaves unchanged until the next run. Decided before the run's first change. */
   deferred?: string[];
-  /** Whether the run has taken a member out of service, so that `pauseSeconds` applies before the next one. */
+  /**
+   * Whether the run has already taken a member out of service. If so, it waits `pauseSeconds` before the next member.
+   */
   hasBegun?: boolean;
 }
 
 /** The context of a reconciliation: the desired cluster, its credentials, and access to each member's guest. */
 export interface RunContext<Options = unknown> {
   spec: ClusterSpec<Options>;
-  /** Members that are no longer desired, but whose removal is not yet confirmed. */
+  /** Members that are being removed from the cluster. They stay listed until a run confirms their removal. */
   leaving: Member[];
-  /** The administrator's or the clients' passwords: the current one, then the former ones that are still valid. */
+  /** The database passwords. The current password comes first, followed by previous passwords that are still valid. */
   passwords: [present: string, ...former: string[]];
   authority: Authority;
-  /** Whether members are observed only for a report. If so, observation waits for nothing and starts nothing. */
+  /**
+   * Whether the members are only being inspected for a report. If so, the inspection must not wait or start anything.
+   */
   passive?: boolean;
   rollout?: RolloutProgress;
   guest(name: string): Promise<Guest>;
@@ -30,7 +34,7 @@ export interface RunContext<Options = unknown> {
   rebuild?(member: Member): Promise<void>;
 }
 
-/** Returns the names of all members, including the leaving ones. */
+/** Returns the names of all members, including those that are being removed. */
 export const allMemberNames = ({ spec, leaving }: Pick<RunContext, "spec" | "leaving">): string[] =>
   memberNamesOf({ members: [...spec.members, ...leaving] });
 
@@ -40,7 +44,7 @@ export const otherGuests = (cluster: RunContext, name: string): Promise<Guest>[]
     .filter((other) => other !== name)
     .map(cluster.guest);
 
-/** Wraps an operation on several members as an action handler that runs it once per step, not once per member. */
+/** Returns a step handler that runs `operation` once for all members of a step, instead of once per member. */
 export const oncePerStep =
   <Options, PlannedStep extends { on: string[] }>(
     operation: (cluster: RunContext<Options>, members: Member[], step: PlannedStep) => Promise<void>,

@@ -4,7 +4,7 @@ import type { CertificateStatus } from "../security/authorities";
 /** The status fields that every reachable member has, whichever database it runs. */
 export interface CommonHostStatus extends CertificateStatus, MemberVersions {
   installed: boolean;
-  /** Set if apt does not hold the server's packages, so an automatic or manual system upgrade would upgrade them. */
+  /** Set if the database's packages are not on hold (`apt-mark hold`), so that a system upgrade would upgrade them. */
   unheld?: true;
   /** Whether the volume is mounted and its file system fills it. */
   mounted: boolean;
@@ -15,11 +15,11 @@ export interface CommonHostStatus extends CertificateStatus, MemberVersions {
   settings?: string;
   /** Only in previews: a description of the password change. */
   passwords?: string;
-  /** Volume marker: the volume has held the data of a verified cluster. */
+  /** Whether the member's volume has ever held the cluster's data. Recorded on the volume. */
   hasHadData: boolean;
-  /** Volume marker: a run removed the member from the cluster. */
+  /** Whether a run removed the member from the cluster. Recorded on the volume. */
   left: boolean;
-  /** Volume marker: a run stopped the cluster, so the database does not start at boot. */
+  /** Set if a run stopped the cluster, so that the database does not start at boot. Recorded on the volume. */
   held?: unknown;
 }
 
@@ -27,8 +27,8 @@ export interface CommonHostStatus extends CertificateStatus, MemberVersions {
 export type UnknownStatus = { is: "unreachable"; why: string } | { is: "foreign"; why: string };
 
 /**
- * The part of a member's status that all datastores share. `silent` means unresponsive: the database process runs but
- * does not answer its administrator, so only the host status is known.
+ * The part of a member's status that all database types share. `silent` means that the database process is running but
+ * does not respond, so only facts about the host are known.
  */
 export type MemberStatus =
   | UnknownStatus
@@ -38,8 +38,11 @@ export type MemberStatus =
   | ({ is: "up"; current: boolean } & CommonHostStatus);
 
 /**
- * A member status in which a member that is down either has data or has none. `Host` holds the datastore's fields for
- * any reachable member, and `View` the fields that a running database reports about itself.
+ * A member's status, extended with the fields of one database type.
+ * - `Host` holds the fields that every reachable member has.
+ * - `View` holds the fields that a running database reports about itself.
+ *
+ * A member that is down also reports whether it has data.
  */
 export type DatastoreStatus<Host extends CommonHostStatus, View> =
   | UnknownStatus
@@ -79,7 +82,7 @@ export function summarizeMembers<Status>(statuses: Statuses<Status>, describe: (
     .join("; ");
 }
 
-/** Describes a member that is neither up nor down. Each datastore describes those two states itself. */
+/** Describes a member that is unreachable, starting, unresponsive, or attached to an unrecognized volume. */
 export function describeUncertainState(
   status: UnknownStatus | { is: "starting" } | { is: "silent"; why: string },
 ): string {
@@ -95,7 +98,10 @@ export function describeUncertainState(
   }
 }
 
-/** Describes the marker of a member that is down. Returns a suffix for its description, which may be empty. */
+/**
+ * Returns a suffix for a member's description, such as ", removed from the cluster". The suffix is empty unless the
+ * member was removed or is kept stopped.
+ */
 export function describeMarker({ left, held }: Pick<CommonHostStatus, "left" | "held">): string {
   return `${left ? ", removed from the cluster" : ""}${held ? ", held stopped" : ""}`;
 }

@@ -1,15 +1,17 @@
 import type { Step } from "../planning/step";
 
 /**
- * Results that the members of a parallel step share, by key. The reconcile loop passes the same step object to each
- * member's handler, so that object identifies the step.
+ * Cached results for each plan step, shared by all members that the step runs on. The step object can serve as the key,
+ * because each member's handler receives the same object.
  */
 const resultsByStep = new WeakMap<Step, Map<string, Promise<unknown>>>();
 const lastOperationByStep = new WeakMap<Step, Promise<unknown>>();
 
 /**
- * Computes a value once per step and key, and shares it among the step's members. If each member queried all the
- * others, the number of queries would be quadratic, and one member might already be down when the next one asked.
+ * Computes a value once per plan step and key, and shares it among the members that the step runs on.
+ *
+ * Use it for queries to the whole cluster. If each member ran them itself, their number would grow quadratically, and
+ * later members could find earlier ones already stopped.
  */
 export function memoizePerStep<Result>(step: Step, key: string, compute: () => Promise<Result>): Promise<Result> {
   const results = resultsByStep.get(step) ?? new Map<string, Promise<unknown>>();
@@ -18,7 +20,10 @@ export function memoizePerStep<Result>(step: Step, key: string, compute: () => P
   return results.get(key) as Promise<Result>;
 }
 
-/** Runs the members' operations within a step one at a time. After one fails, the remaining ones do not run. */
+/**
+ * Runs `operation` after the operations that other members queued for the same plan step. If one operation fails, the
+ * later ones do not run.
+ */
 export function runOneAtATime(step: Step, name: string, operation: () => Promise<void>): Promise<void> {
   const previous = lastOperationByStep.get(step)?.catch(() => {
     throw new Error(

@@ -20,7 +20,8 @@ export function escapeRedisValue(value: unknown): string {
 }
 
 /**
- * Returns a value unchanged for a unit file or hosts file. Throws if it has a character that could be read as syntax.
+ * Validates a value for a systemd unit file or hosts file, and returns it unescaped. Throws if the value contains a
+ * character that could be read as syntax.
  */
 export const requirePlainWord: ValueEscaper = (value) => {
   const text = String(value);

@@ -14,7 +14,10 @@ import type { Member } from "../planning/spec";
 import type { RunContext } from "./runContext";
 import { refuseIfWrongMajorVersion, type ServerPackage } from "./versions";
 
-/** The file that records the last `upgradeTrigger` upgrade of a member. Like the packages, it is on the root disk. */
+/**
+ * The file that holds the hash of the `upgradeTrigger` value last applied to a member. The file is on the root disk, so
+ * it is lost together with the packages.
+ */
 const upgradeMarkerFile = "/usr/local/lib/datastores/upgraded";
 
 /** The packages of a database that are upgraded together, and the unit that runs its server. */
@@ -25,20 +28,23 @@ export interface ServerPackages {
   unit: string;
 }
 
-/** Returns a hash of `upgradeTrigger`, which does not reveal its value, or undefined if it is not set. */
+/** Returns a hash of the `upgradeTrigger` option, or undefined if it is not set. Members store only this hash. */
 function desiredUpgradeHash(options: unknown): string | undefined {
   const { upgradeTrigger } = (options ?? {}) as { upgradeTrigger?: string };
   return upgradeTrigger ? createHash("sha256").update(upgradeTrigger).digest("hex") : undefined;
 }
 
-/** Returns the hash of the last upgrade that was applied on a guest. */
+/** Returns the hash of the `upgradeTrigger` value that was last applied on a guest. */
 const readUpgradeMarker = async (guest: Guest): Promise<string> =>
   (await guest.probe(sh`cat ${upgradeMarkerFile} 2>/dev/null || true`)).trim();
 
-/** A shell command that prints the hash of the last upgrade that was applied on a member. */
+/** A shell command that prints the hash of the `upgradeTrigger` value that was last applied on a member. */
 export const printUpgradeMarkerScript = `echo "upgraded=$(cat ${upgradeMarkerFile} 2>/dev/null)"`;
 
-/** Checks whether a member has had the requested upgrade, given the output of `printUpgradeMarkerScript`. */
+/**
+ * Checks whether a member has had the package upgrade that `upgradeTrigger` requests. The first argument is the parsed
+ * output of `printLastUpgradeHashScript`.
+ */
 export function isUpgraded({ upgraded }: Record<string, string | undefined>, { spec }: RunContext): boolean {
   const desired = desiredUpgradeHash(spec.options);
   return desired === undefined || upgraded === desired;
@@ -76,7 +82,10 @@ export async function fetchUpgrade(
   return () => installLatest(guest, names, packages.unit, desired);
 }
 
-/** Downloads the latest release of the packages. Refuses a different major version, which only `version` may select. */
+/**
+ * Downloads the latest release of the packages. Throws if that release has a different major version, because only the
+ * `version` option may change the major version.
+ */
 async function downloadLatest(guest: Guest, names: string[], server: ServerPackage): Promise<void> {
   const downloadMarker = `/run/datastores/fetched`;
   await runAptScript(

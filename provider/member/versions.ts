@@ -22,8 +22,10 @@ const clusterVersion = async (cluster: RunContext, name: string, server: ServerP
   (await findInstalledMajorVersion(otherGuests(cluster, name), server.name));
 
 /**
- * Returns the major version to install on a member. If neither `version` nor another member determines it, this is the
- * version that last opened the member's data.
+ * Returns the major version to install on a member. It is the first of these that exists:
+ * 1. the `version` option;
+ * 2. the version installed on another member;
+ * 3. the version that last opened this member's data.
  */
 export const versionToInstall = async (
   cluster: RunContext,
@@ -34,8 +36,10 @@ export const versionToInstall = async (
   (await observeDataVolume(await cluster.guest(member.name), cluster.spec.owner, member, ":"))[0].writtenBy;
 
 /**
- * Refuses to start a member whose major version differs from `version` or, if that is not set, from the other members'.
- * This is checked at every start, because its packages may have been installed before the other members had any.
+ * Throws if a member's installed major version differs from the cluster's version. The cluster's version is the
+ * `version` option or, if that is not set, the version on the other members.
+ *
+ * Call this before every start, because the member may have been installed before any other member had a version.
  */
 export async function refuseIfVersionDiffersFromCluster(
   cluster: RunContext,
@@ -47,7 +51,7 @@ export async function refuseIfVersionDiffersFromCluster(
   refuseIfWrongMajorVersion(server, version, `${name} has`, await readInstalledVersion(guest, server.name));
 }
 
-/** Refuses a package version that does not belong to the desired major version. */
+/** Throws `Refused` if a package version does not belong to the desired major version. */
 export function refuseIfWrongMajorVersion(
   server: ServerPackage,
   desired: string | undefined,

@@ -9,7 +9,9 @@ export interface PreflightHost extends Member {
   needs: MachineRequirements;
   /** The requested size of the data volume, in GiB. */
   volumeSize?: number;
-  /** The highest severity that a finding on this host may have. Set only if the host is new to the cluster. */
+  /**
+   * The highest severity that a preflight problem on this host may have. Set only if the host is new to the cluster.
+   */
   newcomer?: Severity;
   sight: MachineFacts;
 }
@@ -26,8 +28,8 @@ export interface PreflightProblem {
 }
 
 /**
- * Checks one host and returns its problem, or undefined if there is none or the facts are unavailable. `reference` is
- * the one of the `others` whose setup the host must match.
+ * Checks one host, and returns its problem. Returns undefined if there is no problem or the facts are unavailable.
+ * `others` are the cluster's other hosts. `reference` is the host to compare with, for settings that must match.
  */
 export type PreflightCheck = (
   machine: PreflightHost,

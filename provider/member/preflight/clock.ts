@@ -5,20 +5,22 @@ import { formatDuration } from "./duration";
 type OffsetBounds = [least: number, most: number];
 
 /**
- * The start of a certificate's validity, in seconds relative to the local clock. Certificates are backdated by one day,
- * and a member whose clock is further behind rejects all of them.
+ * When a new certificate becomes valid, in seconds relative to the local clock. Certificates are backdated by one day.
+ * A member whose clock is more than a day behind therefore rejects them.
  */
 const certificateStartSeconds = -24 * 3600;
 
-/** The tolerated clock offsets in seconds: from the machine that runs Pulumi, and between members. */
+/** The largest tolerated offset between a member's clock and the clock of the machine that runs Pulumi. */
 const maxLocalOffsetSeconds = 30;
+/** The largest tolerated offset between the clocks of two members. */
 const maxMemberOffsetSeconds = 1;
 
 const fixClockAdvice = "run `sudo timedatectl set-ntp true`, or fix the installed time service";
 
 /**
- * Checks that a member's clock agrees with the local clock and with the other members. `NOW()` uses the clock of
- * whichever member a client writes to. The check uses the smallest offset that the measurement proves.
+ * Checks that a member's clock agrees with the local clock and with the other members' clocks. Otherwise the result of
+ * `NOW()` would depend on which member a client uses. Network latency blurs the measurement, so the check assumes the
+ * smallest possible offset.
  */
 export const checkClockOffset: PreflightCheck = ({ sight: { ahead } }, _, reference) => {
   const localOffset = certainOffsetSeconds(ahead);
@@ -57,8 +59,8 @@ const subtractOffsets = (one?: OffsetBounds, other?: OffsetBounds): OffsetBounds
   one && other && [one[0] - other[1], one[1] - other[0]];
 
 /**
- * Returns the smallest certain offset in seconds: positive if the clock is ahead, negative if it is behind, and 0 if
- * the direction is uncertain.
+ * Returns the clock offset within `interval` that is closest to zero, in seconds. It is positive if the clock is ahead,
+ * negative if the clock is behind, and 0 if the interval allows both.
  */
 function certainOffsetSeconds(interval: OffsetBounds | undefined): number {
   if (!interval) return 0;

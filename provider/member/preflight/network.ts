@@ -77,8 +77,8 @@ const unreachablePorts = (calls: Record<string, string> = {}): string[] =>
     .map(([port, outcome]) => `${port} (${outcome === "silent" ? "no answer" : outcome})`);
 
 /**
- * Checks that the other members can reach a new host's ports (Galera: Firewall Settings). A reachable host accepts or
- * rejects the connection, so no process has to listen yet. Only new hosts are probed.
+ * Checks that the other members can reach a new host's database ports. No process has to listen yet, because a refused
+ * connection also proves that the port is reachable. See "Firewall Settings" in the Galera documentation.
  */
 export const checkPortsReachable: PreflightCheck = ({ name }, others) => {
   const callers = others

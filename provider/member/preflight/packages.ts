@@ -2,8 +2,8 @@ import type { PreflightCheck, PreflightHost } from "./check";
 import { formatDuration } from "./duration";
 
 /**
- * Checks that a host has no other database server. Conflicting packages are fatal, because apt would remove them. A
- * server that was installed some other way only competes for resources.
+ * Checks that a host has no other database server. A conflicting package is an error, because apt would remove it. A
+ * server that was installed without apt is only a warning, because it merely competes for resources.
  */
 export const checkConflictingServers: PreflightCheck = ({ sight: status, needs }) => {
   const rule = `must not have another database server on a host that runs ${needs.server}`;
@@ -20,7 +20,7 @@ export const checkConflictingServers: PreflightCheck = ({ sight: status, needs }
   return { rule, saw: `${status.process} is running`, wayForward: "move it to another machine" };
 };
 
-/** The seconds for which apt's daily job may be expected to hold the apt locks. */
+/** The longest time for which apt's daily job normally holds the apt locks. */
 const dailyAptJobSeconds = 120;
 
 /** Checks that no long-running process holds the apt locks. The installation waits at most ten minutes for them. */
@@ -35,9 +35,11 @@ export const checkAptLock: PreflightCheck = ({ sight: { apter: holder } }) => {
 };
 
 /**
- * Checks that unattended-upgrades neither upgrades the database nor reboots the host. Each host has its own timer, so
- * one member could restart while another is still in a state transfer. On a new host the installation protects the
- * packages, but automatic reboots are left to the image's owner.
+ * Checks that unattended-upgrades neither upgrades the database nor reboots the host. Otherwise one member could
+ * restart while another is still in a state transfer.
+ *
+ * On a new host, only the reboot setting is checked. The installation excludes the database's packages from automatic
+ * upgrades, but does not change that setting.
  */
 export const checkUnattendedUpgrades: PreflightCheck = (machine) => {
   const { sight: status, needs } = machine;

@@ -22,8 +22,8 @@ export const checkMemory: PreflightCheck = ({ sight: status, needs }) => {
 };
 
 /**
- * Checks that a host with swap has a low swappiness. Otherwise the kernel swaps out an idle buffer pool to grow the
- * page cache (MariaDB: Configuring Linux for MariaDB).
+ * Checks that a host with swap has a low `vm.swappiness`. Otherwise the kernel swaps out an idle buffer pool to grow
+ * the page cache. See "Configuring Linux for MariaDB" in the MariaDB documentation.
  */
 export const checkSwappiness: PreflightCheck = ({ sight: { container, memory: hostMemory, swappiness = 0 } }) => {
   const size = hostMemory?.swap ?? 0;
@@ -36,8 +36,8 @@ export const checkSwappiness: PreflightCheck = ({ sight: { container, memory: ho
 };
 
 /**
- * Checks that the database may open as many files as it needs. The limit of its systemd unit applies, not the shell's
- * `ulimit` (MariaDB: Configuring MariaDB for systemd).
+ * Checks that the database may open as many files as it needs. The limit comes from its systemd unit, not from the
+ * shell's `ulimit`. See "Configuring MariaDB for systemd" in the MariaDB documentation.
  */
 export const checkOpenFileLimit: PreflightCheck = ({ sight: status, needs }) => {
   if (!status.files) return undefined;
@@ -52,12 +52,12 @@ export const checkOpenFileLimit: PreflightCheck = ({ sight: status, needs }) => 
   };
 };
 
-/** The free space, in MiB, that a host needs to keep writing the logs that explain its failures. */
+/** The free space, in MiB, that an existing member needs on its root file system to keep writing logs. */
 const minLogSpaceMib = 500;
 
 /**
- * Checks that the root file system is writable and has space for the packages, their indexes and the files that the
- * installation writes. A disk failure can leave it read-only.
+ * Checks that the root file system is writable and has enough free space. A new host needs space to install the
+ * packages, and an existing member needs space for its logs.
  */
 export const checkRootFileSystem: PreflightCheck = ({ newcomer, needs, sight: { readOnly, space: free } }) => {
   if (readOnly !== undefined)
@@ -82,8 +82,8 @@ export const checkRootFileSystem: PreflightCheck = ({ newcomer, needs, sight: { 
 const minUsableFraction = 0.95;
 
 /**
- * Checks that a member's volume is writable and at least as large as requested. The volume is found by its ID, so a
- * smaller one is the cloud's fault. A larger one has been extended, which is fine.
+ * Checks that a member's volume is writable and at least as large as requested. A larger volume is accepted, because it
+ * may have been extended.
  */
 export const checkDataVolume: PreflightCheck = ({ sight: status, volumeSize, volume: id }) => {
   if (!status.volume) return undefined;

@@ -30,7 +30,7 @@ export const checkTestedPlatform: PreflightCheck = ({ sight: { apt, release, tit
 
 /**
  * Checks that all members run the same OS release, because the release determines the database version. A state
- * transfer copies files that an older version cannot read (MariaDB: Upgrading Galera Cluster).
+ * transfer copies files that an older version cannot read. See "Upgrading Galera Cluster" in the MariaDB documentation.
  */
 export const checkSameOsRelease: PreflightCheck = ({ sight: { apt, release, title } }, _, reference) => {
   const desired = reference?.sight.release;
@@ -67,8 +67,9 @@ export const checkBootState: PreflightCheck = ({ sight: { state, failed } }) => 
 };
 
 /**
- * Checks that neither AppArmor nor SELinux confines the database. Its packages ship no profile, so an existing one was
- * written for another server and denies access to the data volume (Galera: System Configuration).
+ * Checks that neither AppArmor nor SELinux confines the database. The database's packages ship no profile, so any
+ * existing profile was written for another server and would deny access to the data volume. See "System Configuration"
+ * in the Galera documentation.
  */
 export const checkSecurityModules: PreflightCheck = ({ sight: { profile, selinux }, needs }) => {
   const rule = `${needs.server} should not be confined by a security policy that was not written for it`;
