@@ -67,7 +67,7 @@ describe("a cluster of Vertica's stand-in that grows, shrinks and fails, on real
       await fixture.setConfig({ recovery: { ...recovery, evidence: "000000000000" } });
       match(
         await fixture.refused(["up", "--yes", "--skip-preview"]),
-        /without a `recovery` argument that matches the current state/,
+        /The `recovery` argument that approves this is missing or out of date/,
       );
       await fixture.setConfig({ recovery });
       await fixture.up();

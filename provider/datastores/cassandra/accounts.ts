@@ -109,7 +109,7 @@ export async function waitForAdminLogin(guest: Guest, member: Member, authority:
 }
 
 /** The error text for a member that rejects every superuser login of this package. It explains how to regain access. */
-const lockoutMessage = `it rejects both the provider's role datastores and the default role cassandra. Log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates the managed roles and drops this one`;
+const lockoutMessage = `it rejects the logins of both \`datastores\` (this package's role) and \`cassandra\` (the default superuser). To restore access, log in as one of your own superusers and run \`CREATE ROLE cassandra WITH PASSWORD = 'cassandra' AND SUPERUSER = true AND LOGIN = true\`. Then run \`pulumi up\` again, which recreates this package's roles and drops \`cassandra\``;
 
 interface SystemReplication {
   providerAccount: Account;

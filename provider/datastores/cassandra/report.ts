@@ -81,6 +81,8 @@ async function findAdminLogin(cluster: CassandraContext, guest: Guest): Promise<
   const member = [...cluster.spec.members, ...cluster.leaving].find(({ name }) => name === guest.name)!;
   const account = await findProviderAccount(guest, member, cluster.authority);
   if (!account)
-    throw new Error(`cannot log in to Cassandra on ${guest.name} with the provider's account. Run \`pulumi up\``);
+    throw new Error(
+      `cannot log in to Cassandra on ${guest.name}, because it rejects this package's role \`datastores\`. Run \`pulumi up\` to set up that role`,
+    );
   return { member, account };
 }

@@ -90,7 +90,7 @@ const checkSingleRing: Rule = ({ counted, forgotten }) => {
   return new Refused(
     "must have all running members in one ring, with no unmanaged nodes",
     describeMembers(mismatched),
-    "if the members have just started, run `pulumi up` again. Otherwise an interrupted run may have added nodes: restore that run's arguments, let `pulumi up` finish, and then change them",
+    "if the members have just started, run `pulumi up` again. Otherwise an interrupted `pulumi up` may have added nodes. Let it finish with its original arguments before you change them",
   );
 };
 
@@ -126,7 +126,7 @@ const checkForgottenAreDown: Rule = ({ counted, forgotten }) => {
   return (
     alive.length > 0 &&
     new Refused(
-      "cannot forget a member that the ring still sees as up",
+      "cannot remove a member with `forget` while the ring still sees it as up",
       `${describeMembers(counted)}; ${alive.join(", ")} cannot be reached over SSH, but other members can reach Cassandra there`,
       `power it off with \`openstack server stop\`, then run \`pulumi up\` again. Or fix its network and remove it from \`forget\`, so that it is decommissioned normally`,
     )
@@ -237,7 +237,7 @@ const checkRingExistsToForget: Rule = ({ counted, forgotten }) =>
   forgotten.length > 0 &&
   namesInRingState(counted, "serves", "returns").length === 0 &&
   new Refused(
-    "cannot forget a member while no ring is running, because it may hold the only remaining data",
+    "cannot remove a member with `forget` while no ring is running, because that member may hold the only remaining data",
     `${describeMembers(counted)}; ${forgotten.join(", ")} cannot be reached`,
     `start the server of ${forgotten.join(", ")}. Or bring back another member that has data`,
   );
@@ -277,7 +277,7 @@ const checkFreeSpaceForDecommission: Rule = ({ staying, leaving }) => {
       `${name} would receive about ${formatGib(incomingBytes.get(name)!)}, and has ${formatGib(space!.free)} free`,
   );
   return new Refused(
-    "cannot remove a member unless the others have free space for twice the data that they would receive",
+    "cannot remove a member, because the others have too little free space. Compaction needs twice the size of the data that they would receive",
     shortages.join("; "),
     "increase `volume.size` first, in a separate `pulumi up`. Or keep more members",
   );

@@ -56,7 +56,7 @@ function describeEpoch({ epoch, logs }: LastGoodEpoch): string {
  */
 export const recoveryRefusal = (observed: LastGoodEpoch): Refused =>
   new Refused(
-    "cannot start from the last good epoch after an unclean shutdown without a `recovery` argument that matches the current state",
+    "cannot start the database after an unclean shutdown, because it would roll back to its last good epoch. The `recovery` argument that approves this is missing or out of date",
     describeEpoch(observed),
     "if the database has other nodes, reattach their volumes, because they may hold later commits. " +
       "To discard all commits after that epoch, set " +

@@ -60,7 +60,7 @@ const noHostIsForgotten: SafetyRule<PlanInput> = ({ forgotten, counted }) => {
   return (
     names !== "" &&
     new Refused(
-      "cannot forget a host, because Vertica removes a node only while all nodes are up, including that one",
+      "cannot remove an unreachable member with `forget`, because Vertica can remove a node only while that node and all others are up",
       `${names} cannot be reached, but the cluster still lists it as a host`,
       `remove ${names} from \`forget\` and make it a member again. ` +
         "Run `pulumi refresh` and `pulumi up` to restore it with its rows. Then remove the member",
@@ -145,7 +145,7 @@ const allNodesReadyForUpgrade: SafetyRule<PlanInput> = (membership) => {
   return (
     unready.length > 0 &&
     new Refused(
-      "cannot change the release until all nodes can be shut down cleanly together",
+      "cannot change the Vertica release while a node is not fully installed or has lost its data",
       `${unready.join(", ")} must first be set up with the previous release`,
       "revert `version` and `packages` and run `pulumi up`. Then change them again",
     )
