@@ -239,7 +239,7 @@ export async function mountVolume(guest: Guest, owner: Owner, member: Member, de
     throw new Refused(
       "cannot use a volume that this package did not format for this member",
       `the volume ${member.volume} of ${member.name}: ${status.why}`,
-      "if the volume's marker is wrong, fix it. If the data is not needed, wipe the volume yourself. Otherwise give the member another volume",
+      "if the volume's metadata file (.datastore.json) is wrong, fix it. If the data is not needed, wipe the volume yourself. Otherwise give the member another volume",
     );
   // A volume restored from a backup is recognized by its marker, and keeps the original volume's UUID.
   const uuid = status.uuid ?? fileSystemUuid(owner, member);

@@ -57,7 +57,7 @@ export function checkAllMembersObserved<Status extends MemberStatus>(
     );
   const leavingNames = namesWhere(unobserved, (_, name) => !desired.includes(name));
   if (leavingNames.length > 0)
-    remedies.push(`If a leaving member is permanently lost, list it in forget: ${JSON.stringify(leavingNames)}`);
+    remedies.push(`If a member being removed is permanently lost, list it in forget: ${JSON.stringify(leavingNames)}`);
   return new Refused(
     "cannot change the cluster while the state of a member or its volume is unknown",
     describeMembers(unobserved),
@@ -78,7 +78,7 @@ export function checkNoForeignVolume<Status extends MemberStatus>(
   return new Refused(
     "cannot use a volume that this package did not format for this member",
     describeMembers(foreign),
-    "if the volume's marker is wrong, fix it. If the data are not needed, erase the volume yourself. Otherwise give the member another volume",
+    "if the volume's metadata file (.datastore.json) is wrong, fix it. If the data are not needed, erase the volume yourself. Otherwise give the member another volume",
   );
 }
 
@@ -104,7 +104,7 @@ export function checkNoDataMissing<Status extends MemberStatus & { data?: boolea
       ? `If that volume is lost, ${recreateMemberAdvice}`
       : "If that volume is lost, restore a backup into a new cluster",
     leavingNames.length > 0 &&
-      `For a leaving member, delete only the server and list the member in forget: ${JSON.stringify(leavingNames)}`,
+      `If the member is being removed, delete only its server and list it in forget: ${JSON.stringify(leavingNames)}`,
   ];
   return new Refused(
     "cannot start a member whose data are missing",

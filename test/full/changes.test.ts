@@ -90,7 +90,7 @@ describe("a Galera cluster on real guests whose owner changes their mind, and lo
       await fixture.setConfig({ members: 3 });
       match(
         await fixture.refused(["up", "--yes", "--skip-preview"]),
-        /orders-5 is unreachable .*If a leaving member is permanently lost, list it in forget: \["orders-5"\]/,
+        /orders-5 is unreachable .*If a member being removed is permanently lost, list it in forget: \["orders-5"\]/,
       );
       deepEqual(await fixture.servers(), five);
       await fixture.setConfig({ forget: ["orders-5"] });

@@ -162,7 +162,7 @@ describe("a shrink", () => {
     it("is refused with advice to use `forget`", async () => {
       await rejects(
         stack.up(four),
-        /cannot change the cluster while the state of a member or its volume is unknown.*orders-5 is unreachable.*If a leaving member is permanently lost, list it in forget: \["orders-5"\]/s,
+        /cannot change the cluster while the state of a member or its volume is unknown.*orders-5 is unreachable.*If a member being removed is permanently lost, list it in forget: \["orders-5"\]/s,
       );
       deepEqual(stack.fleet.done, []);
       deepEqual(stack.outs.known, five.members);

@@ -20,7 +20,7 @@ describe("a mount", () => {
     await rejects(mountVolume(guest, cluster([], {}, async () => guest).spec.owner, member("db-1")), {
       name: "Refused",
       message:
-        /Seen: the volume volume-of-db-1\S* of db-1: its marker, \.datastore\.json at its root, does not name its .*\. Way forward: if the volume's marker is wrong, fix it\. If the data is not needed, wipe the volume/,
+        /Seen: the volume volume-of-db-1\S* of db-1: its marker, \.datastore\.json at its root, does not name its .*\. Way forward: if the volume's metadata file \(\.datastore\.json\) is wrong, fix it\. If the data is not needed, wipe the volume/,
     });
     deepEqual(done, []);
   });
