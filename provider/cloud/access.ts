@@ -4,7 +4,8 @@ import { createNovaClient, type Cloud } from "./nova";
 import { OpenStackClient } from "./openstack";
 
 /**
- * Returns a function that creates the Nova client on first use. The client is undefined if there are no credentials.
+ * Returns a getter that creates the Nova client on first use. The getter yields undefined if no OpenStack credentials
+ * are set.
  */
 export function lazyCloudClient({
   cloud: name,

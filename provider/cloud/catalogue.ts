@@ -18,8 +18,8 @@ export type ServiceCatalogue = {
 const withTrailingSlash = (url: string): string => (url.endsWith("/") ? url : `${url}/`);
 
 /**
- * Returns `authUrl` with a trailing slash if it points to Keystone v3, or undefined if the version must be discovered.
- * Throws if it points to v2.0.
+ * Returns `authUrl` with a trailing slash if it already ends in Keystone's `/v3`. Throws if it ends in `/v2.0`.
+ * Otherwise returns undefined, and the caller must use version discovery.
  */
 export function explicitV3Url(authUrl: string): string | undefined {
   const url = withTrailingSlash(authUrl);

@@ -68,8 +68,8 @@ function readProfile(name: string, baseEntry: CloudEntry, yaml: Yaml): CloudEntr
 }
 
 /**
- * Returns the first match for an OpenStack client configuration file in the search path. Like the OpenStack plugin, it
- * takes the home directory from the user database, not from HOME.
+ * Returns the path of an OpenStack client configuration file, such as clouds.yaml, from the first standard directory
+ * that has it. Like the OpenStack plugin, this takes the home directory from the user database, not from HOME.
  */
 function findConfigFile(file: string): string | undefined {
   const folders = [process.cwd(), join(homeDirectory(), ".config/openstack"), "/etc/openstack"];
@@ -125,8 +125,8 @@ interface YamlSource {
 }
 
 /**
- * Converts a YAML node as the OpenStack plugin does: a scalar becomes a string, and a map is merged into `existing`,
- * the value that its key already has. `path` lists the node's ancestors.
+ * Converts a YAML node to a plain value, as the OpenStack plugin does. Scalars become strings. A map is merged into
+ * `existing`, which is the value already read for the same key. `path` lists the node's ancestors.
  */
 function convertNode(node: unknown, source: YamlSource, existing?: Value, path: Node[] = []): Value {
   const { document, yaml } = source;
@@ -144,8 +144,8 @@ function convertNode(node: unknown, source: YamlSource, existing?: Value, path: 
 const isNull = ({ type, value }: Scalar): boolean => type === "PLAIN" && /^(~|null|Null|NULL)?$/.test(String(value));
 
 /**
- * Adds a map entry to the fields read so far. A merge key (`<<`) is expanded in place, so a later map with the same key
- * extends the merged one instead of replacing it.
+ * Adds one key and value of a YAML map to `fields`. For a merge key (`<<`), it adds the fields of the referenced maps.
+ * If a key repeats and both values are maps, the two maps are merged.
  */
 function addField(fields: Fields, { key, value }: Pair, source: YamlSource, path: Node[]): void {
   const name = String(key);

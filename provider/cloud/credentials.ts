@@ -23,9 +23,12 @@ export interface Credentials extends TokenRequest {
 }
 
 /**
- * Resolves credentials as the OpenStack plugin does. It uses the clouds.yaml entry called `name`, or else the entry
- * selected by the settings or OS_CLOUD, or else OS_AUTH_URL and the related variables. Returns undefined if none of
- * these is set, and throws if the credentials are incomplete.
+ * Finds the OpenStack credentials in the same way as Pulumi's OpenStack plugin. The first of these sources wins:
+ * 1. The clouds.yaml entry called `name`.
+ * 2. The clouds.yaml entry that the provider's `cloud` setting or OS_CLOUD selects.
+ * 3. OS_AUTH_URL and the related variables, or the equivalent provider settings.
+ *
+ * Returns undefined if no source is set. Throws if the credentials are incomplete.
  */
 export async function resolveCredentials(
   name?: string,
@@ -91,8 +94,10 @@ function buildCredentials(
 }
 
 /**
- * Returns a clouds.yaml entry's authentication options, with missing ones taken from the environment. If two variables
- * set the same option, the last one wins here, whereas the first one wins without an entry.
+ * Returns a clouds.yaml entry's authentication options. Missing options are taken from environment variables.
+ *
+ * Some options have two variables, such as OS_TENANT_ID and OS_PROJECT_ID. This function prefers the second variable,
+ * whereas `authFromSettings` prefers the first.
  */
 const authFromEntry = (auth: AuthOptions, environment: Environment): AuthOptions =>
   Object.fromEntries(
@@ -120,8 +125,8 @@ function authFromSettings(settings: ProviderSettings, environment: Environment):
 }
 
 /**
- * Secret settings that an environment variable may supply instead, because they affect neither the user nor the cloud
- * that is chosen.
+ * Maps secret provider settings to the environment variables that may supply them instead. The substitution is safe,
+ * because these secrets do not determine which user logs in or which cloud is contacted.
  */
 const secretVariables: Record<string, string> = {
   password: "OS_PASSWORD",
@@ -131,8 +136,10 @@ const secretVariables: Record<string, string> = {
 };
 
 /**
- * Throws if a needed provider setting was withheld, because continuing without it could contact the wrong cloud. With a
- * clouds.yaml entry, the plugin ignores the identity settings, so those are not needed.
+ * Throws if the login needs an OpenStack provider setting that was withheld because it is secret or unreadable. Logging
+ * in without that setting could contact the wrong cloud.
+ *
+ * A login from clouds.yaml does not need the user and project settings, because the OpenStack plugin ignores them then.
  */
 function checkWithheldSettings(
   { withheld = [] }: ProviderSettings,

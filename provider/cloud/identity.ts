@@ -21,7 +21,8 @@ const usesApplicationCredential = (auth: AuthOptions): boolean =>
 const isProjectScoped = (auth: AuthOptions): boolean => Boolean(auth.project_id || auth.project_name);
 
 /**
- * Applies the generic domain as the default for the user's and the project's domain, unless the login is domain-scoped.
+ * Fills in the user's and the project's domain from `domain_id`, `domain_name` or `default_domain`. This applies only
+ * to logins with a project or an application credential.
  */
 function withDefaultDomains(auth: AuthOptions): AuthOptions {
   if (!usesApplicationCredential(auth) && !isProjectScoped(auth)) return auth;

@@ -10,8 +10,9 @@ export interface Server extends ServerPlacement {
   status: string;
   /** Nova's task state, if an operation is in progress. */
   task?: string;
-  /** The flavor's name, and its disk size in GiB. */
+  /** The flavor's name. */
   flavor: string;
+  /** The flavor's root disk size in GiB. */
   disk: number;
   /** The image's ID, or undefined if the server boots from a volume. */
   image?: string;
@@ -25,8 +26,8 @@ export const isServerIdle = ({ status, task }: Server): boolean =>
   task === undefined && ["ACTIVE", "SHUTOFF"].includes(status);
 
 /**
- * The server operations that the provider performs itself, because Pulumi's resources would apply them to all servers
- * at once. Each operation resumes where an interrupted run left off.
+ * The Nova operations that this provider performs itself, one server at a time. Pulumi's OpenStack resources would
+ * apply them to all servers at once. Each operation resumes where an interrupted run left off.
  */
 export interface Cloud {
   server(id: string): Promise<Server>;
@@ -37,22 +38,22 @@ export interface Cloud {
   /** Returns the ID of the image with this name. */
   imageId(name: string): Promise<string>;
   /**
-   * Rebuilds a server's root disk from an image, and starts the server. It then accepts the key pair's current key, not
-   * the one that it was created with. Its volumes, ports and address are kept.
+   * Rebuilds a server's root disk from an image, and starts the server. The server keeps its volumes, ports and
+   * address. It gets the current public key of its key pair, which may differ from the key that it was created with.
    */
   rebuild(id: string, image: string, log: (line: string) => void): Promise<void>;
   /** Sets a key pair's public key. This affects only servers that are created or rebuilt from now on. */
   setKeyPair(keyPair: string, publicKey: string): Promise<void>;
   /**
-   * Returns the public host keys that cloud-init last printed on a server's console. The list is empty if it printed
-   * none. Returns undefined if the cloud provides no console log.
+   * Returns the SSH host keys that cloud-init last printed on a server's console, or an empty list if there are none.
+   * Returns undefined if the cloud provides no console log.
    */
   hostKeys(id: string): Promise<string[] | undefined>;
 }
 
 /**
- * The HTTP status codes with which Nova declines a console log: forbidden, not found, not ready, or unsupported by the
- * hypervisor (Nova: os-getConsoleOutput).
+ * The HTTP status codes with which Nova's os-getConsoleOutput reports that no console log is available: forbidden, not
+ * found, not ready, and unsupported by the hypervisor.
  */
 const noConsoleCodes = [403, 404, 409, 501];
 
@@ -80,7 +81,7 @@ type Log = (line: string) => void;
 
 /** A resize or rebuild to request from Nova. */
 interface ServerChange {
-  /** The description of the wait, for progress lines and timeouts. */
+  /** Describes what is being waited for. It appears in progress lines and in the timeout error. */
   waitsFor: string;
   /** Returns the ID of the target flavor or image. */
   idOf: () => Promise<string>;
@@ -204,9 +205,11 @@ class Nova implements Cloud {
   }
 
   /**
-   * Returns a function that describes Nova's pending work on a server, or returns undefined once there is none. It
-   * confirms a resize that awaits confirmation. That is safe: the server was shut down cleanly, its data is on its
-   * volume, and another resize can undo the change.
+   * Returns a polling function that describes what Nova is still doing to a server, or returns undefined if the server
+   * is idle.
+   *
+   * The function also confirms a resize that is in VERIFY_RESIZE. Confirming is safe, because the server was shut down
+   * cleanly, its data is on a volume, and another resize can undo the change.
    */
   private createBusyCheck(id: string): (server: Server) => Promise<string | undefined> {
     let isConfirmed = false;
@@ -227,8 +230,8 @@ class Nova implements Cloud {
   }
 
   /**
-   * Requests a server action. Returns false if Nova responds with one of `busyCodes`, which means that another
-   * operation is in progress.
+   * Requests a server action. Returns false if Nova rejects it because another operation is in progress. `busyCodes`
+   * lists the HTTP status codes of such a rejection.
    */
   private async requestAction(id: string, action: object, busyCodes = [409]): Promise<boolean> {
     try {
@@ -249,7 +252,7 @@ class Nova implements Cloud {
   }
 }
 
-/** Polls a Nova operation, and keeps polling through API outages, because the operation may continue meanwhile. */
+/** Polls a Nova operation until it is done. API outages are tolerated, because the operation may still be running. */
 const pollThroughOutages = (description: string, log: Log, check: () => Promise<true | string>): Promise<void> =>
   eventually(description, { seconds: operationTimeoutSeconds, every: 500, log }, () =>
     check().catch((error) => {

@@ -206,8 +206,8 @@ async function createAgent({ tls }: Credentials, proxy?: string): Promise<Dispat
 }
 
 /**
- * The Nova API microversion. 2.47 adds the flavor's name to server details, and 2.54 lets a rebuild change the key pair
- * (Nova: REST API version history).
+ * The Nova API microversion to request. Version 2.47 added the flavor's name to server details, and 2.54 lets a rebuild
+ * change the key pair. See Nova's REST API version history.
  */
 const microversion = "2.54";
 

@@ -9,12 +9,13 @@ export interface ServerPlacement {
   zone?: string;
 }
 
-/** Returns a member's server group as the components name it: the member's name without its number. */
+/** Returns the name of a member's Nova server group, which is the member's name without its trailing number. */
 const serverGroupOf = (member: string): string => member.replace(/-\d+$/, "");
 
 /**
- * Returns a warning for each server group whose placement violates the requested locality or zones. Nova itself may
- * violate a soft policy, and a manual migration may violate a hard one. Unknown hosts and zones are ignored.
+ * Returns a warning for each server group whose servers are not placed as `locality` or `availabilityZones` requests.
+ * This happens if Nova cannot satisfy a soft policy, or after a manual migration. Servers whose host or zone is unknown
+ * are ignored.
  */
 export function findPlacementViolations(
   members: string[],
@@ -46,11 +47,11 @@ export function findPlacementViolations(
   ];
 }
 
-/** The remedy appended to each warning. It helps only if another host has capacity by now. */
+/** The advice appended to each placement warning: replace a server. That helps only if another host has capacity. */
 const moveRemedy =
   ". To have one moved, name it in `replace` and run `pulumi up`: Nova chooses anew where its server is";
 
-/** Groups members by key, and omits those without one. */
+/** Groups member names by the result of `key`. Members for which `key` returns undefined are omitted. */
 function groupBy(members: string[], key: (member: string) => string | undefined): string[][] {
   const groups = new Map<string, string[]>();
   for (const member of members) {
@@ -60,7 +61,7 @@ function groupBy(members: string[], key: (member: string) => string | undefined)
   return [...groups.values()];
 }
 
-/** Returns the placement of each member's server, or undefined for a server whose lookup fails. */
+/** Returns the host and zone of each member's server, by member name. The value is undefined if the lookup fails. */
 export const readPlacements = async (
   members: Member[],
   readPlacement: (server: string) => Promise<ServerPlacement | undefined>,

@@ -5,8 +5,9 @@ import { CloudFailed } from "./openstack";
 import type { Member } from "../planning/spec";
 
 /**
- * Throws if all of a cluster's servers and volumes are new while a previous server may still exist. Continuing would
- * create a second, empty cluster next to the one that has the data. This can happen after an interrupted rename.
+ * Refuses to bootstrap a cluster on entirely new servers and volumes while one of its previous servers may still exist.
+ * That would create a second, empty cluster next to the one that has the data. An interrupted rename of the Pulumi
+ * resource can cause this situation.
  */
 export async function refuseIfPreviousServersExist(
   { members, known = [] }: { members: Member[]; known?: Member[] },

@@ -30,8 +30,8 @@ const readVariable = (name: string, environment: Environment): string =>
   environment[name] || environment[name.toLowerCase()] || "";
 
 /**
- * Checks whether a NO_PROXY rule matches a host. A rule is `*`, a CIDR network, an address or a domain. The last two
- * may have a port.
+ * Checks whether a NO_PROXY rule matches a host. A rule is `*`, a CIDR network, an IP address or a domain. An address
+ * or a domain may include a port.
  */
 function ruleMatches(rule: string, host: string, port: string): boolean {
   if (rule === "*" || isInNetworks([rule], host)) return true;

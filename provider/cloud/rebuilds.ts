@@ -7,21 +7,22 @@ import { UnknownImage, type Cloud } from "./nova";
 /** The part of the stored state that records the images of a cluster's servers. */
 export type RecordedImages = Pick<Outputs, "known" | "servers" | "images">;
 
-/** Information that is available only during `pulumi up`. */
+/** The extra information that `pulumi up` has for deciding whether a server was rebuilt. A refresh lacks it. */
 export interface UpdateContext {
-  /** The state as Pulumi stored it, before the journal marked any image as unsettled. */
+  /** The state exactly as Pulumi stored it, before an interrupted run caused any image to be marked as unknown. */
   stored: RecordedImages;
   /** The image that the program requests. */
   wanted?: string;
 }
 
 /**
- * Returns the host keys to accept from a server that no longer presents its pinned key, or undefined if there is no
- * evidence that it was rebuilt. This is needed because an interrupted run cannot store the key of a server that it
- * rebuilt.
+ * Returns the SSH host keys to accept from a server whose key has changed, if a rebuild explains the change. This is
+ * needed because an interrupted run cannot store the new host key of a server that it rebuilt. The result is:
+ * - undefined if nothing shows that the server was rebuilt;
+ * - the keys from the server's console log, if it has any;
+ * - otherwise an empty list, which means "trust the first key presented", as after an uninterrupted rebuild.
  *
- * If `change` is given, the result can be empty. That means that the console shows no keys and the first key is to be
- * trusted, as after an uninterrupted rebuild.
+ * The empty list is possible only during `pulumi up`, which passes `change`.
  */
 export async function hostKeysAfterRebuild(
   member: Member,
@@ -43,7 +44,10 @@ export async function hostKeysAfterRebuild(
   return (await imageProvesRebuild(member, recorded, change, hasImage)) ? [] : undefined;
 }
 
-/** Checks whether the server's image alone proves that a run rebuilt it. `hasImage` tests that image against a name. */
+/**
+ * Checks whether a server's current image proves that an earlier run rebuilt the server. `hasImage` tells whether the
+ * server currently has the named image.
+ */
 async function imageProvesRebuild(
   member: Member,
   recorded: string,
@@ -57,7 +61,7 @@ async function imageProvesRebuild(
   return recorded === unknownFlavorOrImage ? !(await hasImage(storedImage)) : hasImage(wanted);
 }
 
-/** Checks whether the image with this name has this ID. A server's previous image may have been deleted since. */
+/** Checks whether the named image has this ID. Returns false if the image has been deleted or the name is ambiguous. */
 async function imageHasId(nova: Cloud, id: string, name: string | undefined): Promise<boolean> {
   try {
     return name !== undefined && (await nova.imageId(name)) === id;

@@ -5,8 +5,8 @@ import { flavorOf, imageOf, unknownFlavorOrImage } from "../document/servers";
 import type { PendingServerChanges, Member } from "../planning/spec";
 
 /**
- * The flavor and the image last applied to each member's server, if known, by member name. The value is `unsettled` if
- * the outcome of the last change is unknown.
+ * The flavor and the image last applied to each member's server, by member name. A value is `unknownFlavorOrImage` if
+ * the outcome of the last resize or rebuild is unknown.
  */
 export interface AppliedServerSpecs {
   flavors: Record<string, string>;
@@ -24,8 +24,9 @@ interface PreviousState {
 }
 
 /**
- * Returns each server's flavor and image as recorded in the previous state, or else as requested in that state. New and
- * replaced servers are omitted, because they were created with the requested values.
+ * Returns each server's flavor and image according to the previous Pulumi state. If the state does not record what was
+ * applied, its inputs are used instead. New and replaced servers are omitted, because they already have the desired
+ * flavor and image.
  */
 export function recordedServerSpecs(members: Member[], olds?: PreviousState): AppliedServerSpecs {
   const keptMembers = members.filter(({ name, server }) =>
@@ -45,8 +46,8 @@ export function recordedServerSpecs(members: Member[], olds?: PreviousState): Ap
 }
 
 /**
- * Returns the resizes and rebuilds that are needed because a recorded flavor or image differs from the requested one.
- * Members without a record are skipped.
+ * Returns the servers to resize or rebuild, by comparing each recorded flavor and image with the desired one. Members
+ * with no recorded flavor or image are skipped.
  */
 export function findPendingServerChanges(
   names: string[],
@@ -105,11 +106,11 @@ export class ServerUpdater {
   ) {}
 
   /**
-   * Returns the members whose servers, according to Nova, differ from the desired flavor or image. A server whose
-   * record already matches is not checked, so a manual change to it is left alone. If Nova is unavailable, new servers
-   * are assumed to match.
-   *
-   * `unreached` members keep their recorded image. It is the evidence by which a later run accepts their new host keys.
+   * Asks Nova which servers still need a resize or a rebuild.
+   * - A server is not checked if the state already records the desired value, so manual changes are left alone.
+   * - A new server is assumed to be correct if Nova is unavailable.
+   * - The recorded image of an `unreached` member is not updated. A later run needs the old value to detect the rebuild
+   *   and accept the new SSH host keys.
    */
   async pending(unreached: string[] = []): Promise<PendingServerChanges> {
     const [resize, rebuild] = await Promise.all([
@@ -119,7 +120,7 @@ export class ServerUpdater {
     return { resize, rebuild };
   }
 
-  /** Returns the desired flavor or image of each member whose server fails the comparison. */
+  /** Returns the desired flavor or image, by member name, for each server that does not have it yet. */
   private async differences(
     field: keyof AppliedServerSpecs,
     desiredOf: (name: string) => string | undefined,
@@ -175,8 +176,9 @@ export class ServerUpdater {
   }
 
   /**
-   * Runs a resize or rebuild and records the result. Nova may continue an action after it has failed here, so the old
-   * value is restored only if the server is confirmed to be idle and unchanged.
+   * Runs a resize or rebuild, and records the server's new flavor or image. After a failure, the value is recorded as
+   * unknown, because Nova may still complete the action. The old value is kept only if the server is idle and
+   * unchanged.
    */
   private async applyAndRecord(
     field: keyof AppliedServerSpecs,
@@ -204,8 +206,8 @@ export class ServerUpdater {
   }
 
   /**
-   * Updates the Nova key pair to the desired public key, for servers that are created or rebuilt from now on. Members
-   * share a key pair, which is updated only once.
+   * Puts the desired SSH public key into the members' shared Nova key pair. This affects only servers that are created
+   * or rebuilt from now on.
    */
   async updateKeyPairs(members: Pick<Member, "name" | "server">[] = this.members): Promise<void> {
     const { publicKey } = this.servers;

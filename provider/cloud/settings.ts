@@ -13,19 +13,19 @@ export interface ProviderSettings {
   allowReauth?: boolean | string;
   endpointOverrides?: Record<string, string> | string;
   /**
-   * The names of settings that are set, but are not passed on because they are secrets. Contains `provider` if none of
-   * the provider's settings can be read.
+   * The names of the provider settings that were left out of this object because they are secrets. The special name
+   * `provider` means that none of the provider's settings can be read.
    */
   withheld?: string[];
-  /** The settings listed in `identitySettings`. */
+  /** The remaining login settings, such as `userName`. `authOptionSources` lists them all. */
   [name: string]: unknown;
 }
 
 export type Environment = Record<string, string | undefined>;
 
 /**
- * Maps each key of the `auth` section of clouds.yaml to its provider setting, followed by its fallback environment
- * variables.
+ * The alternative sources of each key in the `auth` section of clouds.yaml. Each value lists the OpenStack provider
+ * setting first, and then the environment variables.
  */
 export const identitySettings: Record<string, [string, ...string[]]> = {
   auth_url: ["authUrl", "OS_AUTH_URL"],
@@ -48,8 +48,8 @@ export const identitySettings: Record<string, [string, ...string[]]> = {
 };
 
 /**
- * Returns a setting, or else its environment variable. An empty value gives undefined, but an empty setting still
- * overrides the variable.
+ * Returns an OpenStack provider setting, or its environment variable if the setting is undefined. An empty string is
+ * returned as undefined, so an empty setting disables the variable.
  */
 export const stringSetting = (
   setting: string | undefined,

@@ -43,10 +43,7 @@ function readPem(pathOrPem: string, label: string, name: string, { HOME }: Envir
   return text;
 }
 
-/**
- * The locations of the system CA certificates on Linux distributions. The first existing file is used, together with
- * all of the directories.
- */
+/** The paths at which Linux distributions keep the system CA bundle. Only the first file that exists is read. */
 const caBundleFiles = [
   "/etc/ssl/certs/ca-certificates.crt",
   "/etc/pki/tls/certs/ca-bundle.crt",
@@ -58,8 +55,8 @@ const caBundleFiles = [
 const caDirectories = ["/etc/ssl/certs", "/etc/pki/tls/certs"];
 
 /**
- * Returns the CA certificates that this machine trusts, because Node's built-in list lacks corporate CAs. Returns
- * undefined on systems other than Linux, which do not keep them in files; Node's list applies there.
+ * Returns the CA certificates that this Linux machine trusts. They may include corporate CAs, which Node's built-in
+ * list lacks. Returns undefined on other operating systems, so that Node's list is used.
  */
 function readSystemCaBundle({ SSL_CERT_FILE, SSL_CERT_DIR }: Environment): string | undefined {
   if (process.platform !== "linux") return undefined;

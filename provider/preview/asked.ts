@@ -18,7 +18,7 @@ export interface ClusterRequest {
     volumeType?: string;
     availabilityZones?: string[];
     volumeSize: number;
-    /** The volume settings of members whose role has its own, by member name. */
+    /** The volume settings that override the cluster-wide ones because of a member's role, by member name. */
     volumes?: Record<string, VolumeSpec>;
     memberOverrides?: Record<string, { zone?: string; networks?: string[]; flavor?: string }>;
   };

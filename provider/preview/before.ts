@@ -9,7 +9,7 @@ import { entriesAfter, entriesOf, interruptedRuns, type Journal } from "../docum
 import { toPlainJson } from "../document/unknowns";
 import { volumeOf } from "../document/volumes";
 
-/** The part of the request that is known before the cluster's first resource is registered. */
+/** The members and server settings that a cluster requests. They are known before any of its resources exists. */
 interface EarlyRequest {
   cluster: string;
   members: string[];
@@ -19,9 +19,11 @@ interface EarlyRequest {
 }
 
 /**
- * Returns the reason for refusing a change to an existing cluster, before any of its resources changes. The Cluster
- * resource would refuse the change too, but it is updated last: without a preview, its servers would already have
- * changed by then.
+ * Returns an error message if a change to an existing cluster must be refused. It runs before Pulumi modifies any
+ * server or volume.
+ *
+ * The Cluster resource makes the same checks, but Pulumi updates it last. With `--skip-preview`, the servers would
+ * already have changed by then.
  */
 export async function checkChangeEarly(
   before: Before,
@@ -41,7 +43,10 @@ export async function checkChangeEarly(
   return forbidden ?? (wasRefreshed(olds.owner.cluster) ? undefined : checkAgainstStoredState(olds, news, keys));
 }
 
-/** Refuses a new name in `replace` after an interrupted run. Pulumi deletes that server before any member is observed. */
+/**
+ * Refuses to replace another member directly after an interrupted run. The state of the cluster is unknown then, and
+ * Pulumi would delete the member's server before that state could be checked.
+ */
 function checkReplaceAfterInterruption(
   olds: Outputs,
   news: RawProperties,
@@ -57,8 +62,11 @@ function checkReplaceAfterInterruption(
 }
 
 /**
- * Refuses to drop members that a release without a journal may have added in a killed run. They have no guards, and
- * the cluster does not know them. `registered` are the members of the last run that began.
+ * Refuses to remove members that an interrupted run may have added and moved data to. This applies only to stacks from
+ * older releases, which had no Journal resource. The cluster's state does not list such members, and no MemberGuard
+ * resource blocks their deletion.
+ *
+ * `registered` is the request of the last run that started.
  */
 export function checkRemovalOfUnguardedMembers(
   before: Before,
@@ -78,7 +86,7 @@ export function checkRemovalOfUnguardedMembers(
   );
 }
 
-/** Returns the reason why the members' last observed state does not allow a change of arguments. */
+/** Returns an error message if planning the change from the member statuses in Pulumi's state is refused. */
 function checkAgainstStoredState(olds: Outputs, news: RawProperties, keys: string[]): string | undefined {
   // A member may have recovered since the state was stored, so never block a run that only resumes or repairs.
   if (keys.length === 0 || needsNoMemberAccess(olds, news, keys)) return undefined;
@@ -96,15 +104,15 @@ function checkClusterName(
   return `${cannotRenameMessage(resource, owner.cluster, cluster)}. The existing servers are ${members.map(({ name }) => name).join(", ")}`;
 }
 
-/** Returns the error message for a resource that would rename an existing cluster. */
+/** Returns the error message for an attempt to rename an existing cluster, with advice on the `aliases` option. */
 export function cannotRenameMessage(resource: string, previousName: string, cluster: string): string {
   const remedy = previousName === resource ? "Remove `aliases`" : `Set \`aliases: [{ name: "${previousName}" }]\``;
   return `name: cannot rename the cluster of ${resource} from ${previousName} to ${cluster}, because it would get new, empty servers. ${remedy}`;
 }
 
 /**
- * Refuses to create a new cluster that is probably an existing one, renamed or moved without an alias. The engine
- * identifies a resource by its name and by the types of its parents.
+ * Refuses to create a cluster that is probably an existing one whose resource was renamed or moved without an alias.
+ * Pulumi treats a resource with a different name or parent type as a new one.
  */
 export function checkAccidentalRecreation({ resource, cluster, elsewhere, dropped }: Before): string | undefined {
   if (dropped !== undefined)
@@ -124,8 +132,8 @@ export function checkAccidentalRecreation({ resource, cluster, elsewhere, droppe
 }
 
 /**
- * Refuses to continue if the state has the members' servers under other resource names. An interrupted rename leaves
- * them so, and Pulumi would create duplicates.
+ * Refuses to continue if Pulumi's state lists the members' servers under unexpected resource names. This happens after
+ * an interrupted rename, and Pulumi would then create duplicate servers.
  */
 function checkServerResourceNames({ servers }: Before, { owner, members }: Outputs): string | undefined {
   const misnamed = members
@@ -151,7 +159,7 @@ function predictInputs(
   const { unknownValue: unknown } = runtime;
   const newlyReplaced = (request.replace ?? []).filter((name) => !olds.replace?.includes(name));
   const members = request.members.map((name) => {
-    // `known` includes leaving members, because a failed shrink may be reverted.
+    // `known` includes members that are being removed, because a failed scale-in may be reverted.
     const old = olds.known.find((each) => each.name === name);
     if (!old) return { name, address: unknown, server: unknown, volume: unknown };
     const isNew = newlyReplaced.includes(name) || servers[old.server] === undefined;

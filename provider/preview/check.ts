@@ -21,7 +21,7 @@ import { planFromState, creationSteps } from "./storedPlan";
 import { changeTitle } from "./title";
 import { argumentName, printPreviewLines } from "./messages";
 
-/** Serves Pulumi's check of a cluster's inputs. */
+/** Implements Pulumi's `check` for the Cluster resource: validates and completes its inputs. */
 export async function check(
   olds: RawProperties | undefined,
   news: RawProperties & { journal?: JournalView },
@@ -31,8 +31,8 @@ export async function check(
 }
 
 /**
- * Completes the inputs that a component passes with the password, the CAs and the titled plan. Also reports the
- * failures that can be detected without observing the cluster.
+ * Adds the generated inputs to those that the component passed: the root password, the CAs and the plan shown in the
+ * preview. Also reports the validation failures that can be found without connecting to the cluster.
  */
 async function completeDocument(
   olds: RawProperties | undefined,
@@ -75,8 +75,9 @@ async function completeDocument(
 }
 
 /**
- * Pulumi passes no previous state to a replacement. It would generate a new CA and password for the running members,
- * and it would not know which members have to leave before their servers are deleted.
+ * Refuses to let Pulumi replace the Cluster resource, because a replacement gets no previous state. It would generate a
+ * new CA and password for members that are still running. It would also not know which members must leave the cluster
+ * before their servers are deleted.
  */
 function refuseReplacement({ owner }: ClusterDocument): dynamic.CheckResult {
   const reason =
@@ -95,15 +96,15 @@ const pendingMoves = (places: Record<string, ObservedPlacement> | undefined): Re
   places === undefined || isUnknown(places) ? {} : describePendingMoves(places);
 
 /**
- * Returns the owner that the cluster was created with, even if its project or stack has since been renamed. The
- * members' volumes are marked with that owner.
+ * Returns the project, stack and cluster names that the cluster was created with. They stay the same if the project or
+ * stack is renamed, because they are written on the members' data volumes to identify their owner.
  */
 const originalOwner = ({ owner: before }: ClusterDocument, { owner }: ClusterDocument): ClusterDocument["owner"] =>
   before.cluster === owner.cluster ? before : owner;
 
 /**
- * Returns the desired CAs. Existing ones are kept, new ones come from the journal or are created, and others are
- * dropped.
+ * Returns the CAs that `authorities` names. A CA that the cluster already has is kept. A new CA is taken from the
+ * Journal resource if it was saved there, and is generated otherwise.
  */
 async function resolveAuthorities(
   before: RawProperties | undefined,
@@ -119,8 +120,8 @@ async function resolveAuthorities(
 }
 
 /**
- * Returns the plan lines, keyed by the title of the change. If no argument changed, returns the stored plan as it is,
- * so that a second `pulumi up` shows no diff.
+ * Returns the `plan` input, which maps a one-line summary of the change to its list of steps. If no argument changed,
+ * the stored plan is returned, so that a second `pulumi up` shows no diff.
  */
 function titledPlan(olds: RawProperties | undefined, news: RawProperties): Inputs["plan"] {
   if (hasUnknownMembers(news)) return {};
@@ -134,7 +135,8 @@ function titledPlan(olds: RawProperties | undefined, news: RawProperties): Input
 }
 
 /**
- * Returns the arguments that a change starts from: the previous ones, or those of an interrupted run that it reverts.
+ * Returns the inputs to compare the new ones against, which are normally the previous inputs. If the user has reverted
+ * the change of an interrupted run, returns that run's inputs instead.
  */
 function startingPoint(olds: Inputs, news: RawProperties): Inputs {
   const interrupted = interruptedRuns(olds, news).at(-1);

@@ -14,8 +14,8 @@ import { differingKeys, hasUnknown, isUnknown } from "../document/unknowns";
 const mutableInMaintenance = ["maintenance", "deletionProtection", "access", "rollout", "cloud", "resource"];
 
 /**
- * The inputs that may change while a cluster is stopped or being stopped. Any other change needs running databases to
- * verify it.
+ * The inputs that may change while a cluster is stopped or being stopped. Other changes are refused, because they can
+ * be verified only while the databases run.
  */
 const mutableWhileStopped = ["state", ...mutableInMaintenance];
 
@@ -23,8 +23,10 @@ const mutableWhileStopped = ["state", ...mutableInMaintenance];
 const irrelevantToMembers = ["deletionProtection", "rollout", "resource"];
 
 /**
- * Returns whether an update can be applied without connecting to any member. This is always true in maintenance. After
- * a failed run, a change of `access` or `cloud` does need a run, because it may fix the cause of the failure.
+ * Returns whether an update can be applied without connecting to any member. `keys` lists the changed inputs.
+ * - In maintenance, it always can.
+ * - After an interrupted run, it never can.
+ * - After a failed run, a change of `access` or `cloud` needs a connection, because it may fix the failure.
  */
 export function needsNoMemberAccess(olds: Outputs, news: RawProperties, keys: string[]): boolean {
   if (news.maintenance === true) return true;
@@ -34,18 +36,21 @@ export function needsNoMemberAccess(olds: Outputs, news: RawProperties, keys: st
 }
 
 /**
- * The clusters that this process has refreshed. A value is true until the engine requests the diff that follows each
- * refresh.
+ * The clusters that this process has refreshed. Pulumi calls `diff` once after each refresh, and a cluster's value is
+ * true until that call.
  */
 const refreshed = new Map<string, boolean>();
 export const recordRefresh = (cluster: string): void => void refreshed.set(cluster, true);
 export const wasRefreshed = (cluster: string): boolean => refreshed.has(cluster);
 
 /**
- * Serves Pulumi's diff and prints the planned steps. The engine computes the detailed diff of the inputs itself.
+ * Implements Pulumi's `diff` for the Cluster resource, and prints the planned steps. Pulumi computes the detailed diff
+ * of the inputs itself.
  *
- * A refusal fails a preview, but during a refresh it is only printed as a finding. Immutable options are enforced here
- * because `check` does not know the status: users must be able to correct an option that made the creation fail.
+ * A refused plan fails a preview. During a refresh, the refusal is only printed.
+ *
+ * Immutable options are enforced here, because `check` cannot see whether the last run failed. Users must be able to
+ * correct an option that made the creation fail.
  */
 export async function diff(id: string, olds: Outputs, news: RawProperties): Promise<dynamic.DiffResult> {
   const isAfterRefresh = refreshed.get(id) === true;
@@ -70,11 +75,14 @@ export async function diff(id: string, olds: Outputs, news: RawProperties): Prom
   return news.maintenance === true ? {} : diffOverride(olds, news, { keys, lines });
 }
 
-/** Returns whether the stored status alone requires a run. A stopped cluster's servers may be powered off. */
+/**
+ * Returns whether a cluster needs an update even if no input changed, because it is `failed` or `unreachable`. A
+ * stopped cluster may be unreachable, because its servers may be powered off.
+ */
 export const needsRun = ({ status, state }: Outputs): boolean =>
   status === "failed" || (status === "unreachable" && state !== "stopped");
 
-/** Returns the diff result for the cases in which the engine's own comparison of the inputs is not enough. */
+/** Forces or suppresses an update where Pulumi's comparison of the inputs would be wrong. Otherwise returns `{}`. */
 function diffOverride(
   olds: Outputs,
   news: RawProperties,
@@ -88,8 +96,8 @@ function diffOverride(
 }
 
 /**
- * Returns a notice if the last run was interrupted or failed, or if the last refresh reached no member. It includes the
- * cause of a failure, which may fail the next run too.
+ * Returns a preview notice if the last run was interrupted or failed, or if the last refresh reached no member. The
+ * notice of a failed run includes the error, because the same problem may fail the next run.
  */
 function lastRunNotices(olds: Outputs, news: RawProperties): string[] {
   if (interruptedRuns(olds, news).length > 0)
@@ -101,7 +109,7 @@ function lastRunNotices(olds: Outputs, news: RawProperties): string[] {
   return [`the last run failed${cause}; this run continues from the observed state`];
 }
 
-/** Returns a notice that lists the arguments whose values are still unknown, so that the preview omits their steps. */
+/** Returns a preview notice that lists the arguments with unknown values, and says that their steps are not shown. */
 function unknownArgumentNotices(olds: Outputs, news: RawProperties): string[] {
   const unknownNames = unknownArguments(olds, news);
   return unknownNames.length === 0
@@ -112,7 +120,10 @@ function unknownArgumentNotices(olds: Outputs, news: RawProperties): string[] {
       ];
 }
 
-/** Returns the reason for refusing a change that is forbidden regardless of the members' state. */
+/**
+ * Returns an error message if a change alters an immutable option, or is not allowed while the cluster is stopped or in
+ * maintenance.
+ */
 export const checkForbiddenChange = (olds: Outputs, news: RawProperties, keys: string[]): string | undefined =>
   checkImmutableOptions(olds, news) ??
   checkChangeInMaintenance(olds, news, keys) ??

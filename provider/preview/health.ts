@@ -3,7 +3,7 @@ import { storedStatusesOf } from "../member/model";
 import { takesMemberOutOfService } from "../planning/rollout";
 import { planFromState } from "./storedPlan";
 
-/** Returns the `status` of a cluster whose members a refresh has just observed. Only a run can clear `failed`. */
+/** Returns a cluster's `status` output after `pulumi refresh`. Only `pulumi up` can clear the status `failed`. */
 export function statusAfterRefresh(state: Outputs): Outputs["status"] {
   if (state.status === "failed") return "failed";
   if (state.members.every(({ name }) => state.unreached.includes(name))) return "unreachable";

@@ -17,10 +17,11 @@ interface JournalInputs {
 }
 
 /**
- * Adds an entry to the journal if this run has work to do, and drops the entries of runs that have returned.
+ * Implements Pulumi's `check` for the Journal resource, which records each update of a cluster before it starts. Adds
+ * an entry if this run has work to do, and drops the entries of runs whose result Pulumi has stored.
  *
- * Safety depends only on the journal's own previous inputs: any change of arguments raises the revision, so a revert
- * does too. `before` is missing in some previews. Without it, no entry is dropped.
+ * Every change of arguments raises the journal's revision, including a revert. This relies only on the journal's own
+ * previous inputs. The stack's previous state (`before`) is missing in some previews, and no entry is dropped then.
  */
 export async function check(
   olds: Partial<Journal> | undefined,
@@ -35,7 +36,10 @@ export async function check(
   return { inputs: { cluster, revision, ...secrets }, failures: [] };
 }
 
-/** Creates the desired CAs that the cluster does not have yet, and keeps those that an interrupted run created. */
+/**
+ * Returns the desired CAs that the cluster does not have yet, for saving in the Journal resource. A CA that an
+ * interrupted run saved is reused, and the others are generated.
+ */
 async function newAuthorities(
   stored: Journal | undefined,
   document: RawProperties,
@@ -62,7 +66,10 @@ function nextJournal(stored: Journal | undefined, document: RawProperties, befor
   };
 }
 
-/** Returns whether the cluster will be updated although its arguments are unchanged. Such a run can be killed too. */
+/**
+ * Returns whether the cluster will be updated although its arguments are unchanged. Such an update needs a journal
+ * entry too, because it can also be interrupted.
+ */
 function hasWorkLeft({ revision, current }: Journal, before: Before): boolean {
   if (before.journal === undefined || current.maintenance === true) return false;
   const cluster = before.cluster as Outputs | undefined;
@@ -82,17 +89,17 @@ export const update = async (
   inputs: RawProperties,
 ): Promise<dynamic.UpdateResult> => ({ outs: inputs });
 
-/** The journal as the component passes it to the cluster. */
+/** The data of the Journal resource, which records interrupted runs, as passed to the Cluster resource. */
 export interface JournalView extends Partial<Journal> {
-  /** The revision in the cluster's stored state. */
+  /** The journal revision of the last run whose result is stored in the cluster's state. */
   returned?: number;
   /** Whether the stack's last state is known to contain the cluster. */
   clusterExists?: boolean;
 }
 
 /**
- * Returns the inputs that the cluster takes from its journal. They stay the same until the revision rises, so a program
- * that has not changed previews as unchanged.
+ * Returns the Cluster inputs that come from the Journal resource: the current revision and the interrupted runs. They
+ * change only when the revision does, so an unchanged program shows no diff.
  */
 export function inputsFromJournal(
   olds: Partial<Inputs> | undefined,
@@ -104,7 +111,10 @@ export function inputsFromJournal(
   return { revision, ...(unfinished.length > 0 && { unfinished }) };
 }
 
-/** Refuses a change that the journal has not recorded, because `--target` or `--exclude` left the journal out. */
+/**
+ * Refuses to change a cluster if `--target` or `--exclude` skipped its Journal resource. Without that record, the next
+ * run could not tell that this one was interrupted.
+ */
 export function checkChangeIsJournaled({ current }: JournalView, document: RawProperties): dynamic.CheckFailure[] {
   const desired = runArgumentsOf(document);
   if (current === undefined || hasUnknown([current, desired]) || isDeepStrictEqual(current, desired)) return [];

@@ -3,8 +3,8 @@ import { datastoreByName } from "../datastores";
 import type { MemoryRequirement } from "../guest/machine";
 
 /**
- * Returns the lowest memory requirement among the given members. For a new cluster, the requirement includes headroom
- * (`room`) if the datastore specifies it. Returns undefined if the options are invalid or still unknown.
+ * Returns the memory required by the member that needs the least. For a new cluster, this includes any headroom that
+ * the datastore specifies. Returns undefined if the options are invalid or still unknown.
  */
 export function minimumMemory(
   { datastore, options: rawOptions }: RawProperties,

@@ -4,8 +4,8 @@ import { differingKeys, isUnknown } from "../document/unknowns";
 import { datastoreByName } from "../datastores";
 
 /**
- * Returns the name of the user's argument for an input property. The names differ because `options` is internal, and
- * because each datastore has its own name for the password.
+ * Translates an input property of the Cluster resource to the argument name that the user wrote. For example,
+ * `options.version` becomes `version`, and `rootPassword` becomes the datastore's own password argument.
  */
 export function argumentName({ datastore }: RawProperties, property: string): string {
   if (property === "rootPassword") return datastoreByName(datastore as string).options.passwordArgument;
@@ -13,7 +13,10 @@ export function argumentName({ datastore }: RawProperties, property: string): st
   return property === "resource" ? "name" : property.replace(/^options\./, "");
 }
 
-/** Returns the user's argument names for the changed inputs in `keys`. `options` expands to the changed options. */
+/**
+ * Translates the changed input properties in `keys` to the argument names that the user wrote. The `options` property
+ * is replaced by the names of the individual options that changed.
+ */
 export const changedArgumentNames = (
   olds: Pick<ClusterDocument, "options">,
   news: RawProperties,

@@ -13,9 +13,11 @@ export function previewPlan(olds: StoredCluster, news: ClusterDocument): Preview
 }
 
 /**
- * Plans as if the members that were unresponsive at the last observation had recovered. The run observes them, and
- * refuses if they are still unresponsive. Returns undefined if there are no such members, or if Pulumi would delete a
- * server before that observation.
+ * Plans a change on the assumption that members stored as unresponsive have since recovered. This is safe, because the
+ * update checks them again and refuses if they still do not respond.
+ *
+ * Returns undefined if no member was unresponsive. Also returns undefined if `replace` would make Pulumi delete a
+ * server before that check.
  */
 function planAssumingRecovery(olds: StoredCluster, news: ClusterDocument): PreviewPlan | undefined {
   const statuses = Object.entries(storedStatusesOf(olds));
@@ -37,11 +39,12 @@ const replacesServer = ({ known }: StoredCluster, news: ClusterDocument): boolea
   membersWithNewServer(known, news).some((name) => news.replace?.includes(name));
 
 /**
- * Estimates the plan after an interrupted run. The members are somewhere between the stored state and that run's goal,
- * so this plans from both. The preview shows the steps from that goal, or the original plan if the goal is unchanged.
+ * Estimates the plan after an interrupted run. The members may be anywhere between the stored state and that run's
+ * desired state, so a plan is made from each of the two. The preview prefers the plan from that run's desired state,
+ * unless it is empty or refused.
  *
- * A refusal based on either guess may be wrong, so it is left to the run, which observes the members. The exception is
- * `replace`, because Pulumi deletes that server before the run begins.
+ * Both plans are guesses, so a refusal does not fail the preview. The update decides after observing the members. The
+ * exception is a change that uses `replace`, because Pulumi deletes that server before the update begins.
  */
 function estimateAfterInterruption(runs: RunArguments[], olds: StoredCluster, news: ClusterDocument): PreviewPlan {
   const fromState = planFromState(olds, news);

@@ -18,7 +18,7 @@ import { argumentName, withArgumentNames } from "./messages";
 
 type Failures = dynamic.CheckFailure[];
 
-/** Validates the inputs of a new cluster, as far as each can be checked on its own. */
+/** Validates the inputs of a new cluster: their schemas, the names of database settings, and the passwords. */
 export const validateNewCluster = (document: RawProperties): Failures =>
   withArgumentNames(document, [
     ...schemaFailures(document),
@@ -26,7 +26,10 @@ export const validateNewCluster = (document: RawProperties): Failures =>
     ...checkRepeatedPasswords(document),
   ]);
 
-/** Validates a cluster's inputs and their change from the previous inputs, without using the members' state. */
+/**
+ * Validates a cluster's inputs, and checks that the change from the previous inputs is supported. The current state of
+ * the members is not considered.
+ */
 export async function validateChange(before: RawProperties | undefined, news: RawProperties): Promise<Failures> {
   const problems = [
     ...schemaFailures(news).filter((each) => !isPreexisting(before, news, each)),
@@ -69,8 +72,9 @@ function schemaFailures(news: RawProperties): Failures {
   });
 }
 
-/** Rejects a password that is listed twice. The rule has always applied, so existing clusters need no exemption. */
+/** Rejects a password that appears more than once across `rootPassword` and `formerPasswords`. */
 function checkRepeatedPasswords(document: RawProperties): Failures {
+  // Unchanged inputs get no exemption, because every release has enforced this rule.
   const { rootPassword, formerPasswords } = document;
   if (!Array.isArray(formerPasswords) || hasUnknown([rootPassword, formerPasswords])) return [];
   const isRepeated = formerPasswords.some((each, index) =>
@@ -100,7 +104,7 @@ function checkMaxUnavailable(news: ClusterDocument): Failures {
   ];
 }
 
-/** Rejects changes that are not supported on an existing cluster. Each is reported by name, never silently ignored. */
+/** Returns a failure for each changed argument that an existing cluster cannot apply, so that none is ignored. */
 async function checkUnsupportedChanges(olds: RawProperties, news: RawProperties): Promise<Failures> {
   const [previous, desired] = [olds, news] as unknown as [ClusterDocument, ClusterDocument];
   const staying = memberNamesOf(previous).filter(
@@ -132,8 +136,8 @@ async function checkUnsupportedChanges(olds: RawProperties, news: RawProperties)
 }
 
 /**
- * Rejects a change of zones or volume types that would move no member. A member moves only when it is replaced, and
- * members are replaced one at a time.
+ * Rejects a change of availability zones or volume types unless it also adds a member to `replace`. Only a replacement
+ * moves a member to another zone or volume type, so the change alone would have no effect.
  */
 export function checkPlacementChange(
   olds: RawProperties,
@@ -182,7 +186,7 @@ export async function checkNovaAccess(
   }
 }
 
-/** Rejects the arguments that apply only to an existing cluster. */
+/** Rejects `maintenance: true` and `state: "stopped"` for a new cluster. Both need an existing cluster. */
 export const checkUpdateOnlyArguments = (news: RawProperties): Failures =>
   Object.entries({ maintenance: true, state: "stopped" })
     .filter(([property, value]) => news[property] === value)

@@ -25,11 +25,12 @@ interface RequirementsInputs extends ClusterRequest {
 }
 
 /**
- * Validates the new parts of a request before any cloud resource is created: added members, replaced members, and the
- * inputs of a new cluster, which the Cluster resource checks only after all servers exist.
+ * Implements Pulumi's `check` for the Requirements resource, which validates a request before any cloud resource is
+ * created. It covers added members, replaced members and the inputs of a new cluster. The Cluster resource would check
+ * those inputs only after all servers exist.
  *
- * Accepted parts are not checked again. A cluster keeps working after its image is deleted, and resources that an
- * interrupted run already created need no further quota.
+ * What an earlier run accepted is not checked again. For example, a cluster keeps working after its image is deleted,
+ * and servers that an interrupted run created need no further quota.
  */
 export async function check(
   olds: Partial<ClusterRequest> | undefined,
@@ -66,7 +67,10 @@ const checkComponentRename = (
     ? undefined
     : cannotRenameMessage(before.resource, olds.cluster, cluster);
 
-/** Returns the reason why the Cluster resource would refuse the change, if all the values that decide it are known. */
+/**
+ * Returns the error with which the Cluster resource would later refuse this change, if any. The check is skipped while
+ * any input is still unknown.
+ */
 const checkChangeIfKnown = async (
   { document, late }: RequirementsInputs,
   request: ClusterRequest,
@@ -74,7 +78,10 @@ const checkChangeIfKnown = async (
 ): Promise<string | undefined> =>
   hasUnknown([before, request, document, late]) ? undefined : checkChangeEarly(before, request, document);
 
-/** Validates a request on its own and as a change. If the change is allowed, also checks it against the cloud. */
+/**
+ * Validates the requested servers and their change from the previous request. If the change is allowed, also checks
+ * that the cloud has the requested resources and enough quota.
+ */
 async function validateRequest(
   olds: Partial<ClusterRequest> | undefined,
   news: RequirementsInputs,
@@ -122,10 +129,13 @@ export const update = async (_id: string, _olds: unknown, request: ClusterReques
 });
 
 /**
- * Rejects changes that the existing servers and volumes would silently ignore. The Cluster resource cannot always do
- * so: an interrupted run may have created servers before the cluster existed or knew of the new members. This check
- * does not know which resources exist, so it rejects every such change. If `isRunning` is true, the message does not
- * suggest destroying anything.
+ * Rejects changes to arguments that take effect only when a server or volume is created. Existing servers and volumes
+ * would silently ignore such a change.
+ *
+ * The Cluster resource cannot catch every case, because an interrupted run may have created servers that it does not
+ * know about. This check cannot tell which servers exist either, so it assumes that all previously requested ones do.
+ *
+ * If `isRunning` is true, the error message does not suggest destroying anything.
  */
 function checkIgnoredChanges(
   olds: Partial<ClusterRequest> | undefined,
@@ -164,8 +174,8 @@ const lastRunSucceededWith = (before: Before | undefined, members: string[]): bo
 };
 
 /**
- * Rejects a new volume type for a member that was already in `replace`. Its server is not replaced again, so the volume
- * would be swapped under a running server.
+ * Rejects a new volume type for a member that `replace` already listed in the previous run. Pulumi would not replace
+ * the server a second time, so it would swap the volume of a running server.
  */
 function checkVolumeTypeChange(
   olds: Partial<ClusterRequest> | undefined,
@@ -196,9 +206,9 @@ function describeOriginalValue(value: unknown): string {
 }
 
 /**
- * Prints a warning about a strict `locality`, which cannot be checked in advance because users cannot see a cloud's
- * hosts. If Nova finds no host, the OpenStack provider reports only that the server is in ERROR. The line has no
- * `[cluster]` prefix, so that it is not mistaken for a plan step.
+ * Warns that a strict `locality` policy may fail for lack of hosts. This cannot be checked in advance, because only
+ * administrators can see a cloud's hosts. If Nova finds no host, the OpenStack provider reports only that the server is
+ * in ERROR.
  */
 function warnAboutLocality({ cluster, members, servers: { locality } }: ClusterRequest, isNew: boolean): void {
   const requirement = {
@@ -207,6 +217,7 @@ function warnAboutLocality({ cluster, members, servers: { locality } }: ClusterR
   }[locality ?? ""];
   if (requirement === undefined) return;
   const startOver = isNew ? `, or run \`pulumi destroy\` and start over with soft-${locality}` : "";
+  // The line has no `[cluster]` prefix, so that it is not mistaken for a plan step.
   console.log(
     `${cluster}: locality ${locality} needs ${requirement}, which only the cloud's administrators can verify. ` +
       'If a server ends up in ERROR and `openstack server show` reports "No valid host was found", ' +
@@ -216,8 +227,8 @@ function warnAboutLocality({ cluster, members, servers: { locality } }: ClusterR
 }
 
 /**
- * Rejects a new cluster whose name is already used by a cluster in another state, or in none. The keypair reveals this,
- * because keypair names are unique and server names are not.
+ * Rejects a new cluster if its Nova key pair already exists. The key pair probably belongs to a cluster of the same
+ * name that this stack does not manage. Server names cannot reveal such a collision, because Nova allows duplicates.
  */
 const checkNameCollision = ({ cluster }: ClusterRequest, { keyPair }: Facts): CheckFailures =>
   keyPair === undefined

@@ -43,7 +43,7 @@ export type StoredCluster = Pick<
   Partial<Pick<Outputs, "flavors" | "images" | "formerKeys" | "revision">> &
   Passwords;
 
-/** A change from the stored state to the desired inputs, with the member names that planning needs. */
+/** A change from the stored state to the desired inputs, with lists of the members before and after it. */
 interface Change {
   olds: StoredCluster;
   news: ClusterDocument;
@@ -57,8 +57,8 @@ interface Change {
 }
 
 /**
- * Plans a change from the members' last observed state. A server whose ID has changed or is unknown is treated as new,
- * and keeps its data if its volume is the same.
+ * Plans a change from the member statuses stored in Pulumi's state. A server whose ID has changed or is unknown is
+ * treated as new. Its member is assumed to keep its data if the volume ID is unchanged.
  */
 export function planFromState(olds: StoredCluster, news: ClusterDocument): PreviewPlan {
   const [was, wanted] = [memberNamesOf({ members: olds.known }), memberNamesOf(news)];
@@ -83,14 +83,17 @@ export function creationSteps(document: ClusterDocument): Step[] {
   return planCluster(datastore, desired, observed).steps;
 }
 
-/** Returns a document's options with their defaults, or undefined while any of them is unknown. */
+/** Returns a cluster's datastore options with defaults applied, or undefined if any option is still unknown. */
 const knownOptions = ({ datastore, options }: ClusterDocument): unknown =>
   hasUnknown(options) ? undefined : optionsWithDefaults(datastoreByName(datastore).options.schema, options);
 
 /**
- * Plans a change in which `forget` may name members. They are first assumed to be as last observed, and assumed to be
- * gone if that plan is refused. A member that the last observation did not reach may be either. If losing it needs
- * different steps, those are listed first, followed by the steps that apply if it returns.
+ * Plans a change, taking into account the `forget` argument, which lists members that may be permanently lost.
+ *
+ * The first attempt uses the stored statuses of those members. If that plan is refused, they are assumed to be lost.
+ *
+ * A listed member that was unreachable when last observed may be lost or may return. If losing it needs extra steps,
+ * the plan shows that case first. It then adds the steps that apply only if the member returns.
  */
 function planWithForgottenMembers(change: Change): PreviewPlan {
   const { olds, news, was, wanted } = change;
@@ -124,7 +127,10 @@ function planAssumingGone(change: Change, gone: string[]): PreviewPlan {
   }
 }
 
-/** Returns the statuses assumed from the stored state, for all members except those in `gone`. */
+/**
+ * Returns the status that the preview assumes for each existing member, based on Pulumi's stored state. The members in
+ * `gone` are omitted.
+ */
 function assumedStatuses({ olds, news, was, wanted }: Change, gone: string[]): Record<string, MemberStatus> {
   const { model } = datastoreByName(news.datastore);
   const present = was.filter((name) => !gone.includes(name));
@@ -142,7 +148,10 @@ const volumeOf = (members: Inputs["members"], name: string) => members.find((eac
 const keepsVolume = ({ olds, news }: Change, name: string) =>
   volumeOf(olds.known, name) === volumeOf(news.members, name);
 
-/** Predicts the status of each desired and leaving member after Pulumi has created the servers and volumes. */
+/**
+ * Predicts each member's status after Pulumi has created the new servers and volumes. Members that are being removed
+ * are included.
+ */
 function predictStatuses(change: Change, gone: string[], last: Record<string, MemberStatus>): Statuses<MemberStatus> {
   const { olds, news, was, wanted, recreated, replace } = change;
   const { newServer, afterServerReplaced } = datastoreByName(news.datastore).model;
@@ -160,7 +169,11 @@ function predictStatuses(change: Change, gone: string[], last: Record<string, Me
   return all.map((name) => [name, wanted.includes(name) ? withPendingChanges(name, statusOf(name)) : statusOf(name)]);
 }
 
-/** Refuses to replace a volume without its server, or a member whose data or role no other member has. */
+/**
+ * Refuses two kinds of unsafe replacement:
+ * - replacing a member's volume while keeping its server;
+ * - replacing a member that holds the only copy of some data, or a role that no other member can take over.
+ */
 function refuseLostVolumes(change: Change): void {
   const { olds, news, wanted, replace } = change;
   const swapped = membersWithSwappedVolume(olds.known, news.members);
@@ -181,7 +194,10 @@ function refuseLostVolumes(change: Change): void {
   if (refusal) throw refusal;
 }
 
-/** Predicts the statuses after the replaced volumes are deleted. Other members may take over from the affected ones. */
+/**
+ * Predicts the members' statuses after the replaced volumes are deleted. The prediction includes any failover from the
+ * members that lose their data.
+ */
 function statusesAfterVolumeLoss(
   change: Change,
   last: Record<string, MemberStatus>,
@@ -194,7 +210,10 @@ function statusesAfterVolumeLoss(
   return { ...Object.fromEntries(predicted), ...model.afterLoss?.(others, lost) };
 }
 
-/** Plans the change. If a canary goes first, returns only its steps and names the members that follow. */
+/**
+ * Plans a change. With `rollout.canary`, only one member is updated first. The plan then has only that member's steps,
+ * and a line that names the members left for the next run.
+ */
 function planWithCanary({ olds, news, wanted, replace }: Change, observed: Record<string, MemberStatus>): PreviewPlan {
   const datastore = datastoreByName(news.datastore);
   const pending = findPendingServerChanges(wanted, recordedServerSpecs(news.members, olds), news.servers);

@@ -6,7 +6,7 @@ import { uniqueMatch, type ClusterRequest, type CheckFailures } from "./asked";
 
 type Servers = ClusterRequest["servers"];
 
-/** The cloud resources that a change needs. */
+/** The servers that a change creates, resizes or rebuilds, with the data needed to check them against the cloud. */
 export interface ResourceRequest {
   servers: Servers;
   /** The previous server settings. Undefined for a new cluster. */
@@ -54,7 +54,10 @@ function checkLookup<T extends object>(
   return [];
 }
 
-/** Returns the name of the argument that sets `key` for a member: its override, or the cluster-wide argument. */
+/**
+ * Returns the name of the argument that sets `key` for a member. This is the member's entry in `memberOverrides` if
+ * that sets `key`, and the cluster-wide argument otherwise.
+ */
 const argumentNameFor = ({ memberOverrides }: Servers, member: string, key: string): string =>
   key in (memberOverrides?.[member] ?? {}) ? `memberOverrides.${member}.${key}` : key;
 
@@ -95,7 +98,7 @@ function checkFlavorSize({ servers, facts, memory }: ResourceRequest, name: stri
   return undefined;
 }
 
-/** Returns the reason why an existing server cannot be resized to this flavor, if its disk would have to shrink. */
+/** Returns an error message if resizing an existing server to this flavor would shrink its root disk. */
 function checkDiskShrink(
   { previousServers: was, created, facts }: ResourceRequest,
   member: string,

@@ -62,7 +62,10 @@ const imageClause = (change: Change) =>
   membersToRebuild(change.before.servers, change.after.servers, stayingMembers(change)).length > 0 &&
   `image to ${imageOf(change.after.servers)}`;
 
-/** Returns one clause for each new flavor. A clause names its members unless all members get that flavor. */
+/**
+ * Returns one part of the change's title for each new flavor: `flavor to m1.large` if all members are resized to it,
+ * and `flavor of db-1 to m1.large` otherwise.
+ */
 function flavorClauses(change: Change): string[] {
   const { before, after } = change;
   const staying = stayingMembers(change);
@@ -85,7 +88,7 @@ const placementClauses = (change: Change) =>
 
 const sshKeyClause = ({ before, after }: Change) => isSshKeyChanging(before, after) && "new access.privateKey";
 
-/** Returns a clause for the changed arguments that no other clause covers. */
+/** Returns the part of the change's title that lists all remaining changed arguments, such as `change version`. */
 function otherArgumentsClause(change: Change) {
   const { before, after, keys } = change;
   const covered = ["members", "servers", "replace", "state"];

@@ -11,8 +11,8 @@ interface SettingsSource {
 }
 
 /**
- * Returns the newly added settings that the desired server version may not know. Existing settings are skipped, because
- * the cluster's servers have already judged them.
+ * Returns the newly added database settings that the desired database version may not recognize. Existing settings are
+ * skipped, because the running databases have already validated them.
  */
 function findUnknownSettings(
   { datastore, options }: SettingsSource,
@@ -25,25 +25,25 @@ function findUnknownSettings(
   return datastoreByName(datastore as string).options.unknownSettings?.(settings, { vendor, version }) ?? [];
 }
 
-/** Returns the names of the settings in `configuration`. They are known even while their values are not. */
+/** Returns the keys of the `configuration` option. This works in a preview even if their values are unknown. */
 function settingNames(options: unknown): string[] {
   const { configuration } = (options ?? {}) as { configuration?: unknown };
   return typeof configuration === "object" && configuration !== null ? Object.keys(configuration) : [];
 }
 
-/** Returns the major version that the members last reported, or undefined if they differ. */
+/** Returns the major database version that all members last reported, or undefined if their versions differ. */
 function commonVersion(observed: SettingsSource["seen"] = {}): string | undefined {
   const versions = new Set(Object.values(observed).map((status) => (status as MemberVersions).version));
   return versions.size === 1 ? [...versions][0] : undefined;
 }
 
-/** Returns a failure for each new setting that can only be a misspelling of a known one. */
+/** Returns a failure for each newly added database setting whose name is a misspelling of a known setting. */
 export const checkMisspeltSettings = (document: SettingsSource, before?: SettingsSource): dynamic.CheckFailure[] =>
   findUnknownSettings(document, before)
     .filter(({ isMisspelt }) => isMisspelt)
     .map(({ setting, why }) => ({ property: `options.configuration.${setting}`, reason: why }));
 
-/** Returns a warning for each new, unrecognized setting that only the server can validate. */
+/** Returns a warning for each newly added database setting that is unrecognized, but not a clear misspelling. */
 export const unknownSettingWarnings = (document: SettingsSource, before?: SettingsSource): string[] =>
   findUnknownSettings(document, before)
     .filter(({ isMisspelt }) => !isMisspelt)

@@ -15,7 +15,7 @@ import type { Member } from "../planning/spec";
 export const loginTimeoutSeconds = 20;
 
 export interface ConnectionOptions {
-  /** Members that are no longer desired, but not yet confirmed to be gone. */
+  /** The members that are being removed: they are no longer desired, but may still exist. */
   leaving: Member[];
   /** The pinned host keys: by server ID for members, and by `host:port` for the bastion. */
   pins: Record<string, string>;
@@ -23,11 +23,11 @@ export interface ConnectionOptions {
   former?: string[];
   /** The SSH login timeout. The default is long enough for a server to boot. */
   seconds?: number;
-  /** Receives the progress lines of the guests. */
+  /** Receives the progress lines from the members' SSH connections. */
   log(line: string): void;
 }
 
-/** Makes `guests` accept the new host key of a member that was rebuilt after `state` was stored. */
+/** Makes the SSH connections accept the new host key of a server that was rebuilt after `state` was stored. */
 export function acceptRebuiltHostKeys(
   guests: GuestConnections,
   state: RecordedImages,
@@ -38,9 +38,11 @@ export function acceptRebuiltHostKeys(
 }
 
 /**
- * Returns a cluster's run context and its guests. Each guest connects on first use, and the caller must close them. A
- * refresh and the command line pass the stored state. A run passes its inputs, and calls `acceptRebuiltHostKeys`
- * itself.
+ * Creates the SSH connections to a cluster's members (`guests`), and the context that datastore code works with
+ * (`cluster`). Each connection opens on first use, and the caller must close them all.
+ *
+ * `source` is the stored state for a refresh or a CLI command. For `pulumi up` it is the new inputs, and the caller
+ * must then call `acceptRebuiltHostKeys` itself.
  */
 export function connectToCluster(
   source: Inputs | Outputs,

@@ -17,8 +17,8 @@ import { createRun, type Run } from "./run";
 import { logKeptVolumes } from "./volumes";
 
 /**
- * Brings a cluster to its desired state. Create and update both use it and both observe first, because neither a create
- * call nor an empty state proves that nothing exists yet.
+ * Brings a cluster to its desired state. This implements both Pulumi's `create` and `update`. It always observes the
+ * members first, because an interrupted `create` may have set some up without storing any state.
  */
 export async function converge(raw: RawProperties, approved: ApprovedPlan, olds?: Outputs): Promise<RawProperties> {
   exitWhenEngineIsGone();
@@ -35,7 +35,7 @@ export async function converge(raw: RawProperties, approved: ApprovedPlan, olds?
   }
 }
 
-/** Changes a cluster while holding its lease, which excludes other runs. Returns the cluster's outputs. */
+/** Changes a cluster while holding its lease, an expiring lock that keeps other runs out. Returns the outputs. */
 async function changeUnderLease(run: Run, approved: ApprovedPlan): Promise<RawProperties> {
   const { news, leaving, guests, cluster } = run;
   const reconnection = new Reconnection(guests, news.forget ?? [], (line) =>
@@ -57,7 +57,7 @@ async function changeUnderLease(run: Run, approved: ApprovedPlan): Promise<RawPr
   }
 }
 
-/** The context of a run that holds the cluster's lease. */
+/** The context of a run that holds the cluster's lease (an expiring lock). */
 interface LeasedRun {
   /** The steps that the preview listed. */
   approved: ApprovedPlan;
@@ -69,8 +69,8 @@ interface LeasedRun {
 async function applyChanges(run: Run, { approved, held: heldLease, reconnection }: LeasedRun): Promise<RawProperties> {
   const { news, datastore, leaving, former, guests, cluster, machines } = run;
   /**
-   * Runs a Nova operation that reboots a member's server, then reconnects. The server must present its previous host
-   * keys, or the ones that `operation` returns.
+   * Runs a Nova operation that reboots a member's server, then reconnects over SSH. The server must present its
+   * previous SSH host key, unless `operation` returns the new keys to expect.
    */
   const withReboot = async (member: Member, operation: (log: Guest["log"]) => Promise<string[] | void>) => {
     const guest = await guests.reach(member.name);

@@ -1,11 +1,11 @@
 import { connect } from "node:net";
 
-/** Whether the engine is already being watched. One watcher serves all clusters in the process. */
+/** Whether this process already polls the Pulumi engine to detect its exit. One poller serves all clusters. */
 let watching = false;
 
 /**
- * Exits this process soon after the Pulumi engine that started it is gone. After `kill -9` of the CLI, the provider
- * would otherwise keep working alongside the next run. Its lease on the guests expires on its own.
+ * Makes this process exit soon after the Pulumi engine that started it has died. After `kill -9` of the CLI, the
+ * provider would otherwise keep working alongside the next run. Its locks on the members expire on their own.
  */
 export function exitWhenEngineIsGone(address: string | undefined = process.argv[2]): void {
   if (watching) return;

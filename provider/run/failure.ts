@@ -13,8 +13,8 @@ import { observe } from "./reconcile";
 import type { Run } from "./run";
 
 /**
- * Returns the error to throw for a failed run. Because the error has an `id`, Pulumi stores its `properties` and calls
- * update at the next `pulumi up`. Pulumi prints only `reasons`.
+ * Builds the error that reports a failed run to Pulumi, with the cluster's partial state. Because the error has an
+ * `id`, Pulumi stores its `properties` and calls `update` at the next `pulumi up`. Pulumi prints only its `reasons`.
  */
 export async function buildFailureError(run: Run, error: unknown): Promise<Error> {
   const { news, olds, datastore, leaving, cluster } = run;
@@ -54,8 +54,9 @@ function validStoredStatuses({ news, leaving }: Run, olds: Outputs): Record<stri
 }
 
 /**
- * Returns the previous options and the statuses observed against them, if every member still runs with those options.
- * Storing the new options in that case would make the next preview revert a change that no member received.
+ * Checks, after a failed run, whether every member still runs with the previous datastore options. If so, returns those
+ * options and the members' statuses, for storing in the state. Storing the new options instead would make the next
+ * preview plan to undo a change that no member received.
  */
 async function observeWithPreviousOptions(
   datastore: AnyDatastore,

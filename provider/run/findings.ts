@@ -42,7 +42,7 @@ export function collectFindings(machines: PreflightHost[]): Finding[] {
 }
 
 /**
- * Checks whether a finding on this host may block the run. A host that an earlier run started to change never blocks
- * it: the step that fails reports the cause.
+ * Checks whether a failed preflight check on this host may stop the run. Only a new host without data may stop it. A
+ * host that an earlier run started to set up never does, because the failing step reports the cause.
  */
 const canBlockRun = ({ newcomer, sight: status }: PreflightHost): boolean => newcomer === "error" && !status.begun;

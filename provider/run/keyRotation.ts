@@ -8,7 +8,7 @@ import { describeAdmitStep, describeDismissStep, isSameKey } from "../security/s
 import type { ServerUpdater } from "../cloud/serverUpdater";
 import type { Member } from "../planning/spec";
 
-/** The dependencies of a key rotation: the SSH connections, the lease, and the members' servers in the cloud. */
+/** What an SSH key rotation needs: the connections to the members, the cluster lock, and access to Nova. */
 interface RotationDependencies {
   guests: GuestConnections;
   held: HeldLeases;
@@ -16,9 +16,12 @@ interface RotationDependencies {
 }
 
 /**
- * Rotates the members' SSH key in two steps that surround the rest of a run. The first step authorizes and tests the
- * new key on every reachable member, and gives it to Nova for future servers. The last step removes the previous keys,
- * once the new key works on all members. Both steps are safe to repeat after an interruption.
+ * Rotates the SSH key with which the provider logs in to the members. The rotation has two steps:
+ * 1. Before the other steps of a run, authorize and test the new key on every reachable member. Also update the Nova
+ *    key pair for future servers.
+ * 2. After the other steps, remove the previous keys, provided that the new key works on all members.
+ *
+ * Both steps are safe to repeat after an interruption.
  */
 export class SshKeyRotation {
   constructor(
@@ -75,7 +78,7 @@ export class SshKeyRotation {
       });
   }
 
-  /** Returns the new and the previous public keys. A previous key that is the new key in another format is left out. */
+  /** Returns the new SSH public key and the previous ones. Previous keys that equal the new key are omitted. */
   private async publicKeys(): Promise<{ present: string; former: string[] }> {
     if (this.former.length === 0) return { present: "", former: [] };
     const [currentKey = "", ...former] = await Promise.all(
@@ -94,7 +97,8 @@ export class SshKeyRotation {
 }
 
 /**
- * Acts on members in parallel. It throws only after all have finished, so that none is still busy during a reconnect.
+ * Runs an action on all members in parallel. If one fails, it waits for the others before throwing, so that no action
+ * is still running when the caller reconnects.
  */
 async function forEachInParallel(members: Member[], action: (member: Member) => Promise<void>): Promise<void> {
   const results = await Promise.allSettled(members.map(action));

@@ -6,8 +6,9 @@ import { leavingMembersOf } from "../planning/spec";
 import { loginTimeoutSeconds, connectToCluster } from "./connect";
 
 /**
- * Switches off the automatic recovery of a cluster that enters maintenance. One paused member is enough, because a
- * recovery needs every member. Maintenance must be possible while the cluster is down, so reaching none only warns.
+ * Turns off a cluster's automatic recovery when the cluster enters maintenance. Pausing one member is enough, because a
+ * recovery needs every member. If no member is reachable, this only logs a warning, because maintenance must be
+ * possible while the cluster is down.
  */
 export async function pauseRecovery(state: Outputs): Promise<void> {
   const { pauseRecovery: pause } = datastoreByName(state.datastore).actions;

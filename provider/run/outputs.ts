@@ -11,7 +11,7 @@ import { placementWarnings } from "./warnings";
 
 export type StoredObservation = Pick<Outputs, "seen" | "unreached">;
 
-/** Returns the statuses to store. A member that is unreachable now keeps its previously stored status. */
+/** Merges newly observed member statuses with the stored ones. An unreachable member keeps its stored status. */
 export function mergeObservation(
   datastore: AnyDatastore,
   before: Record<string, unknown>,

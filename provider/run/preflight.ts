@@ -9,9 +9,10 @@ import type { MemberStatus } from "../member/status";
 import type { Member } from "../planning/spec";
 
 /**
- * Checks the hosts before the first change to a new one. Logs every warning, then throws all errors together. Returns
- * false, without contacting any host, if there are no new hosts. An unreachable host only causes a warning, because the
- * steps report it later.
+ * Runs the preflight checks on the members' machines before any new machine is set up. Logs every warning, then throws
+ * all errors together. An unreachable machine causes only a warning, because a later step reports it.
+ *
+ * Returns whether the checks ran. They are skipped if no machine is new.
  */
 export async function preflight<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,

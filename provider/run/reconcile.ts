@@ -18,7 +18,10 @@ type Log = (line: string) => void;
 /** The maximum number of plans that one run executes. Needing more means that the run is not converging. */
 const maxRounds = 3;
 
-/** Observes all members in parallel, including leaving ones. A member that cannot be observed is `unreachable`. */
+/**
+ * Reads the status of all members in parallel, including those that are being removed. A member whose status cannot be
+ * read is reported as `unreachable`.
+ */
 export async function observe<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
   cluster: RunContext<O>,
@@ -35,9 +38,9 @@ export async function observe<O, S extends MemberStatus, Action extends string>(
 const allMembers = ({ spec, leaving }: RunContext<unknown>): Member[] => [...spec.members, ...leaving];
 
 /**
- * Observes, plans and executes steps until the plan is empty. Several rounds may be needed, because some plans end
- * where more of the cluster becomes observable. New hosts get preflight checks before the first step. `approved` holds
- * the steps that the preview listed.
+ * Repeatedly observes the members, plans, and executes the steps, until the plan is empty. Several rounds may be
+ * needed, because some facts can be observed only after earlier steps have run. New hosts get preflight checks before
+ * the first step. `approved` holds the steps that the preview listed.
  */
 export async function reconcile<O, S extends MemberStatus, Action extends string>(
   datastore: Datastore<O, S, Action>,
@@ -81,8 +84,11 @@ export async function reconcile<O, S extends MemberStatus, Action extends string
 }
 
 /**
- * Approves `clean` for the volumes of members that have left. The cluster has released their data, and a preview cannot
- * know that a new member gets such a volume, as it does after a run that was killed between two deletions.
+ * Approves the `clean` step, which moves old data aside, for new members that reuse the volume of a removed member. The
+ * cluster no longer needs that data.
+ *
+ * The preview cannot list this step, because it cannot know that such a volume will be reused. That happens, for
+ * example, if a run was killed while Pulumi was deleting the removed member's resources.
  */
 function withReturningMembers(approved: ApprovedPlan, observed: Record<string, MemberStatus>): ApprovedPlan {
   const left = namesWhere(Object.entries(observed), (status) => status.is === "down" && status.left);

@@ -12,14 +12,17 @@ import { reconcile } from "./reconcile";
 export const limits = { reconnections: 5, seconds: 120 };
 
 /**
- * Continues a run after an SSH connection dropped. No command is ever sent twice: the run replaces all connections,
- * confirms its lease, waits for the commands that it left behind, and starts again from what it observes.
+ * Lets a run continue after an SSH connection drops, without resending any command. The run:
+ * 1. opens new connections to the members;
+ * 2. confirms that it still holds the cluster's lease (an expiring lock);
+ * 3. waits for its earlier commands to finish on the members;
+ * 4. observes the members and plans again.
  */
 export class Reconnection {
   private count = 0;
   private isAllowed = true;
 
-  /** `dispensable` names the members that the run can do without: those in `forget`. */
+  /** `dispensable` lists the members in the `forget` argument. The run continues even if they stay unreachable. */
   constructor(
     private readonly guests: GuestConnections,
     private readonly dispensable: string[],
@@ -27,8 +30,10 @@ export class Reconnection {
   ) {}
 
   /**
-   * Calls `attempt`, and calls it again after reconnecting if it fails while a connection is down. The state of the
-   * connections decides, because steps wrap the error of a dropped connection or mistake it for a database that is down.
+   * Calls `attempt`. If it fails while an SSH connection is down, reconnects and calls it again.
+   *
+   * The decision to retry depends on the state of the connections, not on the error. A step may wrap a connection
+   * error, or misreport it as a database that is down.
    */
   async retry<Result>(attempt: () => Promise<Result>, heldLease?: HeldLeases): Promise<Result> {
     for (;;) {
@@ -40,7 +45,7 @@ export class Reconnection {
     }
   }
 
-  /** Reconnects after `failure`. Throws it, with the reason to give up, if the run cannot continue. */
+  /** Reconnects to the members after `failure`. If that is not possible, rethrows `failure` with any further errors. */
   private async recover(failure: unknown, heldLease?: HeldLeases): Promise<void> {
     if (!this.canReconnect()) throw failure;
     this.log(`interrupted: ${errorMessage(failure).replaceAll("\n", "; ")}`);
@@ -58,7 +63,10 @@ export class Reconnection {
     return this.isAllowed && this.guests.dropped().length > 0 && !isRunCancelled();
   }
 
-  /** Runs an action that reboots a member. If it fails, the run ends: the dropped connection is not the cause. */
+  /**
+   * Runs an action that reboots a member. If the action fails, the run ends without reconnecting, because the reboot
+   * drops the connection on purpose.
+   */
   async runReboot<Result>(action: () => Promise<Result>): Promise<Result> {
     try {
       return await action();
@@ -68,7 +76,7 @@ export class Reconnection {
     }
   }
 
-  /** Calls `reconcile`, and again after each dropped connection. */
+  /** Runs the observe, plan and execute loop (`reconcileCluster`), and restarts it after each dropped connection. */
   reconcile(
     datastore: AnyDatastore,
     cluster: RunContext<unknown>,
@@ -95,8 +103,8 @@ export class Reconnection {
   }
 
   /**
-   * Wraps a datastore so that it neither plans nor begins a step while a connection is down. The observation would show
-   * a healthy member as unreachable or silent, and that member's lease is no longer being renewed.
+   * Wraps a datastore so that planning, or starting a step, throws while an SSH connection is down. Without its
+   * connection, a healthy member would appear unreachable or unresponsive, and the run's lock on it could expire.
    */
   private withConnectionChecks(datastore: AnyDatastore, onStep: () => void): AnyDatastore {
     const requireConnections = () => {
@@ -151,7 +159,7 @@ export class Reconnection {
   }
 }
 
-/** Returns one error that has all of these as its reasons. */
+/** Combines errors into one flat `AggregateError`. A single error is returned unchanged. */
 function combineErrors(errors: unknown[]): unknown {
   if (errors.length === 1) return errors[0];
   const all = errors.flatMap((error) => (error instanceof AggregateError ? (error.errors as unknown[]) : [error]));

@@ -19,7 +19,7 @@ export interface Run {
   news: Inputs;
   olds?: Outputs;
   datastore: AnyDatastore;
-  /** Members that are no longer desired, but not yet confirmed to be gone. */
+  /** The members that are being removed: they are no longer desired, but may still exist. */
   leaving: Member[];
   /** Previous SSH private keys that members may still accept. */
   former: string[];

@@ -4,8 +4,8 @@ import type { Inputs } from "../document/inputs";
 import { memberNamesOf } from "../planning/spec";
 
 /**
- * Returns warnings about servers that violate the requested placement, and logs the new ones. Returns the previous
- * warnings if the cloud does not report the placement.
+ * Returns warnings about servers that are not on the requested hosts or zones, and logs each warning that is new. If
+ * Nova reports no server's placement, returns the previous warnings (`before`).
  */
 export async function placementWarnings(
   { owner, members, servers }: Inputs,

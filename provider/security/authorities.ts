@@ -5,8 +5,9 @@ import { parallelSteps, type Step } from "../planning/step";
 export const defaultAuthorities = ["1"];
 
 /**
- * Returns the reason why an existing cluster cannot make this change of CAs in one run, if there is one. Members and
- * clients need time to trust a CA before it signs.
+ * Returns an error message if a change to the list of CAs is too large for one `pulumi up`. The first CA in the list
+ * signs the certificates. Members and clients must already trust a CA before it starts signing, and the current signer
+ * cannot be removed in the run that replaces it.
  */
 export function checkAuthorityChange(previous: string[], desired: string[]): string | undefined {
   const [[currentSigner], [signer]] = [previous as [string], desired as [string]];
@@ -24,15 +25,17 @@ export interface CertificateStatus {
   authorities?: string[];
   /** Set if the files changed and the server may not have reloaded them, because a run was interrupted. */
   unloaded?: true;
-  /** Set if the running server still trusts a removed CA. It does so until it restarts. */
+  /**
+   * Set if the running database still trusts a CA that was removed from its files. Only a restart clears that trust.
+   */
   remembers?: true;
 }
 
 type Statuses = [name: string, status: object & CertificateStatus & { is: string; hasHadData?: boolean }][];
 
 /**
- * Returns the name for a CA that a run created and lost, because the run was interrupted before the CA was saved in the
- * state. Its key is gone, and it has signed nothing.
+ * Returns the name under which an orphaned CA is reported. A CA is orphaned if a run installed it on members, but was
+ * interrupted before saving it in Pulumi's state. Its private key is lost, and it has signed nothing.
  */
 export const orphanedAuthorityName = (name: string): string => `${name} of another run`;
 
@@ -52,14 +55,16 @@ export const isRotatingAuthorities = (desired: string[], observed: Record<string
 type CertifiedMember = CertificateStatus & { name: string; authorities: string[] };
 
 /**
- * Returns the `configure` steps that move members to the desired CAs. The last step also writes the rest of the
- * configuration.
+ * Plans the `configure` steps that bring the members' CAs and settings up to date.
  *
- * Every member must be able to verify every other member's certificate at all times. So all members trust the new
- * signer before any gets a certificate from it, and all have such a certificate before any drops an old CA. A cluster
- * that was never verified has no clients, so it needs only the last step.
+ * Members must be able to verify each other's certificates at all times, so a CA rotation has up to three steps:
+ * 1. All members trust the new CA.
+ * 2. All members get a certificate from the new CA.
+ * 3. All members drop the old CAs. This step also writes the rest of the configuration.
  *
- * `settings` describes the changed settings, and `evidence` describes the members for a refusal.
+ * A cluster whose creation has not finished has no clients, so it needs only the last step.
+ *
+ * `settings` describes the changed settings for the plan. `evidence` describes the members' state for error messages.
  */
 export function planConfigureSteps(
   desired: string[],
@@ -96,9 +101,11 @@ const certifiedMembers = (statuses: Statuses): CertifiedMember[] =>
   statuses.flatMap(([name, { authorities, unloaded }]) => (authorities ? [{ name, authorities, unloaded }] : []));
 
 /**
- * Splits a CA rotation into stages. `trusting` lists the members that must first trust all desired CAs, and `signing`
- * the members that then need a certificate from the new signer. `last` describes the work left for the final step, and
- * `dropped` names the CAs that it removes.
+ * Works out what each stage of a CA rotation must do. The result has these fields:
+ * - `trusting`: the members that must first trust all desired CAs.
+ * - `signing`: the members that then need a certificate from the new signing CA.
+ * - `dropped`: the CAs that the final step removes.
+ * - `last`: the descriptions of the final step's work, for the plan.
  */
 function rotationStages(desired: string[], members: CertifiedMember[]) {
   const [signer = ""] = desired;
@@ -125,8 +132,8 @@ const trustNote = (desired: string[]) =>
 const signNote = (signer: string) => `certificates signed by authority ${signer}`;
 
 /**
- * Returns a status for storage, without its `authorities` if they are the default. That keeps it equal to the states
- * that were stored before CAs had names.
+ * Removes the CA names from a member's status if they are the default, before the status is stored. The stored status
+ * then matches those from older releases, in which CAs had no names.
  */
 export function omitDefaultAuthorities<Status extends object>(status: Status): Status {
   const { authorities, unloaded, configured } = status as CertificateStatus & { configured?: boolean };
@@ -136,8 +143,8 @@ export function omitDefaultAuthorities<Status extends object>(status: Status): S
 }
 
 /**
- * Restores the CA names that `omitDefaultAuthorities` left out. A member without a stored status is assumed to have the
- * previously desired CAs.
+ * Adds back the CA names that `omitDefaultCaNames` removed from a member's stored status. A member without a stored
+ * status is assumed to trust the CAs in `previous`, which the last run requested.
  */
 export function restoreAuthorities<Status extends object>(
   status: Status,

@@ -2,7 +2,7 @@ import { createHash, X509Certificate } from "node:crypto";
 import { orphanedAuthorityName, type CertificateStatus } from "./authorities";
 import type { Authority } from "../document/inputs";
 
-/** Returns a cluster's CAs as a list, in the order of `authorities`. All are trusted, and the first signs. */
+/** Returns a cluster's CAs as a list. The CA that signs certificates comes first, then those that are only trusted. */
 export const listAuthorities = ({ trusted = [], ...signer }: Authority): Authority[] => [signer, ...trusted];
 
 /** Combines a list of CAs into one `Authority`, in which the first signs and the others are only trusted. */
@@ -11,7 +11,7 @@ export const combineAuthorities = ([signer, ...trusted]: Authority[]): Authority
   ...(trusted.length > 0 && { trusted }),
 });
 
-/** Returns the PEM bundle of CA certificates with which members and clients verify members. */
+/** Returns a PEM bundle of all the cluster's CA certificates. Members and clients use it to verify TLS peers. */
 export const trustBundleOf = ({ certificate, trusted = [] }: Pick<Authority, "certificate" | "trusted">): string =>
   [certificate, ...trusted.map((other) => other.certificate)]
     .map((text, index, all) => (index < all.length - 1 ? `${text.trimEnd()}\n` : text))
@@ -24,8 +24,8 @@ export const splitCertificates = (text: string): string[] =>
 export const isSameCertificate = (one: string, other: string): boolean => one.trim() === other.trim();
 
 /**
- * Returns the name in the subject of a CA that this run does not know. If a desired CA has the same name, this one was
- * left by an interrupted run and is named as such.
+ * Reads a CA's name from its certificate subject, for a CA that is on a member but not in Pulumi's state. If a desired
+ * CA has the same name, this CA was left by an interrupted run, and gets a distinct name from `nameForOrphanedCa`.
  */
 function nameFromSubject(pem: string, names: string[]): string {
   const [, name = "1"] = /^CN=\S+ authority(?: (\S+))?$/m.exec(new X509Certificate(pem).subject) ?? [];
@@ -33,8 +33,11 @@ function nameFromSubject(pem: string, names: string[]): string {
 }
 
 /**
- * Builds a member's certificate status from its CA bundle, the checksum of the bundle that its server has loaded
- * (`record`), and the checksums of removed CAs that the server still trusts (`dropped`).
+ * Determines which CAs a member trusts, and whether its database must reload or restart. It uses these values from the
+ * member:
+ * - `bundle`: the contents of its CA file.
+ * - `record`: the checksum of the CA file that the database last loaded.
+ * - `dropped`: the checksums of removed CAs that the running database still trusts.
  */
 export function certificateStatusOf(
   names: string[],
@@ -59,9 +62,13 @@ const sha256 = (text: string): string => createHash("sha256").update(text).diges
 export const certificateChecksum = (certificate: string): string => sha256(certificate.trim());
 
 /**
- * Returns the CAs that a member has after a rotation stage, given the desired CAs and its current bundle. A CA in the
- * bundle that this run does not know has no key. It signs nothing, and stays trusted while other members may still
- * present its certificates.
+ * Returns the CAs to install on a member at one stage of a CA rotation:
+ * - `trust`: the member's current CAs and the desired ones. The current signing CA stays first.
+ * - `sign`: the same CAs, with the new signing CA first.
+ * - Any other stage: only the desired CAs.
+ *
+ * A current CA that is no longer desired is returned without a private key. It stays trusted during the first two
+ * stages, because other members may still present its certificates.
  */
 export function authoritiesAfterStage(stage: string | undefined, desired: Authority, currentBundle: string): Authority {
   if (stage !== "trust" && stage !== "sign") return desired;

@@ -10,7 +10,7 @@ async function loadX509(): Promise<typeof import("@peculiar/x509")> {
 const algorithm = { name: "ECDSA", namedCurve: "P-256", hash: "SHA-256" } as const;
 const day = 24 * 60 * 60 * 1000;
 const lifetime = 10 * 365 * day;
-/** The renewal window. The next run reissues a leaf certificate that expires within it. */
+/** A member's certificate is reissued by the next run if it expires within this many milliseconds. */
 const renewBefore = 365 * day;
 
 const generateKeyPair = () =>
@@ -25,8 +25,8 @@ const importKey = (pem: string) =>
   ]) as Promise<webcrypto.CryptoKey>;
 
 /**
- * Creates a certificate authority for one cluster, under one of the names in `authorities`. Its key stays encrypted in
- * Pulumi's state. Guests receive the certificates that it signs, but never its key.
+ * Creates a self-signed CA for one cluster. `name` is its entry in the `authorities` argument. The CA's private key
+ * stays encrypted in Pulumi's state, and is never sent to the members.
  */
 export async function newAuthority(cluster: string, name = "1"): Promise<Authority> {
   const x509 = await loadX509();
@@ -54,7 +54,7 @@ type MemberIdentity = Record<"name" | "address", string>;
 export const newLeafCertificate = async (authority: Authority, name: string, address: string) =>
   issueLeaf(authority, name, [{ name, address }], await generateKeyPair());
 
-/** Issues one RSA certificate for all members of a cluster, for a database that supports nothing else. */
+/** Issues one RSA certificate that all members share, for a database that cannot use per-member ECDSA certificates. */
 export async function newSharedLeafCertificate(authority: Authority, cluster: string, members: MemberIdentity[]) {
   const rsa = {
     name: "RSASSA-PKCS1-v1_5",

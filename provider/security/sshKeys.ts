@@ -1,6 +1,6 @@
 import { isUnknown } from "../document/unknowns";
 
-/** The comment on each key that this package authorizes. It identifies keys to remove once they are no longer used. */
+/** The comment on each line that this package adds to `authorized_keys`. It identifies stale keys for removal. */
 const managedKeyComment = "pulumi-openstack-datastores";
 
 /** Returns the base64 part of a public key, without the options before it and the comment after it. */
@@ -48,11 +48,17 @@ interface StoredKeys {
   formerKeys?: string[];
 }
 
-/** Returns the private keys of earlier runs that members may still accept, because their removal is not confirmed. */
+/**
+ * Returns the SSH private keys of earlier runs, other than the current key. Members may still accept these keys,
+ * because no run has finished revoking them.
+ */
 export const previousPrivateKeys = (currentKey: string, olds?: StoredKeys): string[] =>
   olds ? [...new Set([olds.access.privateKey, ...(olds.formerKeys ?? [])])].filter((key) => key !== currentKey) : [];
 
-/** Checks whether the SSH key is changing, or an earlier change is unfinished. An unknown key counts as unchanged. */
+/**
+ * Checks whether the SSH key is changing, or an earlier key rotation is unfinished. A key whose value is unknown in a
+ * preview counts as unchanged.
+ */
 export const isSshKeyChanging = (
   olds: { servers: Record<string, unknown>; formerKeys?: string[] },
   { servers }: { servers: Record<string, unknown> },
@@ -61,10 +67,10 @@ export const isSshKeyChanging = (
   ([olds.servers, servers].every((each) => typeof each.publicKey === "string" && !isUnknown(each.publicKey)) &&
     !isSameKey(olds.servers.publicKey as string, servers.publicKey as string));
 
-/** Returns the plan line for authorizing the new key, which comes before all other steps. */
+/** Returns the plan line for the `admit` step, which authorizes a new SSH key before all other steps. */
 export const describeAdmitStep = (members: string[]): string => `admit ${members.join(" ")} (new key)`;
 /**
- * Returns the plan line for revoking the previous key. That step comes last, so that either key works after an
- * interrupted run.
+ * Returns the plan line for the `dismiss` step, which revokes the previous SSH key. That step comes last, so that both
+ * keys work after an interrupted run.
  */
 export const describeDismissStep = (members: string[]): string => `dismiss ${members.join(" ")} (previous key)`;
