@@ -32,7 +32,8 @@ export async function hostKeysAfterRebuild(
 ): Promise<string[] | undefined> {
   const recorded = recordedServerSpecs([member], state).images[member.name];
   if (recorded === undefined) return undefined;
-  if (!nova) throw new Error(`To accept the key from the server's console, ${missingCredentialsRemedy}`);
+  if (!nova)
+    throw new Error(`To verify a new SSH host key against the server's console log, ${missingCredentialsRemedy}`);
   const { image } = await nova.server(member.server);
   // A server that boots from a volume is never rebuilt.
   if (image === undefined) return undefined;
@@ -40,7 +41,8 @@ export async function hostKeysAfterRebuild(
   if (recorded !== unknownFlavorOrImage && (await hasImage(recorded))) return undefined;
   const keys = (await nova.hostKeys(member.server)) ?? [];
   if (keys.length > 0) return keys;
-  if (!change) throw new Error("The server's console shows no host keys. Run `pulumi up`, which finishes the rebuild");
+  if (!change)
+    throw new Error("The server's console shows no host keys. Run `pulumi up` to finish rebuilding the server");
   return (await imageProvesRebuild(member, recorded, change, hasImage)) ? [] : undefined;
 }
 

@@ -191,9 +191,10 @@ function checkVolumeTypeChange(
     {
       property: volumeArgument(servers, alreadyReplaced[0]!, "type"),
       reason:
-        `cannot change without replacing the server, and \`replace\` already listed ${alreadyReplaced.join(", ")} in the last run. ` +
+        `cannot be changed for ${alreadyReplaced.join(", ")}, because a new volume type needs a new server. ` +
+        "A member that stays in `replace` from the last run is not replaced again. " +
         "Name a different member in `replace`. " +
-        `Alternatively, remove ${alreadyReplaced.join(", ")} from \`replace\`, run \`pulumi up\`, then restore the entry together with this change`,
+        "To replace the same member again, first run `pulumi up` without its entry and without this change",
     },
   ];
 }

@@ -39,7 +39,9 @@ export async function pauseRecovery(state: Outputs): Promise<void> {
     );
     const reached = connections.flat();
     if (reached.length === 0)
-      return warn("automatic recovery is still on. Once a member is reachable, set `maintenance` to false and back");
+      return warn(
+        "automatic recovery is still on. Once a member is reachable, apply `maintenance: false`, then `maintenance: true` again",
+      );
     const title = `${owner.project}/${owner.stack}: start maintenance`;
     const heldLease = await acquireLeases(
       reached.map(({ guest }) => guest),

@@ -92,7 +92,9 @@ export class Reconnection {
       let hasEnded = false;
       // A failed step can leave work of its own running, which must not get the new connections.
       const guest: RunContext["guest"] = (name) =>
-        hasEnded ? Promise.reject(new Error("this attempt of the run has ended")) : cluster.guest(name);
+        hasEnded
+          ? Promise.reject(new Error(`cannot connect to ${name} from a step that has already ended`))
+          : cluster.guest(name);
       const resuming = approved.resuming || hasActed;
       try {
         return await reconcile(guarded, { ...cluster, rollout, guest }, { ...approved, resuming }, this.log);

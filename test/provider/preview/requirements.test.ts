@@ -426,7 +426,7 @@ describe("a cluster's cloud requirements", () => {
       const named = { ...made, replace: ["orders-1"] };
       const fast = { ...other({ volumeType: "fast" }), replace: ["orders-1"] };
       deepEqual(await reasons(fast, facts, named), [
-        "volume.type: cannot change without replacing the server, and `replace` already listed orders-1 in the last run. Name a different member in `replace`. Alternatively, remove orders-1 from `replace`, run `pulumi up`, then restore the entry together with this change",
+        "volume.type: cannot be changed for orders-1, because a new volume type needs a new server. A member that stays in `replace` from the last run is not replaced again. Name a different member in `replace`. To replace the same member again, first run `pulumi up` without its entry and without this change",
       ]);
       deepEqual(
         [

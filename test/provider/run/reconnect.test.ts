@@ -209,7 +209,7 @@ describe("a run whose SSH connection drops", () => {
       },
       async (guest) => {
         await rejects(guest.probe(requireLeaseScript(late.id)), /this run no longer holds the lease/);
-        await rejects(late.cluster.guest("orders-2"), /this attempt of the run has ended/);
+        await rejects(late.cluster.guest("orders-2"), /cannot connect to orders-2 from a step that has already ended/);
       },
     ];
     await up();
